@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from ycsbpy.webguard import refusal
+from ycsbpy.webguard import rejection_reason
 
 
 @pytest.mark.parametrize(
@@ -16,12 +16,12 @@ from ycsbpy.webguard import refusal
     ],
 )  # fmt: skip
 def test_hosts_of_tools(host: str) -> None:
-    assert refusal(host, "", ["Box.corp.example"]) == ""
+    assert rejection_reason(host, "", ["Box.corp.example"]) == ""
 
 
 @pytest.mark.parametrize("host", ["evil.example", "evil.example:2379", "127.0.0.1.evil.example", "[x", "a@b.example"])
 def test_names_that_a_web_site_can_have(host: str) -> None:
-    assert refusal(host, "").startswith(f"Host {host} is refused")
+    assert rejection_reason(host, "").startswith(f"Host {host} is refused")
 
 
 @pytest.mark.parametrize(
@@ -36,4 +36,4 @@ def test_names_that_a_web_site_can_have(host: str) -> None:
     ],
 )
 def test_only_own_pages_have_a_say(origin: str, *, refused: bool) -> None:
-    assert bool(refusal("127.0.0.1:2379", origin)) == refused
+    assert bool(rejection_reason("127.0.0.1:2379", origin)) == refused

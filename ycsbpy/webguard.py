@@ -14,13 +14,13 @@ from urllib.parse import urlsplit
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-__all__ = ["refusal"]
+__all__ = ["rejection_reason"]
 
 LOCAL_SUFFIXES = (".localhost", ".internal")
 """Top-level domains that nobody can register."""
 
 
-def refusal(host: str, origin: str, server_names: Collection[str] = ()) -> str:
+def rejection_reason(host: str, origin: str, server_names: Collection[str] = ()) -> str:
     """Return why a request with these ``Host`` and ``Origin`` headers must be rejected, or an empty string."""
     if host and not _is_local(host, server_names):
         return f"Host {host[:80]} is refused: use this machine's IP address or localhost"

@@ -25,7 +25,7 @@ from tornado.httpserver import HTTPServer
 from tornado.iostream import IOStream
 from tornado.netutil import add_accept_handler
 
-from ycsbpy.webguard import refusal
+from ycsbpy.webguard import rejection_reason
 
 __all__ = ["Handler", "Request", "Response", "Route", "json_response", "listen", "pages", "routed", "serving"]
 
@@ -113,7 +113,7 @@ async def serving(listener: socket.socket, handler: Handler, host: str) -> Async
     names = {host, socket.gethostname()}
 
     def guarded(request: Request) -> Response | Awaitable[Response]:
-        problem = refusal(request.headers.get("Host", ""), request.headers.get("Origin", ""), names)
+        problem = rejection_reason(request.headers.get("Host", ""), request.headers.get("Origin", ""), names)
         return Response(f"{problem}\n", status=403) if problem else handler(request)
 
     listener.setblocking(False)

@@ -221,7 +221,7 @@ cdef class Caller:
     cdef _Pending send(self, _Pending pending):
         cdef Call* call = pending.call
         if self.problem is not None:
-            return self.refuse(pending, self.contract.AccessError(FAILED, "closed", self.problem))
+            return self.complete_unsent(pending, self.contract.AccessError(FAILED, "closed", self.problem))
         while <size_t> len(self.running) <= call.number:
             self.running.append(None)
         self.running[call.number] = pending
@@ -232,7 +232,7 @@ cdef class Caller:
             self.loop.call_soon(self.flush)
         return pending
 
-    cdef _Pending refuse(self, _Pending pending, error):
+    cdef _Pending complete_unsent(self, _Pending pending, error):
         """Complete a call without sending it."""
         self.queue.get().release(pending.call)
         pending.end(error)
@@ -307,7 +307,7 @@ cdef class Access:
 
     def compare_and_swap(self, key, expected, value, *, ttl=None):
         if self.is_txn or not self.is_atomic:
-            raise self.caller.contract.refusal("swap" if self.is_txn else "atomic")
+            raise self.caller.contract.unsupported_call_error("swap" if self.is_txn else "atomic")
         if expected is not None:
             check(expected, "value")
         cdef _Pending pending = self.write_one(CallKind.swap, key, value, ttl)
@@ -318,7 +318,7 @@ cdef class Access:
 
     def begin(self, *, pessimistic=False):
         if not self.is_txn:
-            raise self.caller.contract.refusal("begin")
+            raise self.caller.contract.unsupported_call_error("begin")
         return Transaction.__new__(Transaction, self, pessimistic)
 
     cdef _Pending send(self, _Pending pending):
@@ -335,7 +335,7 @@ cdef class Access:
         if ttl is None:
             return self.ttl
         if self.is_txn and ttl:
-            raise self.caller.contract.refusal("ttl")
+            raise self.caller.contract.unsupported_call_error("ttl")
         if not isinstance(ttl, int) or ttl < 0:
             raise ValueError(f"ttl must be a whole number of seconds, at least 0, not {ttl!r}")
         return ttl
@@ -501,7 +501,7 @@ cdef class Transaction:
 
     cdef int check_open(self) except -1:
         if self.has_ended:
-            raise self.access.caller.contract.refusal("ended")
+            raise self.access.caller.contract.unsupported_call_error("ended")
         return 0
 
     cdef write(self, dict values):
@@ -539,16 +539,16 @@ cdef class Transaction:
             caller.holders.discard(self)
         if call.kind == CallKind.roll_back:
             if not self.locked:
-                return caller.refuse(pending, None)
+                return caller.complete_unsent(pending, None)
             self.add_rows(call, {})
         elif self.has_failed():
             if call.kind == CallKind.write:
                 self.unlock()
-            return caller.refuse(pending, self.failure)
+            return caller.complete_unsent(pending, self.failure)
         elif call.kind == CallKind.write:
             self.add_rows(call, self.writes)
             if call.count == 0:
-                return caller.refuse(pending, None)
+                return caller.complete_unsent(pending, None)
         elif (call.kind == CallKind.lock or self.state.start_ts == 0) and caller.problem is None:
             pending.transaction = self
             self.waiting = []

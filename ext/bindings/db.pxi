@@ -161,7 +161,7 @@ cdef class DbCalls:
         except AttributeError:
             if hasattr(self._calls, "sql"):
                 raise
-            raise self._refuse_sql() from None
+            raise self._sql_unsupported_error() from None
         cdef _Call call = self.begun(request, ROWS, text, 0)
         call.values = values
         return call

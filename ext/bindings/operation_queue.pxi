@@ -50,7 +50,7 @@ cdef class OperationQueue:
     cdef bint _names_in_values, _text_keys, _text_values, _scans, _has_ttls, _are_statements
     cdef readonly uint64_t count
     cdef readonly str unsupported_reason
-    cdef readonly object refused
+    cdef readonly object rejected_operation
 
     def __cinit__(self, form, limits, *, size_t max_bytes, cbool blind_updates, cbool keeps_key_order, bint has_ttls,
                   due_ns):
@@ -82,7 +82,7 @@ cdef class OperationQueue:
             if self._are_statements:
                 self.add_statement(drawn)
             elif (unsupported_reason := self.add_batch(drawn) if are_batches else self.add_row(drawn, None)) is not None:
-                self.unsupported_reason, self.refused = unsupported_reason, drawn
+                self.unsupported_reason, self.rejected_operation = unsupported_reason, drawn
                 return
             head.number = number
             head.rows = len(drawn) if are_batches else 1

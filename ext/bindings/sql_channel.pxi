@@ -290,11 +290,11 @@ cdef class SqlChannel(Channel):
         if not reply.error_code.empty():
             code, text = reply.error_code.decode("utf-8", "replace"), reply.error_text.decode("utf-8", "replace")
             effect = None if self.was_in_transaction else self.current.statement.effect
-            error = self.errors.refused(self.server, code, text, self.is_reversible, effect)
+            error = self.errors.on_server_error(self.server, code, text, self.is_reversible, effect)
             if error is None:
                 self.lose("connection_lost", text)
             elif reply.has_run and self.type_queries is None and self.current.statement.effect == UNKNOWN_EFFECT:
-                return self.errors.refused_midway(error, self.current.statement.text, self.was_in_transaction)
+                return self.errors.on_partial_failure(error, self.current.statement.text, self.was_in_transaction)
             return error
         return None
 

@@ -29,7 +29,7 @@ cdef class SqlSender:
     def begin(self, *, bint pessimistic=False, isolation="", bint is_block=False, is_expected=None):
         cdef TransactionSender transaction, earlier
         if is_expected is not None:
-            transaction = self.sessions.for_refusals(self, isolation, is_expected)
+            transaction = self.sessions.recoverable_transaction_class(self, isolation, is_expected)
         else:
             transaction = (self.sessions.batch_transaction_class if is_block else self._transaction_class)(self, isolation)
         transaction.is_pessimistic = pessimistic

@@ -242,7 +242,7 @@ void test_region_errors() {
 
 void test_verdicts() {
     using enum kvproto::RegionErrorKind;
-    CHECK(tikv::judge(raft_entry_too_large).proof == tikv::Proof::request_refused);
+    CHECK(tikv::judge(raft_entry_too_large).proof == tikv::Proof::always_rejected);
     CHECK(tikv::judge(not_leader).proof == tikv::Proof::attempt_dead);
     CHECK(tikv::judge(stale_command).proof == tikv::Proof::nothing);
     CHECK(tikv::judge(undetermined_result).proof == tikv::Proof::nothing);

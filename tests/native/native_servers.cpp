@@ -41,7 +41,7 @@ class ByteSession final : public servers::Session {
             servers::expect(!_calls.empty() && (reply == 'y' || reply == 'n'), "nonsense");
             Call& call = *_calls.front();
             for (servers::Row& row : call.rows) {
-                reply == 'y' ? call.done(row) : call.refused({&row, 1}, "no", "");
+                reply == 'y' ? call.done(row) : call.on_error({&row, 1}, "no", "");
             }
             _calls.pop_front();
             end(call);

@@ -78,14 +78,14 @@ inline void damaged_replies() {
         "*2\r\n*2\r\n*1\r\n*0\r\n*-1\r\n:9223372036854775807\r\n",
     };
     fuzz::Mutations mutations(3000);
-    std::size_t refused = 0;
+    std::size_t on_error = 0;
     for (std::size_t round = 0; round < mutations.rounds; ++round) {
         const std::string bytes = mutations.damaged(right[round % right.size()], right);
         const std::string whole = parsed(bytes, bytes.size() + 1);
         CHECK(parsed(bytes, 1 + mutations.below(9)) == whole);
-        refused += whole.ends_with("bad reply") ? 1 : 0;
+        on_error += whole.ends_with("bad reply") ? 1 : 0;
     }
-    CHECK(refused > mutations.rounds / 10 && refused < mutations.rounds);
+    CHECK(on_error > mutations.rounds / 10 && on_error < mutations.rounds);
 }
 
 }  // namespace own_replies

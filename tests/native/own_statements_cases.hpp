@@ -117,7 +117,7 @@ inline void fuzz_protocol(const Protocol& protocol) {
         }
     }
     fuzz::Mutations mutations(1000);
-    std::size_t refused = 0;
+    std::size_t on_error = 0;
     for (std::size_t round = 0; round < mutations.rounds; ++round) {
         const std::size_t place = mutations.below(protocol.exchanges.size());
         Exchange changed = protocol.exchanges[place];
@@ -135,9 +135,9 @@ inline void fuzz_protocol(const Protocol& protocol) {
         const std::string replies = choice == 2 ? mutations.damaged(framed, pieces) : framed;
         const std::string whole = protocol.results(place, replies, replies.size() + 1);
         CHECK(protocol.results(place, replies, 1 + mutations.below(40)) == whole);
-        refused += whole == "bad reply\n" ? 1 : 0;
+        on_error += whole == "bad reply\n" ? 1 : 0;
     }
-    CHECK(refused > mutations.rounds / 10 && refused < mutations.rounds);
+    CHECK(on_error > mutations.rounds / 10 && on_error < mutations.rounds);
 }
 
 /// A message is its type and its body.

@@ -49,7 +49,7 @@ class OperationQueue:
         """
 
     @property
-    def refused(self) -> Any:
+    def rejected_operation(self) -> Any:
         """The operation that was not added because the engine cannot run it."""
 
     def draw_block(self, draw: Callable[[Any, int], Any], phase: int, numbers: range, are_batches: bool) -> None:

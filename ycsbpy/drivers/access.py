@@ -33,7 +33,7 @@ __all__ = [
     "Transaction",
     "WriteOverlay",
     "ended_by",
-    "refusal",
+    "unsupported_call_error",
 ]
 
 Pair = tuple[bytes, bytes]
@@ -54,7 +54,7 @@ ISOLATION_LEVELS = ("read uncommitted", "read committed", "repeatable read", "se
 RENEWAL_S = 10.0
 """The heartbeat interval of a transaction with pessimistic locks. The locks expire after two intervals."""
 
-_REFUSALS = {
+_UNSUPPORTED_MESSAGES = {
     "begin": "transactions need tikv.type=txn",
     "ended": "the transaction has ended; await all of its calls before it ends",
     "ttl": "TiKV has a time to live only for tikv.type=raw",
@@ -93,9 +93,9 @@ def ended_by(error: AccessError) -> UsageError:
     return UsageError(f"the transaction cannot go on after {name}; do not catch it, or catch it around db.transaction")
 
 
-def refusal(what: str) -> NotSupportedError:
-    """Build the error for an unsupported call. The argument is a key of ``_REFUSALS``."""
-    return NotSupportedError(_REFUSALS[what])
+def unsupported_call_error(what: str) -> NotSupportedError:
+    """Build the error for an unsupported call. The argument is a key of ``_UNSUPPORTED_MESSAGES``."""
+    return NotSupportedError(_UNSUPPORTED_MESSAGES[what])
 
 
 class Calls(Protocol):
@@ -236,4 +236,4 @@ class AutoCommit(Access):
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> tuple[bool, bytes | None]:
-        raise refusal("swap")
+        raise unsupported_call_error("swap")

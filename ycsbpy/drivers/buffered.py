@@ -5,7 +5,7 @@ from __future__ import annotations
 from abc import abstractmethod
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, Transaction, WriteOverlay, refusal
+from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, Transaction, WriteOverlay, unsupported_call_error
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome
 
@@ -120,4 +120,4 @@ class BufferedTransaction(Transaction):
 
     def _check_open(self) -> None:
         if self._has_ended:
-            raise refusal("ended")
+            raise unsupported_call_error("ended")

@@ -11,7 +11,7 @@ import time
 from itertools import islice, takewhile
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import AccessError, AutoCommit, Transaction, WriteOverlay, refusal
+from ycsbpy.drivers.access import AccessError, AutoCommit, Transaction, WriteOverlay, unsupported_call_error
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome
 from ycsbpy.processes.memory_limit import Growth
@@ -88,7 +88,7 @@ class MemoryAccess(AutoCommit):
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> tuple[bool, bytes | None]:
         if not self._atomic:
-            raise refusal("atomic")
+            raise unsupported_call_error("atomic")
         before = self._pairs.get(key)
         if before == expected:
             self._pairs.write(key, _require_bytes(value), ttl)
@@ -136,7 +136,7 @@ class _Transaction(Transaction):
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         if ttl:
-            raise refusal("ttl")
+            raise unsupported_call_error("ttl")
         self._write({_require_bytes(key): _require_bytes(value) for key, value in pairs.items()})
 
     async def delete(self, key: bytes) -> None:

@@ -104,9 +104,9 @@ class Session(Access):
 
     def _key_calls(self) -> Access:
         """Return the object that implements the key-value API."""
-        raise self._refuse_keys()
+        raise self._key_value_error()
 
-    def _refuse_keys(self) -> NotSupportedError:
+    def _key_value_error(self) -> NotSupportedError:
         """Build the error for an unsupported key-value call."""
         raise NotImplementedError
 
@@ -127,7 +127,7 @@ class Session(Access):
     def begin(self, *, pessimistic: bool = False, isolation: str = "") -> Transaction:
         """Begin a transaction. ``isolation`` is the user's choice: an SQL isolation level, ``optimistic`` or
         ``pessimistic``."""
-        raise self._refuse_keys()
+        raise self._key_value_error()
 
     def get(self, key: bytes, *, to_write: bool = False) -> Awaitable[bytes | None]:
         return self._key_calls().get(key, to_write=to_write)
@@ -169,7 +169,7 @@ class Sessions(ABC):
     key-value table."""
     only_counts_rows = False
     """Whether the operations ignore the values in SQL results, so that rows may be returned as empty tuples."""
-    survives_refusals = False
+    continues_after_errors = False
     """Whether ``begin(is_expected=…)`` returns a transaction that can continue after an expected error."""
     merges_inserts = False
     """Whether ``begin`` can return a transaction that merges the inserts of a load batch (``scenario/blocks.py``)."""

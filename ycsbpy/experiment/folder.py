@@ -50,12 +50,16 @@ class Folder:
         if found := sorted(files.intersection(state.checksums)):
             before, now = (", ".join(each) or "nothing" for each in (state.variants[0].values, plan.cases[0].shown))
             if before != now:
-                raise _refusal(path / found[0], f"--vary was {printable(before)} and is {printable(now)} now", advice)
+                raise _settings_changed_error(
+                    path / found[0], f"--vary was {printable(before)} and is {printable(now)} now", advice
+                )
         for run in plan.runs:
             if run.file in files and (stored := state.checksums.get(run.file, "")) != checksums[run.file]:
-                raise _refusal(path / run.file, other_settings(path / run.file, stored, run.case, plan), advice)
+                raise _settings_changed_error(
+                    path / run.file, other_settings(path / run.file, stored, run.case, plan), advice
+                )
         if STATE_FILE not in files and (found := sorted(files & {CSV_FILE, PAGE_FILE})):
-            raise _refusal(path / found[0], f"the folder has no {STATE_FILE}", advice)
+            raise _settings_changed_error(path / found[0], f"the folder has no {STATE_FILE}", advice)
         numbers = range(1, plan.options.repeat + 1)
         state.variants = tuple(
             PlannedVariant(case.shown, tuple(Run(case, n).file for n in numbers)) for case in plan.cases
@@ -80,7 +84,7 @@ def _advice(state: SweepState, plan: Plan) -> str:
     return f"run ycsbpy drop with this database and scenario and with {flags}, and then write another --out"
 
 
-def _refusal(file: Path, difference: str, advice: str) -> UsageError:
+def _settings_changed_error(file: Path, difference: str, advice: str) -> UsageError:
     which = f" ({difference})" if difference else ""
     return UsageError(f"{printable(str(file))}: is a result of other settings{which}; {advice}")
 

@@ -24,13 +24,13 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document
 
-__all__ = ["refuse_impossible_checks", "run_checks_after", "with_hint_for_checks"]
+__all__ = ["run_checks_after", "validate_check_option", "with_hint_for_checks"]
 
 _CHECK = "check.after"
 _NOT_FOR_CHECKS = (Section.RUN, Section.MEASUREMENT, Section.OPERATIONS)
 
 
-def refuse_impossible_checks(job: Job, *, is_worker: bool) -> None:
+def validate_check_option(job: Job, *, is_worker: bool) -> None:
     """Raise ``UsageError`` if ``--check`` is set, but the workload has no checks or other shards may still write."""
     if not job.config.boolean(_CHECK):
         return

@@ -101,20 +101,20 @@ def _job_to_complete(
     except UsageError as error:
         if not may_be_cured(config, error, *stand_ins):
             raise
-        refusal = error
+        original_error = error
     filled = config
     for name, text in stand_ins.items():
         if not config.value(name):
             filled = filled.with_value(name, text, "the table")
     with suppress(UsageError):
-        return replace(completion.make(filled), completion=replace(completion, otherwise=refusal))
+        return replace(completion.make(filled), completion=replace(completion, otherwise=original_error))
     # The job cannot be built without the manifest, so read it on a separate connection.
     if driver is not None and not driver.needs_tikv:  # it may belong to another event loop
-        raise refusal
+        raise original_error
     try:
         config = query_table(
             database, config, driver, lambda opened, table: completion.read(opened, table, config), config
         )
     except (ClusterError, DriverError):
-        raise refusal from None
+        raise original_error from None
     return completion.make(config)

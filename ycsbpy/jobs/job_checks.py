@@ -11,7 +11,7 @@ from ycsbpy.config.resumed import set_by_resume
 from ycsbpy.drivers.capabilities import Intent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import check_recordable
-from ycsbpy.jobs.checks_after import refuse_impossible_checks
+from ycsbpy.jobs.checks_after import validate_check_option
 from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.memory_check import check_memory
 from ycsbpy.jobs.plans import phase_plans
@@ -57,7 +57,7 @@ def check_job(
         check_driver(job, driver, replace(intent_of(job, warn, is_new=is_new), is_dry_run=is_dry_run))
     database.check_job(job, warn)
     _check_dropdata(job, warn)
-    refuse_impossible_checks(job, is_worker=has_client)
+    validate_check_option(job, is_worker=has_client)
     for warning in lifecycle_for(job.workload).warnings(job.database, capabilities):
         warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:

@@ -28,7 +28,7 @@ from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
-from ycsbpy.tables.load_proof import RefusedCalls, why_log_proves_nothing
+from ycsbpy.tables.load_proof import IdempotencyGuard, why_log_proves_nothing
 from ycsbpy.tables.refill import can_find_holes, plan_refill
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted
@@ -80,8 +80,12 @@ async def run_phases(
             await _fill_holes(running, checkpointer, table, driver, clock)
         if not stop.reason:
             client = driver if files.history is None else files.history.recorded(driver)
-            refused = RefusedCalls(table, stop)
-            observer = running.observer if checkpointer is None else Observers(running.observer, checkpointer, refused)
+            idempotency_guard = IdempotencyGuard(table, stop)
+            observer = (
+                running.observer
+                if checkpointer is None
+                else Observers(running.observer, checkpointer, idempotency_guard)
+            )
             sinks = job.journal.following(files.sinks, measured, running.document(), running.notify)
             async with steps_in_order(running, workload):
                 summary = await job.measure(
@@ -90,17 +94,17 @@ async def run_phases(
             running.phases.append(summary)
             running.ran = True
             if job.command == "load":
-                await _end_load(running, summary, refused)
+                await _end_load(running, summary, idempotency_guard)
             await finish_files(running, files, summary)
     if job.outputs.write_log and running.phases and workload.strict_data is not None:
         running.problems += map(not_written, save_log(workload, job.outputs.write_log, began_ns))
 
 
-async def _end_load(running: RunningJob, summary: Summary, refused: RefusedCalls) -> None:
+async def _end_load(running: RunningJob, summary: Summary, idempotency_guard: IdempotencyGuard) -> None:
     """Store the load's final checkpoint. Without checkpoints, warn if broken connections may have lost records."""
     if (checkpointer := running.checkpointer) is not None:
         await checkpointer.end(summary)
-        refused.check(summary)
+        idempotency_guard.check(summary)
         if summary.accounting.ok == summary.accounting.planned:
             await running.stop.unless_requested(checkpointer.ensure_stored(running.notify, running.warn))
     elif has_problem(summary.problems, Kind.CONNECTIONS_LOST):

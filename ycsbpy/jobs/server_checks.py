@@ -61,13 +61,13 @@ class Ready(NamedTuple):
 @asynccontextmanager
 async def found(job: Job, database: Database, notify: Notify) -> AsyncIterator[None]:
     """Discover the job's database, or start one for the duration of the context."""
-    refusal = None if job.completion is None else job.completion.otherwise
-    may_start = job.settings.shard.is_whole and not job.existing_data and refusal is None
+    deferred_error = None if job.completion is None else job.completion.otherwise
+    may_start = job.settings.shard.is_whole and not job.existing_data and deferred_error is None
     async with AsyncExitStack() as stack:
         try:
             await stack.enter_async_context(database.found(notify, may_start=may_start))
         except NoClusterError as error:
-            raise refusal or error from None
+            raise deferred_error or error from None
         yield
 
 

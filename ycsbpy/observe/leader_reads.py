@@ -77,12 +77,12 @@ def read_regions(
         seconds += reader.read_with_retries(replace(snapshot, regions=group), refetch, within_s, retry_s)
         read += len(reader.read_region_ids)
         without_key += reader.without_key
-        refused |= reader.refused
+        refused |= reader.region_errors
     return LeaderReads(read, without_key, seconds, reader.store_errors, refused)
 
 
 class _Reader:
-    """Reads a key of each Region, and collects the errors by store (``store_errors``) and by Region (``refused``)."""
+    """Reads a key of each Region, and collects the errors by store (``store_errors``) and by Region (``region_errors``)."""
 
     def __init__(self, tls: TlsFiles | None) -> None:
         self._tls = tls
@@ -90,7 +90,7 @@ class _Reader:
         self.read_region_ids: set[int] = set()
         self.without_key = 0
         self.store_errors: dict[int, str] = {}
-        self.refused: dict[int, str] = {}
+        self.region_errors: dict[int, str] = {}
 
     def read_with_retries(
         self, snapshot: Snapshot, fetch_snapshot: Callable[[], Snapshot], within_s: float, retry_s: float
@@ -102,7 +102,7 @@ class _Reader:
             self.read(snapshot, within_s - seconds)
             now = time.monotonic()
             seconds, deadline = seconds + now - began, min(deadline, now + retry_s)
-            if self.store_errors or not self.refused or now >= deadline or seconds >= within_s:
+            if self.store_errors or not self.region_errors or now >= deadline or seconds >= within_s:
                 return seconds
             time.sleep(PAUSE_S)
             snapshot = fetch_snapshot()
@@ -134,7 +134,7 @@ class _Reader:
         wanted: dict[int, list[tuple[RegionFacts, bytes]]] = {
             store_id: [] for store_id in voters if store_id in snapshot.stores
         }
-        self.refused, self.without_key = {}, 0
+        self.region_errors, self.without_key = {}, 0
         for region in snapshot.regions:
             key = self._key_in(region)
             if region.id in self.read_region_ids:
@@ -144,13 +144,13 @@ class _Reader:
             elif region.leader in wanted:
                 wanted[region.leader].append((region, key))
             else:
-                self.refused[region.id] = "no leader"
+                self.region_errors[region.id] = "no leader"
         return wanted
 
     def _take(self, outcomes: Mapping[int, str]) -> None:
         self.read_region_ids |= {region for region, problem in outcomes.items() if not problem}
-        self.refused |= {region: problem for region, problem in outcomes.items() if problem}
-        if any(API_MISMATCH.search(problem) for problem in self.refused.values()):
+        self.region_errors |= {region: problem for region, problem in outcomes.items() if problem}
+        if any(API_MISMATCH.search(problem) for problem in self.region_errors.values()):
             self._api = kvrpcpb.V2
 
     def _key_in(self, region: RegionFacts) -> bytes | None:

@@ -127,7 +127,7 @@ class PdHttp:
     def _request(
         self, method: str, path: str, body: Mapping[str, object] | None = None, root: str = "/pd/api/v1"
     ) -> Any:
-        problem, refusal = "no address is given", None
+        problem, server_error = "no address is given", None
         for endpoint in self._endpoints:
             url = f"{self._scheme}://{endpoint}{root}{path}"
             data = None if body is None else json.dumps(body).encode()
@@ -147,13 +147,13 @@ class PdHttp:
                 http_error = ClusterError(f"PD at {endpoint}: {_line(text) or f'status {error.code}'}")
                 if method != "GET" or error.code < SERVER_ERROR:
                     raise http_error from None
-                refusal = refusal or http_error
+                server_error = server_error or http_error
             except HTTPException:
                 problem = f"{endpoint}: its response is not HTTP/1"
             except (OSError, ValueError) as error:
                 reason = getattr(error, "reason", error)
                 problem = f"{endpoint}: {getattr(reason, 'strerror', None) or reason}"
-        raise refusal or ClusterError(f"PD does not respond ({problem})")
+        raise server_error or ClusterError(f"PD does not respond ({problem})")
 
 
 def ssl_context(tls: TlsFiles) -> ssl.SSLContext:

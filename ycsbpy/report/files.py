@@ -104,7 +104,7 @@ class GrowingFiles:
 
     def add(self, path: str) -> str:
         """Register an output file, and return the path to write to, which may be temporary. Raises ``UsageError``."""
-        with _refuse_if_unwritable(path):
+        with _translate_write_errors(path):
             self._successors[path] = Successor(path, growing=True)
         return str(self._successors[path].path)
 
@@ -235,7 +235,7 @@ def _exists(path: Path) -> bool:
 
 def check_writable(path: str) -> None:
     """Check before a run that its report can be written. Raises ``UsageError`` if not."""
-    with _refuse_if_unwritable(path):
+    with _translate_write_errors(path):
         if is_stream(path):
             check_file(path)
         _exists(_expand_home(path))  # raises if the name is too long
@@ -244,7 +244,7 @@ def check_writable(path: str) -> None:
 
 def check_file(path: str) -> None:
     """Check that a file can be written, without changing it. Raises ``UsageError`` if not."""
-    with _refuse_if_unwritable(path):
+    with _translate_write_errors(path):
         target = Path(path).expanduser()
         if target.is_dir():
             raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR))
@@ -255,12 +255,12 @@ def check_file(path: str) -> None:
 
 def open_for_writing(path: str) -> TextIO:
     """Create or empty a text file. Raises ``UsageError`` if this fails."""
-    with _refuse_if_unwritable(path):
+    with _translate_write_errors(path):
         return Path(path).expanduser().open("w", encoding="utf-8")
 
 
 @contextmanager
-def _refuse_if_unwritable(path: str) -> Iterator[None]:
+def _translate_write_errors(path: str) -> Iterator[None]:
     try:
         yield
     except (OSError, RuntimeError, ValueError) as error:

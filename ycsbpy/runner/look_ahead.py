@@ -218,7 +218,7 @@ class LookAhead:
         sent."""
         drawn = self._not_sent
         if not drawn and self.queue.unsupported_reason:
-            drawn = [self.queue.refused]
+            drawn = [self.queue.rejected_operation]
         drawn = [*drawn, *self._numbered_inserts]
         if self._plan.batch > 1:
             drawn = [operation for batch in drawn for operation in batch]

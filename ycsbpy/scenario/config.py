@@ -33,7 +33,7 @@ __all__ = ["ScenarioConfig", "configured", "settings_as_today"]
 
 _SCENARIO_ORIGIN = "the scenario"
 """The origin label of settings whose value comes from the scenario."""
-_REFUSED_PROPERTIES = {
+_UNSUPPORTED_PROPERTIES = {
     "workload": "the scenario is the workload",
     "batch.size": "a scenario makes its own batches, with get_many and put_many",
     "dataintegrity": "a scenario has its own checks, which verify data runs",
@@ -274,7 +274,7 @@ def _with_chosen_transactions(scenario: Scenario, config: Config) -> Scenario:
 
 
 def _check(config: Config, scenario: Scenario) -> None:
-    for name, reason in _REFUSED_PROPERTIES.items():
+    for name, reason in _UNSUPPORTED_PROPERTIES.items():
         if not config.is_default(name) and not (name == "batch.size" and scenario.loads_in_blocks):
             raise config.error(name, reason)
     if (workers := workers_of(config) or "1") != AUTO and not workers.isdecimal():  # a file must not name a scheduler

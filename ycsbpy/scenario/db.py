@@ -83,7 +83,7 @@ class Table:
             isolation = "" if requested is True else requested
             self.access.check_transaction(isolation)
             mode: dict[str, object] = {"pessimistic": pessimistic, "isolation": isolation}
-            if self.access.survives_refusals and self.expected - {ROLLBACK}:
+            if self.access.continues_after_errors and self.expected - {ROLLBACK}:
                 mode["is_expected"] = partial(expected_name, expected=self.expected)
             return mode
         if requested in ISOLATION_LEVELS and not self.is_dry_run:
@@ -217,7 +217,7 @@ class Db(DbCalls):
         record_call_site(locations)
         return count < PLACED_CALLS
 
-    def _refuse_sql(self) -> NotSupportedError:
+    def _sql_unsupported_error(self) -> NotSupportedError:
         return NotSupportedError(f"{self._table.database} has no SQL; db.sql needs PostgreSQL or MySQL")
 
     def _record_failure(self, error: BaseException, writes: int) -> None:

@@ -21,7 +21,7 @@ NOTHING_TO_ROLL_BACK = "Rollback works only in a transaction of an operation, no
 _DUPLICATE_KEY = "duplicate_key"
 _DUPLICATE_KEYS = ("unique_violation", "dup_entry", "dup_entry_with_key_name", "dup_key", "dup_unique", "busykey")
 """The names of the duplicate-key error in PostgreSQL, MySQL and Redis."""
-_NO_REFUSALS = frozenset(
+_NON_SERVER_ERRORS = frozenset(
     {
         *("timeout", "deadline_exceeded", "connection_lost", "bad_reply", "result_too_large", "undetermined_result"),
         *("no_connection", "unavailable", "store_unreachable", "pd_unreachable", "no_region", "call_failed"),
@@ -49,7 +49,7 @@ def checked_names(names: Sequence[str], operation: str) -> frozenset[str]:
             raise UsageError(
                 f'{operation}: expect takes names as results print them, such as "deadlock", not {name!r:.40}'
             )
-        if name in _NO_REFUSALS or name.startswith("raised_"):
+        if name in _NON_SERVER_ERRORS or name.startswith("raised_"):
             raise UsageError(
                 f"{operation}: {name} cannot be expected, because it is not an error that a server returns"
             )

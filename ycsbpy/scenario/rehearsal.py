@@ -14,7 +14,7 @@ from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy._native.channels import Rows
-from ycsbpy.drivers.access import refusal
+from ycsbpy.drivers.access import unsupported_call_error
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.sessions import NO_KEYS_BESIDE_TABLES
 from ycsbpy.errors import NotSupportedError
@@ -206,9 +206,9 @@ class _NotingAccess:
 
     async def _call(self, name: str, *arguments: Any, **options: Any) -> Any:
         if options.get("ttl") and "sql" in self.supported_apis and self.supported_apis != ALL_CALLS:
-            raise refusal("ttl in sql")
+            raise unsupported_call_error("ttl in sql")
         if not self.is_raw and (name == "compare_and_swap" or options.get("ttl")):
-            raise refusal("swap" if name == "compare_and_swap" else "ttl")
+            raise unsupported_call_error("swap" if name == "compare_and_swap" else "ttl")
         if name.endswith("_many"):
             arguments = (dict(arguments[0].items()) if name == "put_many" else list(arguments[0]),)
         response = await getattr(self.target, name)(*arguments, **options)

@@ -98,14 +98,14 @@ class IdempotentDb(Db):
 
     def _check_idempotent(self, call: object, noun: str) -> None:
         if not self._table.is_idempotent(call):
-            self._refuse(NOT_IDEMPOTENT_ERROR, f"this {noun} may not be safe to send twice")
+            self._reject(NOT_IDEMPOTENT_ERROR, f"this {noun} may not be safe to send twice")
 
     def _check_unchanged(self, value_read: bytes | None, value: bytes) -> None:
         if value_read is not None and value_read != value:
-            self._refuse(CHANGES_KEY, "this call changes a value that it has read, which is not safe to do twice")
+            self._reject(CHANGES_KEY, "this call changes a value that it has read, which is not safe to do twice")
 
-    def _refuse(self, error: str, reason: str) -> NoReturn:
+    def _reject(self, error: str, reason: str) -> NoReturn:
         """Reject a non-idempotent call. The record fails even if the load step catches the exception."""
-        refusal = StatementError(Outcome.FAILED, error, reason, is_script_error=True)
-        self._failure = self._failure or refusal
-        raise refusal
+        rejection = StatementError(Outcome.FAILED, error, reason, is_script_error=True)
+        self._failure = self._failure or rejection
+        raise rejection

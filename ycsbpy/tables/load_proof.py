@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
 
 __all__ = [
-    "RefusedCalls",
+    "IdempotencyGuard",
     "Rest",
     "check_log_has_tables",
     "reload_advice",
@@ -141,25 +141,25 @@ def _has_ended_exactly(table: Table, parts: dict[str, Part], this_part: Part, st
     return bool(furthest)
 
 
-class RefusedCalls(NullObserver):
+class IdempotencyGuard(NullObserver):
     """Stops a resumed load when it attempts a call that is not idempotent."""
 
     def __init__(self, table: Table | None, stop: StopSignal) -> None:
         self._table, self._stop = table, stop
 
     def progress(self, progress: Progress) -> None:
-        if _find_refusal(progress.error_counts) is not None and not self._stop.reason:
+        if _find_rejected_call(progress.error_counts) is not None and not self._stop.reason:
             self._stop.request(REFUSED_CALL)
 
     def check(self, summary: Summary) -> None:
         """Raise ``UsageError`` if the resumed load attempted a call that is not idempotent."""
-        if (refusal := _find_refusal(summary.errors)) is not None:
-            advice = reload_advice(self._table, has_only_keys=refusal.error == CHANGES_KEY)
+        if (rejection := _find_rejected_call(summary.errors)) is not None:
+            advice = reload_advice(self._table, has_only_keys=rejection.error == CHANGES_KEY)
             raise UsageError(
-                f"--resume would repeat records that may be there: {refusal.example}; {advice} (--force continues, if "
+                f"--resume would repeat records that may be there: {rejection.example}; {advice} (--force continues, if "
                 "you know that a repeated record changes nothing)"
             )
 
 
-def _find_refusal(errors: Iterable[ErrorCount]) -> ErrorCount | None:
+def _find_rejected_call(errors: Iterable[ErrorCount]) -> ErrorCount | None:
     return next((one for one in errors if one.error in (NOT_IDEMPOTENT_ERROR, CHANGES_KEY)), None)

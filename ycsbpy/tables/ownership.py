@@ -220,7 +220,7 @@ class Inventory:
             return f"before_run may have renamed a table of yours to {names}"
         return reason
 
-    async def refusal(self, state: Ownership, consequence: str) -> UsageError:
+    async def ownership_error(self, state: Ownership, consequence: str) -> UsageError:
         """Build the error for tables that the scenario does not own, including how to delete them."""
         _, kept = await self.checked_objects(state)
         if interrupted := [str(each) for each, reason in kept.items() if reason is Reason.INTERRUPTED]:

@@ -45,7 +45,7 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     config, manifest = config.without("dropdata"), table.manifest
     if manifest is None:
         if not await table.is_empty():
-            raise _refusal(config, f"has records, but no manifest of their load; {_ADVICE_TO_LOAD_ANEW}")
+            raise _resume_error(config, f"has records, but no manifest of their load; {_ADVICE_TO_LOAD_ANEW}")
         return config
     config = _with_manifest(config, manifest)
     stored = stored_parts(table, config)
@@ -55,7 +55,7 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     if not same:  # machines that share a load may each have their own recordcount
         manifest.taken(config, {"recordcount": manifest.properties["recordcount"]}, _ADVICE_TO_KEEP)
         if None in stored.values():
-            raise _refusal(
+            raise _resume_error(
                 config, "was loaded with another batch.size, insertcount or shard; use the same values as the load"
             )
     config = _with_range(config, same, parts)
@@ -77,7 +77,7 @@ def _config_for_rest(table: Table, config: Config, this_part: Part, start: int, 
     continued = _with_records(config, first, this_part.end)
     if rest.may_rewrite and not config.boolean("force"):
         if table.manifest is not None and table.manifest.seed not in (None, config.value("seed")):
-            raise _refusal(config, f"was loaded with the seed {table.manifest.seed}; {_ADVICE_TO_KEEP}")
+            raise _resume_error(config, f"was loaded with the seed {table.manifest.seed}; {_ADVICE_TO_KEEP}")
         continued = continued.with_value("insertcount", str(this_part.end - first), RESUME_REWRITE_ORIGIN)
     return continued.with_warning(_RESTART_WARNING) if this_part.first == first < start else continued
 
@@ -86,13 +86,13 @@ def _with_manifest(config: Config, manifest: Manifest) -> Config:
     """Return the configuration with the manifest's properties. Raises ``UsageError`` if the two conflict."""
     if not manifest.applies_to(config) or manifest.workload not in ("", Manifest.of(config).workload):
         workload = printable(manifest.workload or "core")
-        raise _refusal(config, f"was loaded by the workload {workload}; name that one")
+        raise _resume_error(config, f"was loaded by the workload {workload}; name that one")
     if changes := manifest.changed_parameters(config):
-        raise _refusal(config, f"was loaded {changes}; {_ADVICE_TO_LOAD_ANEW}")
+        raise _resume_error(config, f"was loaded {changes}; {_ADVICE_TO_LOAD_ANEW}")
     if names := manifest.missing_secrets(config):
-        raise _refusal(config, f"has not stored the secret value of {' and '.join(names)}; pass it again with -p")
+        raise _resume_error(config, f"has not stored the secret value of {' and '.join(names)}; pass it again with -p")
     if (names := manifest.other_secrets(config)) and not config.boolean("force"):
-        raise _refusal(config, f"was loaded with another value of {names[0]}; --force continues with this one")
+        raise _resume_error(config, f"was loaded with another value of {names[0]}; --force continues with this one")
     values = {**manifest.properties, **manifest.of_load}
     if is_explicit(config, "recordcount"):
         del values["recordcount"]
@@ -107,7 +107,7 @@ def _with_range(config: Config, same: list[Part], parts: list[Part]) -> Config:
         firsts = {part.end: part.first for part in sorted(same, reverse=True)}
         unfinished = {end: first for end, first in firsts.items() if first_missing(parts, first) < end}
         if len(unfinished) > 1:
-            raise _refusal(config, "has several unfinished loads; choose one by its insertstart and insertcount")
+            raise _resume_error(config, "has several unfinished loads; choose one by its insertstart and insertcount")
         if len(unfinished or firsts) == 1:
             [(end, first)] = (unfinished or firsts).items()
             config = _with_records(config, first, end)
@@ -127,7 +127,7 @@ def _next_record(config: Config, this_part: Part, parts: list[Part]) -> int:
     alike = [part for part in begun if (part.shards, part.batch) == (this_part.shards, this_part.batch)]
     if begun and not alike and (this_part.shards > 1 or len(parts) < begun[0].shards):
         shard, batch = Shard(begun[0].shard, begun[0].shards), begun[0].batch
-        raise _refusal(config, f"was loaded with --shard {shard} and batch.size={batch}; use the same values")
+        raise _resume_error(config, f"was loaded with --shard {shard} and batch.size={batch}; use the same values")
     return max((part.next for part in alike if part.shard == this_part.shard), default=this_part.first)
 
 
@@ -177,5 +177,5 @@ def _with_records(config: Config, first: int, end: int) -> Config:
     return config.with_value("insertcount", str(end - first), RESUME)
 
 
-def _refusal(config: Config, reason: str) -> UsageError:
+def _resume_error(config: Config, reason: str) -> UsageError:
     return UsageError(f"--resume: the table {printable(config.text('table'))} {reason}")

@@ -130,7 +130,7 @@ class ScenarioDrop:
     async def _droppable(self) -> Ownership:
         state = await self._inventory.ownership()
         if state.foreign:
-            raise await self._inventory.refusal(state, "so nothing is dropped")
+            raise await self._inventory.ownership_error(state, "so nothing is dropped")
         return state
 
     async def _plan(self, state: Ownership) -> tuple[Ownership, Kept]:

@@ -158,7 +158,7 @@ class ScenarioLifecycle(DataLifecycle):
         catalog, state = _scenario_catalog(table), await state_of(table, config)
         if catalog is not None and state.ownership is not None and state.ownership.foreign:
             consequence = "so nothing is loaded; use another database, or run without a load"
-            raise await catalog.inventory.refusal(state.ownership, consequence)
+            raise await catalog.inventory.ownership_error(state.ownership, consequence)
         return state
 
     async def create_table(self, table: Table) -> None:

@@ -133,7 +133,7 @@ async def check_not_dropped(table: Table) -> None:
     if DROPPING not in table.metadata:
         return
     if (other := await _first_alive(table, lambda user: user.command == "drop")) is not None:
-        raise _refusal(table, other, "is dropping it")
+        raise _table_in_use_error(table, other, "is dropping it")
     if DROPPING in table.metadata:
         raise RunError(
             f"the drop of {table} was interrupted, so records are missing; repeat it, or load the table again"
@@ -143,10 +143,10 @@ async def check_not_dropped(table: Table) -> None:
 async def check_not_used(table: Table, user: User) -> None:
     """Raise ``UsageError`` if a live command conflicts with this one. Call this before the first heartbeat."""
     if (other := await _first_alive(table, lambda other: bool(user.contradicts(other)))) is not None:
-        raise _refusal(table, other, user.contradicts(other))
+        raise _table_in_use_error(table, other, user.contradicts(other))
 
 
-def _refusal(table: Table, other: User, doing: str) -> UsageError:
+def _table_in_use_error(table: Table, other: User, doing: str) -> UsageError:
     return UsageError(f"{table} is in use: {other} {doing}; wait for it or stop it, or use another --table")
 
 
@@ -185,7 +185,7 @@ class Heartbeat:
         await table.refresh()  # after writing, so that at least one of two commands sees the other
         other = await _first_alive(table, lambda other: bool(user.contradicts(other)), self.name)
         if other is not None:
-            raise _refusal(table, other, user.contradicts(other))
+            raise _table_in_use_error(table, other, user.contradicts(other))
         await table.delete(*_killed_users(table))
         self._user = replace(self._user, is_admitted=True)
         self._is_listed, self._had_manifest = self.name in table.metadata, self._has_matching_manifest()

@@ -88,7 +88,7 @@ class Call {
             return finish(fields);
         }
         if (!is_grpc) {
-            return refuse(from_http(_http_status), "the response is not application/grpc");
+            return fail_locally(from_http(_http_status), "the response is not application/grpc");
         }
         return _progress;
     }
@@ -106,8 +106,8 @@ class Call {
         });
         if (!readable) {
             return _reader.error() == ReadError::compressed
-                       ? refuse(StatusCode::internal, Inflater::kProblem)
-                       : refuse(StatusCode::resource_exhausted, "a message is larger than the limit");
+                       ? fail_locally(StatusCode::internal, Inflater::kProblem)
+                       : fail_locally(StatusCode::resource_exhausted, "a message is larger than the limit");
         }
         return end ? finish({}) : _progress;
     }
@@ -140,7 +140,7 @@ class Call {
 
     /// End the call from this side, for example after a timeout.
     Progress cancel(StatusCode code, std::string_view why) {
-        return _progress == Progress::finished ? _progress : refuse(code, why);
+        return _progress == Progress::finished ? _progress : fail_locally(code, why);
     }
 
   private:
@@ -165,7 +165,7 @@ class Call {
         _status.message = message;
         return _progress;
     }
-    Progress refuse(StatusCode code, std::string_view message) { return end(code, Origin::client, message); }
+    Progress fail_locally(StatusCode code, std::string_view message) { return end(code, Origin::client, message); }
 
     /// Finish the call after the server has ended the stream. `fields` should contain the grpc-status.
     Progress finish(http2::Fields fields) {
@@ -186,10 +186,10 @@ class Call {
             return _progress;
         }
         if (_reader.is_within()) {
-            return refuse(StatusCode::internal, "the response ends within a message");
+            return fail_locally(StatusCode::internal, "the response ends within a message");
         }
         if (_kind == CallKind::unary && _messages != 1) {
-            return refuse(StatusCode::unimplemented, "the response to a unary call is not one message");
+            return fail_locally(StatusCode::unimplemented, "the response to a unary call is not one message");
         }
         return _progress;
     }

@@ -176,7 +176,7 @@ class Session final : public servers::Session {
                 return restart(index);
             }
         }
-        exchange.refused(std::string(grpc::name(status.code)) + ' ' + status.message, status.message);
+        exchange.on_error(std::string(grpc::name(status.code)) + ' ' + status.message, status.message);
         proceed(index);
     }
 

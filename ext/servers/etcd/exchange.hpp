@@ -120,11 +120,11 @@ class Exchange {
     }
 
     /// Apply a server error to the current message's rows. `error` is the gRPC status name followed by `message`.
-    void refused(std::string_view error, std::string_view message) {
+    void on_error(std::string_view error, std::string_view message) {
         if (_call->verb == Verb::update && method() == Method::put && message == _table.no_such_key) {
             return _call->missing(_call->rows[0]);
         }
-        each_row([&](Row& row) { _call->refused({&row, 1}, error, message); });
+        each_row([&](Row& row) { _call->on_error({&row, 1}, error, message); });
     }
 
     void not_applied() {

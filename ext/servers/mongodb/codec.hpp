@@ -97,9 +97,9 @@ class Session final : public servers::Session {
     }
 
     /// Apply a server error to these records. `native.py` parses the error code that is built here.
-    void refused(Records records, std::string_view kind, const Error& error) {
+    void on_error(Records records, std::string_view kind, const Error& error) {
         const std::string code = std::string(kind) + ' ' + std::to_string(error.code) + ' ' + std::string(error.name);
-        each_row(records, [&](Row& row) { _call->refused({&row, 1}, code, error.message); });
+        each_row(records, [&](Row& row) { _call->on_error({&row, 1}, code, error.message); });
     }
 
     // ---- queries
@@ -117,7 +117,7 @@ class Session final : public servers::Session {
             return conclude_updates(false);
         }
         if (_reply.error) {
-            refused(_records, "error", *_reply.error);
+            on_error(_records, "error", *_reply.error);
             return finish();
         }
         expect(_reply.has_batch && _reply.cursor, "the reply to a query has no cursor");
@@ -190,12 +190,12 @@ class Session final : public servers::Session {
 
     void on_written() {
         if (_reply.error) {
-            refused(_sent, "error", *_reply.error);
+            on_error(_sent, "error", *_reply.error);
             return write_next();
         }
         take_write_errors();
         if (_reply.concern_error) {  // the primary has the writes, but can still lose them
-            refused(_accepted, "concern", *_reply.concern_error);
+            on_error(_accepted, "concern", *_reply.concern_error);
         } else if (_reply.count == 0) {
             missing(_accepted);
         } else if (_kind == Write::update && _matched < _accepted.size()) {
@@ -234,7 +234,7 @@ class Session final : public servers::Session {
             } else if (_kind == Write::insert && _errors[i]->code == kDuplicateKey) {
                 _existing.push_back(_sent[i]);
             } else {
-                refused(Records(_sent).subspan(i, 1), "error", *_errors[i]);
+                on_error(Records(_sent).subspan(i, 1), "error", *_errors[i]);
             }
         }
     }

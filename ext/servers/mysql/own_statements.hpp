@@ -103,7 +103,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         const std::size_t start = Packets::begin_request(out, kQuery);
         if (!write_with_literals(out, _text, parameters)) {
             out.clear();
-            return refused(std::string(kWrongArguments), "MySQL has no NaN and no infinity");
+            return on_error(std::string(kWrongArguments), "MySQL has no NaN and no infinity");
         }
         _packets.end_request(out, start);
         reply.has_run = true;
@@ -113,7 +113,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     [[gnu::flatten]] void execute(const sql::PreparedStatements::Entry& prepared) {
         if (prepared.parameters != parameters.size()) {
-            return refused(std::string(kWrongArguments), "the marks for values are $1, $2 and so on, and not ?");
+            return on_error(std::string(kWrongArguments), "the marks for values are $1, $2 and so on, and not ?");
         }
         const std::size_t start = Packets::begin_request(out, kExecute);
         out.little_endian(prepared.handle, 4);
@@ -193,10 +193,10 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             _prepared.halve();  // all connections share the server's limit
             return prepare();
         }
-        refused(std::move(code), reader.rest());
+        on_error(std::move(code), reader.rest());
     }
 
-    void refused(std::string code, std::string_view text) {
+    void on_error(std::string code, std::string_view text) {
         reply.error_code = std::move(code);
         reply.error_text = text;
         complete();

@@ -103,7 +103,7 @@ class Session final : public sql::SqlSession {
         if (std::exchange(_next, Next::nothing) == Next::nothing) {
             throw servers::Lost("the server ended the connection with error " + code);
         }
-        refused(code, reader.rest());
+        on_error(code, reader.rest());
     }
 
     void prepared(Reader reader) {

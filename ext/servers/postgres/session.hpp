@@ -159,7 +159,7 @@ class Session final : public sql::SqlSession {
         if (const auto stale = find_prepared(); stale != _prepared.end() && is_stale(_code)) {
             _prepared.erase(stale);
         }
-        refused(std::exchange(_code, {}), _text);
+        on_error(std::exchange(_code, {}), _text);
     }
 
     std::string _prefix;

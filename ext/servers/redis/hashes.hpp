@@ -262,12 +262,12 @@ class HashSession final : public Session {
         return sent.step == Step::delete_others ? Step::names : sent.step;
     }
 
-    void refuse(const Sent& sent, std::string_view code, std::string_view message) override {
+    void on_error_reply(const Sent& sent, std::string_view code, std::string_view message) override {
         if (sent.step == Step::names && sent.has_names && !_was_old) {  // the user may lack permission for HKEYS
             return sent.call->done(*sent.row);
         }
         if (!is_half_done(sent)) {
-            return sent.call->refused({sent.row, 1}, code, message);
+            return sent.call->on_error({sent.row, 1}, code, message);
         }
         const servers::Meaning& meaning = _common.context.meaning(code, message);
         sent.call->fail(*sent.row, Outcome::unknown, meaning.name, meaning.detail);

@@ -115,7 +115,7 @@ class Session : public servers::Session {
     virtual void use(Sent sent, const Reply& reply, std::int64_t now_ns) = 0;
     /// Returns the step with which the row begins again on another node.
     [[nodiscard]] virtual Step redirected(const Sent& sent) = 0;
-    virtual void refuse(const Sent& sent, std::string_view code, std::string_view message) = 0;
+    virtual void on_error_reply(const Sent& sent, std::string_view code, std::string_view message) = 0;
 
     /// Write a command's name and key. The caller must append `more` arguments.
     void command(const Sent& sent, std::string_view name, std::size_t more = 0) {
@@ -183,7 +183,7 @@ class Session : public servers::Session {
             }
         }
         const std::size_t code = reply.text.starts_with("ERR ") ? kCodeOfErr : reply.text.find(' ');
-        refuse(sent, reply.text.substr(0, code), reply.text);
+        on_error_reply(sent, reply.text.substr(0, code), reply.text);
         end_if_settled(call);
     }
 

@@ -97,12 +97,12 @@ class StringSession final : public Session {
         return first_step(*sent.call, *sent.row);
     }
 
-    void refuse(const Sent& sent, std::string_view code, std::string_view message) override {
+    void on_error_reply(const Sent& sent, std::string_view code, std::string_view message) override {
         if (sent.step != Step::check) {
-            return sent.call->refused({sent.row, 1}, code, message);
+            return sent.call->on_error({sent.row, 1}, code, message);
         }
         for (const std::uint32_t row_index : sent.call->with_key(sent.row->key)) {
-            sent.call->refused({&sent.call->rows[row_index], 1}, code, message);
+            sent.call->on_error({&sent.call->rows[row_index], 1}, code, message);
         }
     }
 

@@ -196,7 +196,7 @@ class SingleStatements final : public servers::Codec {
                 count_success(statement, reply);
                 settle(reply);
             } else {
-                _call->refused(_call->rows, reply.error_code, reply.error_text);
+                _call->on_error(_call->rows, reply.error_code, reply.error_text);
             }
             end(*std::exchange(_call, nullptr));
         }

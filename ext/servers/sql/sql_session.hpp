@@ -62,9 +62,9 @@ class SqlSession : public servers::Session {
 
     explicit SqlSession(Statements& statements) : _statements(statements) {}
 
-    /// Write a request that only prepares `statement()`. On the reply, call `prepare_next` or `refused`.
+    /// Write a request that only prepares `statement()`. On the reply, call `prepare_next` or `on_error`.
     virtual void prepare() = 0;
-    /// Write a request that executes `statement()`. On the reply, call `finished` or `refused`.
+    /// Write a request that executes `statement()`. On the reply, call `finished` or `on_error`.
     virtual void execute() = 0;
 
     [[nodiscard]] const Settings& settings() const noexcept { return _statements.settings(); }
@@ -163,7 +163,7 @@ class SqlSession : public servers::Session {
         std::uint64_t found = matched;
         if (_call->verb == Verb::insert) {
             if (matched < _inserts.size()) [[unlikely]] {
-                return refused("fewer_rows", "");
+                return on_error("fewer_rows", "");
             }
             found = _part.size();
         } else if (!_call->writes()) {
@@ -186,12 +186,12 @@ class SqlSession : public servers::Session {
     [[noreturn]] void not_committed() { fail_uncommitted(_call); }
 
     /// Handle a failed statement. `code` is "NUMBER/SQLSTATE", or `fewer_rows` if an insert stored too few rows.
-    void refused(std::string_view code, std::string_view message) {
+    void on_error(std::string_view code, std::string_view message) {
         if (_call == nullptr) {
             _statement = nullptr;  // the first call that needs it gets the error
             return;
         }
-        _call->refused(_part, code, message);
+        _call->on_error(_part, code, message);
         if (_call->after() == servers::After::close) {
             _call->fail_unsettled("not_sent", "an earlier part of the batch got no response");
             _part = _call->rows;

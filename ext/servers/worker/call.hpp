@@ -114,7 +114,7 @@ class Call {
     }
 
     /// Apply a server error, as classified by `Context::meaning`. Only rows with a write in flight can become unknown.
-    void refused(Rows some, std::string_view code, std::string_view message) {
+    void on_error(Rows some, std::string_view code, std::string_view message) {
         const Meaning& meaning = _context->meaning(code, message);
         _after = std::max(_after, meaning.after);
         for (Row& row : some) {

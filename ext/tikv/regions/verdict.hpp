@@ -16,7 +16,7 @@ namespace ycsbpy::tikv {
 enum class Proof : std::uint8_t {
     nothing,          ///< the request may have been applied, or may still be applied
     attempt_dead,     ///< this attempt was not applied and never will be
-    request_refused,  ///< no attempt of the same request will ever be applied
+    always_rejected,  ///< no attempt of the same request will ever be applied
 };
 
 /// What to do next if the operation may be retried.
@@ -56,7 +56,7 @@ struct Verdict {
         case flashback_not_prepared:
             return {Proof::attempt_dead, Next::pause};
         case raft_entry_too_large:
-            return {Proof::request_refused, Next::give_up};
+            return {Proof::always_rejected, Next::give_up};
         // Stores also return these errors for requests that were proposed before the peer lost its leadership or was
         // removed. The new leader may still commit such a request.
         case region_not_found:
@@ -128,7 +128,7 @@ struct Known {
 /// Classify the `error` text of a response. The texts listed here reject an invalid request. After any other, the
 /// request may have been applied.
 [[nodiscard]] inline Meaning store_error(std::string_view text) noexcept {
-    static constexpr Verdict kRefused{Proof::request_refused, Next::give_up};
+    static constexpr Verdict kRefused{Proof::always_rejected, Next::give_up};
     static constexpr std::array<detail::Known, 12> kTexts{{
         {"max key size exceeded", {"key_too_large", kRefused}},
         {"keytoolarge", {"key_too_large", kRefused}},

@@ -373,7 +373,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
             client.uncertain = true;
         }
         if (verdict.next == tikv::Next::give_up || (client.uncertain && !may_send_twice(client))) {
-            const bool certain = !client.writes() || !client.uncertain || verdict.proof == tikv::Proof::request_refused;
+            const bool certain = !client.writes() || !client.uncertain || verdict.proof == tikv::Proof::always_rejected;
             finish(client, index, certain ? Outcome::failed : Outcome::unknown, name, detail, now);
             return;
         }

@@ -115,7 +115,7 @@ def test_the_name_of_the_server(module, version, name):
 def test_what_an_error_of_mysql_proves(number, sqlstate, outcome):
     error = asyncmy.errors.OperationalError(number, "text")
     error.sqlstate = sqlstate
-    refusal = dialect("mysql").refusal(error)
+    refusal = dialect("mysql").classify_error(error)
     assert (refusal and refusal.outcome) == outcome
 
 
@@ -164,7 +164,7 @@ def test_tidb_has_a_limit_of_columns_but_no_pages():
     ("sqlstate", "outcome"), [("40001", Outcome.FAILED), ("40003", Outcome.UNKNOWN), ("57P01", None), ("08003", None)]
 )
 def test_what_an_error_of_postgresql_proves(sqlstate, outcome):
-    refusal = dialect("pg").refusal(asyncpg.PostgresError.new({"C": sqlstate, "M": "text"}))
+    refusal = dialect("pg").classify_error(asyncpg.PostgresError.new({"C": sqlstate, "M": "text"}))
     assert (refusal and refusal.outcome) == outcome
 
 

@@ -92,7 +92,7 @@ def test_the_time_that_pd_needs_is_not_taken_from_the_reads(monkeypatch: pytest.
     def refuse_once(reader: Any, _snapshot: Snapshot, seconds: float) -> None:
         limits.append(seconds)
         now[0] += 1.0
-        reader.refused = {7: "not leader"} if len(limits) == 1 else {}
+        reader.region_errors = {7: "not leader"} if len(limits) == 1 else {}
 
     def look(*_range: bytes) -> Snapshot:
         now[0] += 30.0

@@ -69,9 +69,9 @@ class Calls:
     All calls have the same timeout, so they expire in starting order, and one timer for the oldest call is enough.
     """
 
-    def __init__(self, seconds: float, refusal: Callable[[Exception], Result | None]) -> None:
+    def __init__(self, seconds: float, classify_error: Callable[[Exception], Result | None]) -> None:
         self.seconds = seconds
-        self._refusal = refusal
+        self._classify_error = classify_error
         self._begun: dict[asyncio.Task[Any], float] = {}
         self._timer: asyncio.TimerHandle | None = None
         self._why_unconnected: dict[Connections[Any], str] = {}
@@ -146,15 +146,15 @@ class Calls:
         except TimeoutError:
             raise ClusterError(f"{server_label}: no response within {seconds:g} s") from None
         except Exception as error:
-            refusal = self._refusal(error)
-            if connection is not None and refusal is not None and connector.renewals.is_sign(refusal):
-                connector.renewals.record_failover_error(server_label, refusal.detail)
+            rejection = self._classify_error(error)
+            if connection is not None and rejection is not None and connector.renewals.is_sign(rejection):
+                connector.renewals.record_failover_error(server_label, rejection.detail)
                 connections.retire(connection)
                 connection = None
-                kind = _WrongServerError if refusal.outcome is Outcome.FAILED else ClusterError
-                raise kind(f"{server_label}: {refusal.detail}") from error
-            is_usable = refusal is not None
-            raise ClusterError(f"{server_label}: {(refusal and refusal.detail) or one_line(error)}") from error
+                kind = _WrongServerError if rejection.outcome is Outcome.FAILED else ClusterError
+                raise kind(f"{server_label}: {rejection.detail}") from error
+            is_usable = rejection is not None
+            raise ClusterError(f"{server_label}: {(rejection and rejection.detail) or one_line(error)}") from error
         finally:
             if connection is not None and is_usable:
                 connections.give_back(connection)
@@ -189,15 +189,15 @@ class Calls:
         raise asyncio.CancelledError
 
     def _failure(self, connections: Connections[C], connection: C, error: Exception, if_lost: Outcome) -> Result:
-        refusal = self._refusal(error)
-        if refusal is None:
+        rejection = self._classify_error(error)
+        if rejection is None:
             connections.give_up(connection)
             return Result(if_lost, error="connection_lost", detail=one_line(error))
         connector = connections.connector
-        if connector.renewals.is_sign(refusal):
-            connector.renewals.record_failover_error(connector.server_label_of(connection), refusal.detail)
+        if connector.renewals.is_sign(rejection):
+            connector.renewals.record_failover_error(connector.server_label_of(connection), rejection.detail)
         connections.give_back(connection)
-        return refusal._replace(outcome=min(refusal.outcome, if_lost))
+        return rejection._replace(outcome=min(rejection.outcome, if_lost))
 
     def _too_late(self, connections: Connections[C], if_lost: Outcome, *, was_sent: bool) -> Result:
         if was_sent:

@@ -46,8 +46,8 @@ class Renewals:
         self._last: dict[str, _Round] = {}
         self._lock = threading.Lock()
 
-    def is_sign(self, refusal: Result) -> bool:
-        return refusal.error in self._signs or refusal.detail in self._signs
+    def is_sign(self, rejection: Result) -> bool:
+        return rejection.error in self._signs or rejection.detail in self._signs
 
     def record_failover_error(self, server: str, message: str) -> None:
         """Start a reconnect round, if one is due, after an error such as "read only". Call this on the event loop,

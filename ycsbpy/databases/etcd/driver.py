@@ -16,7 +16,7 @@ from ycsbpy.databases.etcd.catalog import EtcdCatalog, in_parts
 from ycsbpy.databases.etcd.checks import check_intent
 from ycsbpy.databases.etcd.key_calls import EtcdAccess
 from ycsbpy.databases.etcd.left_out import MemberWatcher
-from ycsbpy.databases.etcd.members import NO_SUCH_KEY, Channel, MemberConnections, refusal
+from ycsbpy.databases.etcd.members import NO_SUCH_KEY, Channel, MemberConnections, classify_error
 from ycsbpy.databases.etcd.native import EtcdAdapter
 from ycsbpy.databases.etcd.properties import PROPERTIES, connectors
 from ycsbpy.drivers.base import Driver
@@ -60,7 +60,7 @@ class EtcdDriver(Driver):
         table_prefix(config.text("table"))
         self.config = config
         self.members = MemberConnections(connectors(config))
-        self._calls = Calls(config.number("etcd.timeout"), refusal)
+        self._calls = Calls(config.number("etcd.timeout"), classify_error)
         self._fields = Fields(config)
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")
         self._catalog = EtcdCatalog(self.request, force=config.boolean("force"))

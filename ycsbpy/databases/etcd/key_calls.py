@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy.databases.common.calls import READS, WRITES
 from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, in_parts
 from ycsbpy.databases.etcd.members import Channel
-from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommit, refusal
+from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommit, unsupported_call_error
 from ycsbpy.drivers.buffered import BufferedTransaction, checked_keys, checked_pairs, write_conflict
 from ycsbpy.drivers.own_reads import reads_the_leader
 from ycsbpy.drivers.rowcodec import table_range
@@ -177,7 +177,7 @@ class EtcdAccess(AutoCommit):
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> tuple[bool, bytes | None]:
         if not self._atomic:
-            raise refusal("atomic")
+            raise unsupported_call_error("atomic")
         table = self._table
         checked_pairs({key: value})
         condition = table.unchanged(key, 0)

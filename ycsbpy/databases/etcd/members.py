@@ -23,7 +23,15 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.common.tls import TlsContext
 
-__all__ = ["NO_SUCH_KEY", "OLD_TOKEN", "Channel", "EtcdConnector", "MemberConnections", "refusal", "status_result"]
+__all__ = [
+    "NO_SUCH_KEY",
+    "OLD_TOKEN",
+    "Channel",
+    "EtcdConnector",
+    "MemberConnections",
+    "classify_error",
+    "status_result",
+]
 
 _OPTIONS = (
     ("grpc.max_receive_message_length", -1),
@@ -71,7 +79,7 @@ NO_SUCH_KEY = "etcdserver: key not found"
 _NO_USERS = "etcdserver: authentication is not enabled"
 
 
-def refusal(error: Exception) -> Result | None:
+def classify_error(error: Exception) -> Result | None:
     """Convert an error response from etcd to a write's ``Result``. Return ``None`` if etcd did not respond."""
     if not isinstance(error, grpc.aio.AioRpcError):
         return None
@@ -110,7 +118,7 @@ class Channel:
         try:
             return await self._methods[type(request)](request, metadata=token)
         except grpc.aio.AioRpcError as error:
-            if refusal(error) is None:
+            if classify_error(error) is None:
                 raise ConnectionError(error.details()) from None
             if not (may_log_in and self.member.login.name and error.details() in OLD_TOKEN):
                 raise

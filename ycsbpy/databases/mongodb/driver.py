@@ -27,7 +27,7 @@ from ycsbpy.databases.mongodb.databases import ADMIN, Databases, privileges_of
 from ycsbpy.databases.mongodb.native import MongoAdapter, is_plain_name
 from ycsbpy.databases.mongodb.scenario_sessions import CommandCalls, MongoSessions
 from ycsbpy.databases.mongodb.scenario_tables import MongoTables
-from ycsbpy.databases.mongodb.sessions import PROPERTIES, MongoConnector, failure, refusal
+from ycsbpy.databases.mongodb.sessions import PROPERTIES, MongoConnector, classify_error, failure
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
 from ycsbpy.databases.mongodb.waits import mongodb_sampler
 from ycsbpy.drivers.base import Driver
@@ -95,7 +95,7 @@ class MongoDriver(Driver):
         if _record_id(b"", [f"{config.text('fieldnameprefix')}0"]) is None:
             raise config.error("fieldnameprefix", "must not contain a dot or begin with $, which MongoDB interprets")
         self._sessions = Pool(self.connector)
-        self._calls = Calls(config.number("mongodb.timeout"), refusal)
+        self._calls = Calls(config.number("mongodb.timeout"), classify_error)
         self._fields = Fields(config)
         self._catalog = MongoCatalog(self.databases, self._calls, self._sessions)
         self._scenario_tables: Sequence[str] = ()

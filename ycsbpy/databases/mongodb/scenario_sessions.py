@@ -25,8 +25,8 @@ from ycsbpy.databases.common.connections import Connections, one_line
 from ycsbpy.databases.mongodb.checks import check_isolation
 from ycsbpy.databases.mongodb.merged_inserts import MergedInserts
 from ycsbpy.databases.mongodb.scenario_commands import Command, Effect, command_of, error_in_response, error_of
-from ycsbpy.databases.mongodb.sessions import failure, refusal
-from ycsbpy.drivers.access import refusal as access_refusal
+from ycsbpy.databases.mongodb.sessions import classify_error, failure
+from ycsbpy.drivers.access import unsupported_call_error as access_refusal
 from ycsbpy.drivers.own_tables import GUARD, ScriptRefusedError
 from ycsbpy.drivers.sessions import CANNOT_WRITE, UNMEASURED_S, Session, Sessions, StatementError, StatementTally
 from ycsbpy.errors import NotSupportedError, UsageError
@@ -63,9 +63,9 @@ class CommandCalls:
         self, pool: Pool[AsyncClientSession], seconds: float, open_sockets: Callable[[int], Awaitable[None]]
     ) -> None:
         self.pool, self.open_sockets = pool, open_sockets
-        self.measured = Calls(seconds, refusal)
-        self.unmeasured = Calls(max(seconds, UNMEASURED_S), refusal)
-        self.aborts = Calls(_ABORT_S, refusal)
+        self.measured = Calls(seconds, classify_error)
+        self.unmeasured = Calls(max(seconds, UNMEASURED_S), classify_error)
+        self.aborts = Calls(_ABORT_S, classify_error)
 
     def close(self) -> None:
         for calls in (self.measured, self.unmeasured, self.aborts):
@@ -254,7 +254,7 @@ class _MongoSession(Session):
         self._transactions = [*(each for each in self._transactions if not each.has_ended), transaction]
         return cast("Transaction", transaction)
 
-    def _refuse_keys(self) -> NotSupportedError:
+    def _key_value_error(self) -> NotSupportedError:
         return NotSupportedError("MongoDB has no key-value API; write db.command({…})")
 
     @property

@@ -46,9 +46,9 @@ __all__ = [
     "UNAUTHORIZED",
     "Document",
     "MongoConnector",
+    "classify_error",
     "failure",
     "reason_of",
-    "refusal",
     "url_login",
     "url_options",
 ]
@@ -126,7 +126,7 @@ def failure(error: Mapping[str, Any]) -> Result:
     return Result(Outcome.UNKNOWN, error=NOT_PRIMARY.get(code, name), detail=text)
 
 
-def refusal(error: Exception) -> Result | None:
+def classify_error(error: Exception) -> Result | None:
     """Convert a PyMongo exception to a write's ``Result``. Return ``None`` for other errors, such as a lost
     connection."""
     if isinstance(error, OperationFailure | NotPrimaryError) and isinstance(error.details, Mapping):

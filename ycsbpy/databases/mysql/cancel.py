@@ -83,7 +83,7 @@ class MysqlLeftover(Leftover):
             with suppress(MySQLError, OSError):
                 await connection.leave()
         except MySQLError as error:
-            if _is_refusal(error.args[0]):
+            if _is_permanent_error(error.args[0]):
                 raise CannotCancelError(f"it rejects KILL: {error.args[-1]}") from error
             raise
         finally:
@@ -108,7 +108,7 @@ class MysqlLeftover(Leftover):
         return False
 
 
-def _is_refusal(number: object) -> bool:
+def _is_permanent_error(number: object) -> bool:
     """Return whether an error code from ``KILL`` is permanent. Unknown codes are, because proxies and hosted services
     define their own."""
     return isinstance(number, int) and number > 0 and number not in _PASSING and number not in _OF_LIBRARY

@@ -210,7 +210,7 @@ class _Mysql(Dialect):
             try:
                 await connection.command(sql)
             except MySQLError as error:
-                if self.refusal(error) is None:
+                if self.classify_error(error) is None:
                     raise
                 return 0
             return connection.library.server_status  # type: ignore[no-any-return]
@@ -242,7 +242,7 @@ class _Mysql(Dialect):
             return cause.strerror or super().message(cause)
         return safe_text(" ".join(str(error.args[-1]).split())) if error.args else super().message(error)
 
-    def refusal(self, error: Exception) -> Result | None:
+    def classify_error(self, error: Exception) -> Result | None:
         sqlstate = getattr(error, "sqlstate", None)
         if not isinstance(error, MySQLError) or not sqlstate:
             return None

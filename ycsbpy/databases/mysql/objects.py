@@ -265,15 +265,15 @@ class MysqlObjects(Objects):
         MariaDB cannot drop tables that reference each other. Disabling foreign key checks instead would also ignore
         foreign keys that the user cannot see.
         """
-        refusals: list[ClusterError] = []
+        errors: list[ClusterError] = []
 
         async def try_to_drop(group: Sequence[DatabaseObject]) -> bool:
             try:
                 await self._catalog.command_on_whole(drop_text(group, if_exists=group[0].kind != "index"))
             except ClusterError as error:
-                if not isinstance(error.__cause__, Exception) or self.dialect.refusal(error.__cause__) is None:
+                if not isinstance(error.__cause__, Exception) or self.dialect.classify_error(error.__cause__) is None:
                     raise
-                refusals.append(error)
+                errors.append(error)
                 return False
             return True
 
@@ -286,7 +286,7 @@ class MysqlObjects(Objects):
                 await self._catalog.command_on_whole(sql)
             rest = await drop_in_turns(rest, try_to_drop)
         if rest:
-            raise refusals[-1]
+            raise errors[-1]
         for each in sorted(objects, key=lambda each: each.kind != "schema"):  # a database can have a policy
             if each.kind in SHARED_KINDS and not await self.dependents([each]):  # they would be dropped too
                 await try_to_drop([each])

@@ -216,7 +216,7 @@ class Postgres(Dialect):
         if (leftover := connection.leftover(self.settings)) is not None:
             self.cancellations.add(leftover)
 
-    def refusal(self, error: Exception) -> Result | None:
+    def classify_error(self, error: Exception) -> Result | None:
         sqlstate = getattr(error, "sqlstate", None)
         if not isinstance(error, asyncpg.PostgresError) or not sqlstate:
             return None

@@ -98,20 +98,20 @@ class Hosts:
         order = (False,) if server.socket else self._settings.tls_order
         if server in self._uses_tls:
             order = (self._uses_tls[server],)
-        refusals: dict[str, None] = {}
+        rejections: dict[str, None] = {}
         for uses_tls in order:
             attempt = Attempt(server, self._settings.login.tls if uses_tls else None, role)
             try:
                 connection = await log_in(attempt)
             except NotAdmittedError as error:
-                refusals[str(error)] = None
+                rejections[str(error)] = None
             except NoTlsError:
                 if len(order) == 1:
                     raise
             else:
                 self._uses_tls[server], self.latest = uses_tls, attempt
                 return connection
-        reason = "; ".join(refusals)
+        reason = "; ".join(rejections)
         if not any(order) and not server.socket and "pg_hba.conf" in reason:
             reason += "; if the server requires TLS, set pg.sslmode=require"
         raise ConnectionError(reason)

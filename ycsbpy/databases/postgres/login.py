@@ -111,7 +111,7 @@ class Handshake:
         await self.connect()
         parameters = "".join(f"{name}\0{text}\0" for name, text in self._settings.startup.items())
         await self._send(b"", struct.pack(">I", _VERSION_3) + parameters.encode() + b"\0")
-        request = await self._request(refusal=NotAdmittedError)
+        request = await self._request(error_class=NotAdmittedError)
         self._check(request)
         return request
 
@@ -216,18 +216,20 @@ class Handshake:
     async def _send(self, kind: bytes, body: bytes) -> None:
         await self._channel.send(kind + struct.pack(">I", 4 + len(body)) + body)
 
-    async def _receive(self, refusal: type[ConnectionError] = ConnectionError) -> _Message:
+    async def _receive(self, error_class: type[ConnectionError] = ConnectionError) -> _Message:
         """Read one message. Raises the given exception class for an error message."""
         kind, size = struct.unpack(">cI", await self._channel.receive(5))
         body = await self._channel.receive(size - 4)
         if kind == b"E":
             fields = {field[:1]: field[1:] for field in body.split(b"\0")}
             text = fields.get(b"M", b"an error without a message").decode(errors="replace")
-            raise ConnectionError(text) if fields.get(b"C") in _NOT_NOW else refusal(text)
+            raise ConnectionError(text) if fields.get(b"C") in _NOT_NOW else error_class(text)
         return _Message(kind, body)
 
-    async def _request(self, expected: int | None = None, refusal: type[ConnectionError] = ConnectionError) -> Request:
-        while (message := await self._receive(refusal)).kind == b"N":
+    async def _request(
+        self, expected: int | None = None, error_class: type[ConnectionError] = ConnectionError
+    ) -> Request:
+        while (message := await self._receive(error_class)).kind == b"N":
             pass
         request = Request(int.from_bytes(message.body[:4], "big"), message.body[4:])
         if message.kind != b"R" or len(message.body) < 4 or expected not in (None, request.method):

@@ -124,11 +124,11 @@ class PostgresObjects(Objects):
                 try:
                     await connection.command(f"SAVEPOINT attempt; {drop_text(group)}; RELEASE SAVEPOINT attempt")
                 except Exception as error:
-                    if (refusal := self.dialect.refusal(error)) is None or refusal.error != _BLOCKED:
+                    if (rejection := self.dialect.classify_error(error)) is None or rejection.error != _BLOCKED:
                         connection.abort()  # which ends its transaction
                         raise
                     await connection.command("ROLLBACK TO SAVEPOINT attempt; RELEASE SAVEPOINT attempt")
-                    reasons[group[0]] = refusal.detail
+                    reasons[group[0]] = rejection.detail
                     return False
                 return True
 

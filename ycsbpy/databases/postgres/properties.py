@@ -44,7 +44,7 @@ def _choice(option: str, meaning: str, *choices: str) -> Property:
     return Property(f"pg.{option}", Kind.CHOICE, choices[0], meaning, choices=choices)
 
 
-def _refused_property(entry: Property, reason: str, *values: str) -> Property:
+def _with_unsupported_values(entry: Property, reason: str, *values: str) -> Property:
     return replace(entry, refused=(Refusal(reason, values),))
 
 
@@ -100,14 +100,14 @@ PROPERTIES = (
         *("disable", "prefer", "require"),
     ),
     Property("pg.krbsrvname", Kind.TEXT, "postgres", "The server's name for Kerberos."),
-    _refused_property(
+    _with_unsupported_values(
         _choice("gssencmode", "Whether Kerberos encrypts the connection.", "prefer", "disable", "require"),
         "only TLS can encrypt connections; set pg.sslmode",
         "require",
     ),
     Property("pg.requirepeer", Kind.TEXT, None, "The user who must run the server. With it, Unix sockets are refused."),
     # -- TLS
-    _refused_property(
+    _with_unsupported_values(
         _choice("sslcertmode", "Whether the client's certificate is sent.", "allow", "disable", "require"),
         "ycsbpy cannot tell whether the server has asked for the certificate; write allow",
         "require",

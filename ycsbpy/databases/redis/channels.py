@@ -13,7 +13,7 @@ from ycsbpy.databases.common.connections import Connector, SharedConnection, one
 from ycsbpy.databases.common.wire import Wire
 from ycsbpy.databases.redis.connection import RedisConnector
 from ycsbpy.databases.redis.native import log_in
-from ycsbpy.databases.redis.router import refusal
+from ycsbpy.databases.redis.router import classify_error
 from ycsbpy.drivers.sessions import MAX_RESULT_BYTES, StatementError
 from ycsbpy.ops import Outcome
 
@@ -108,7 +108,7 @@ def failure_of(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> S
     if isinstance(error, StatementError):
         outcome = Outcome.FAILED if info.only_reads else error.result.outcome
         return StatementError(outcome, error.result.error, error.result.detail, is_script_error=error.is_script_error)
-    result, text = refusal(error), one_line(error)
+    result, text = classify_error(error), one_line(error)
     assert result is not None
     outcome, is_script_error = result.outcome, result.error in _SCRIPT_ERROR_CODES
     if info.is_script:

@@ -13,7 +13,7 @@ from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_escapes
 from ycsbpy.databases.redis.connection import RedisConnector, check_login
 from ycsbpy.databases.redis.layouts import record_key
-from ycsbpy.databases.redis.router import named_address, refusal
+from ycsbpy.databases.redis.router import classify_error, named_address
 from ycsbpy.drivers.native_path import RecordForm
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError
@@ -98,7 +98,7 @@ class RedisAdapter(ServerAdapter):
         return [pool]
 
     def meaning(self, code: str, message: str) -> Result | None:
-        return refusal(ReplyError(message))
+        return classify_error(ReplyError(message))
 
     def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
         settings = self._settings

@@ -33,7 +33,7 @@ _MASTERS = "all commands go to the masters"
 _STAY_OPEN = "connections stay open until the end"
 
 
-def _refused_property(name: str, kind: Kind, default: str | None, why: str) -> Property:
+def _unsupported_property(name: str, kind: Kind, default: str | None, why: str) -> Property:
     return Property(f"redis.{name}", kind, default, f"Not supported: {why}.", refused=(Refusal(why),))
 
 
@@ -97,13 +97,13 @@ _OF_GO_YCSB = of_go_ycsb(
         aliases=(("-1", "0"),),
         refused=(Refusal(_ONCE),),
     ),
-    *(_refused_property(name, Kind.TEXT, None, _ONCE) for name in ("min_retry_backoff", "max_retry_backoff")),
+    *(_unsupported_property(name, Kind.TEXT, None, _ONCE) for name in ("min_retry_backoff", "max_retry_backoff")),
     *(
-        _refused_property(name, Kind.BOOL, "false", _MASTERS)
+        _unsupported_property(name, Kind.BOOL, "false", _MASTERS)
         for name in ("read_only", "route_by_latency", "route_randomly")
     ),
-    *(_refused_property(name, Kind.TEXT, "-1", _STAY_OPEN) for name in ("max_conn_age", "idle_timeout")),
-    *(_refused_property(name, Kind.INT, None, _STAY_OPEN) for name in ("min_idle_conns", "max_idle_conns")),
+    *(_unsupported_property(name, Kind.TEXT, "-1", _STAY_OPEN) for name in ("max_conn_age", "idle_timeout")),
+    *(_unsupported_property(name, Kind.INT, None, _STAY_OPEN) for name in ("min_idle_conns", "max_idle_conns")),
 )
 PROPERTIES = (
     *_OF_GO_YCSB,

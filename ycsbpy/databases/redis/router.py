@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.renewals import Renewals
     from ycsbpy.databases.redis.properties import Address, RedisSettings
 
-__all__ = ["WRONG_SERVER", "Command", "Router", "Server", "named_address", "refusal", "slot_of"]
+__all__ = ["WRONG_SERVER", "Command", "Router", "Server", "classify_error", "named_address", "slot_of"]
 
 Server = Connections[Connection]
 
@@ -67,7 +67,7 @@ def named_address(text: str, by: Address) -> Address | None:
     return node["host"] or default_host, int(node["port"])
 
 
-def refusal(error: Exception) -> Result | None:
+def classify_error(error: Exception) -> Result | None:
     if not isinstance(error, ReplyError):
         return None
     text = one_line(error)
@@ -92,7 +92,7 @@ class Router:
     def __init__(self, settings: RedisSettings, renewals: Renewals) -> None:
         self.renewals = renewals
         self._settings = settings
-        self._calls = Calls(settings.call_seconds, refusal)
+        self._calls = Calls(settings.call_seconds, classify_error)
         self._clients = _MIN_CLIENTS
         self._servers: dict[Address, Server] = {}
         seeds = [self._server(address) for address in settings.addresses]
@@ -226,7 +226,7 @@ class Router:
             pipeline = [_ASKING, data] if redirect.needs_asking else [data]
             response = await self._calls.run(server, if_lost, Connection.request_all, pipeline)
             reply = response if isinstance(response, Result) else response[-1]
-        if isinstance(reply, ReplyError) and (failure := refusal(reply)):
+        if isinstance(reply, ReplyError) and (failure := classify_error(reply)):
             if self.renewals.is_sign(failure):
                 self.renewals.record_failover_error(server.connector.server_label, failure.detail)
             return failure._replace(outcome=min(failure.outcome, if_lost))

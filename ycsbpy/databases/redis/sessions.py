@@ -19,7 +19,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.redis.channels import Lane, failure_of
 from ycsbpy.databases.redis.renames import RenameCheck
-from ycsbpy.databases.redis.router import refusal, slot_of
+from ycsbpy.databases.redis.router import classify_error, slot_of
 from ycsbpy.databases.redis.scenario_commands import ATOMIC_ADVICE, CommandTable, check_multi, check_words
 from ycsbpy.drivers.own_tables import GUARD
 from ycsbpy.drivers.places import PLACED_CALLS
@@ -219,7 +219,7 @@ class RedisSession(Session):
             self._owns_connections = False
             self._sessions.free_lanes.append(self._lane)
 
-    def _refuse_keys(self) -> NotSupportedError:
+    def _key_value_error(self) -> NotSupportedError:
         return NotSupportedError('Redis has no key-value API; write db.command("GET", key) and the like')
 
     # -- routing
@@ -368,7 +368,7 @@ class RedisSession(Session):
             command.counts.failed += 1
             if failure.result.outcome is Outcome.FAILED and error is result:  # a nested error means a partial success
                 self._writes -= command.writes
-            if (refused := refusal(error)) is not None and sessions.router.renewals.is_sign(refused):
+            if (refused := classify_error(error)) is not None and sessions.router.renewals.is_sign(refused):
                 sessions.router.renewals.record_failover_error(part.server.connector.server_label, refused.detail)
         return sorted(failures, key=lambda failure: failure.result.error == "execabort")
 

@@ -209,8 +209,10 @@ class SqlCatalog(Catalog):
     async def choose_insert(self, table: str) -> None:
         """Fall back from upserts to plain inserts if the user lacks the UPDATE privilege."""
         statements = self._statements
-        refusal = await self.refusal_of(statements.insert(table, statements.fields, 1), 1 + len(statements.fields))
-        if refusal is not None and refusal.error == NOT_ALLOWED:
+        rejection = await self.probe_statement(
+            statements.insert(table, statements.fields, 1), 1 + len(statements.fields)
+        )
+        if rejection is not None and rejection.error == NOT_ALLOWED:
             statements.use(table, replace(statements.layout(table), replaces=False))
 
     async def may_create(self, table: str) -> bool:
@@ -221,7 +223,7 @@ class SqlCatalog(Catalog):
         query = partial(self._dialect.may_create, table=await self._name(table))
         return await self.optional.try_query("the privilege to create a table", query) is not False
 
-    async def refusal_of(self, sql: str, parameters: int) -> Result | None:
+    async def probe_statement(self, sql: str, parameters: int) -> Result | None:
         """Run EXPLAIN on a statement with the given number of parameters, and return the server's error, if any."""
         explain = partial(self._dialect.explain, sql=sql, parameters=parameters)
         return await self.optional.try_query("the user's privileges", explain)
@@ -313,10 +315,10 @@ class SqlCatalog(Catalog):
             try:
                 return await work(connection)
             except Exception as error:
-                refusal = self._dialect.refusal(error)
-                if refusal is None or refusal.error not in expected:
+                rejection = self._dialect.classify_error(error)
+                if rejection is None or rejection.error not in expected:
                     raise
-                return refusal
+                return rejection
 
         with reading_the_leader():
             return await self._calls.run_admin(self._spare, attempt)

@@ -140,7 +140,7 @@ class Channels(Connector[SqlChannel]):
     # -- called by the connections. A statement ``is_reversible`` if it cannot have committed anything. It has an
     # ``autocommit_effect`` if it was sent outside of a transaction.
 
-    def refused(
+    def on_server_error(
         self, server: str, code: str, text: str, is_reversible: bool, autocommit_effect: int | None, /
     ) -> StatementError | None:
         """Convert a server error to an exception with ``error_of``, and trigger a reconnect if the error indicates a
@@ -171,7 +171,9 @@ class Channels(Connector[SqlChannel]):
             advice = f"; {ADVICE_ON_LISTS}"
         return StatementError(outcome, result.error, result.detail + advice, is_script_error=is_script_error)
 
-    def refused_midway(self, error: StatementError, statement: bytes, was_in_transaction: bool, /) -> StatementError:
+    def on_partial_failure(
+        self, error: StatementError, statement: bytes, was_in_transaction: bool, /
+    ) -> StatementError:
         """Build the exception for a statement with unknown effects that failed during execution.
 
         A procedure may have committed part of its work, except inside a PostgreSQL transaction. MySQL also commits

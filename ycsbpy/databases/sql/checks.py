@@ -132,12 +132,12 @@ class Checks:
     async def _check_rights(self, operations: set[str]) -> None:
         table, lacking = printable(self.intent.table), []
         for right, sql, parameters in self._needed_rights(operations):
-            refusal = await self.catalog.refusal_of(sql, parameters)
-            if refusal is not None and refusal.error == NOT_ALLOWED:
+            rejection = await self.catalog.probe_statement(sql, parameters)
+            if rejection is not None and rejection.error == NOT_ALLOWED:
                 lacking.append(right)
-            elif refusal is not None and refusal.error in _ONLY_READS:
+            elif rejection is not None and rejection.error in _ONLY_READS:
                 raise UsageError(
-                    f"{self.dialect.server_label} is read-only, and this workload writes: {refusal.detail}"
+                    f"{self.dialect.server_label} is read-only, and this workload writes: {rejection.detail}"
                 )
         if lacking:
             user, rights = printable(self.dialect.login.user), ", ".join(lacking)

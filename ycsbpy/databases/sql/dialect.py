@@ -267,7 +267,7 @@ class Dialect(Connector[SqlConnection]):
         return one_line(error)
 
     @abstractmethod
-    def refusal(self, error: Exception) -> Result | None:
+    def classify_error(self, error: Exception) -> Result | None:
         """Convert a library exception to the result of a write, or return ``None`` if the connection is no longer
         usable."""
 

@@ -89,7 +89,7 @@ class SqlDriver(Driver):
         if config.value("shard"):
             dialect.shard = Shard.parse(config.text("shard"))
         self.statements = Statements(dialect, field_names(config))
-        self._calls = Calls(dialect.login.seconds, self._refusal)
+        self._calls = Calls(dialect.login.seconds, self._classify_error)
         self._pool = Pool(dialect)
         self._spare = Pool(dialect, 1)
         """A dedicated connection for the catalog, so that metadata queries and clients do not block each other."""
@@ -245,18 +245,18 @@ class SqlDriver(Driver):
             with reading_the_leader():
                 return await self._calls.run_admin(pool, query)
         except ClusterError as error:
-            if isinstance(error.__cause__, Exception) and self.dialect.refusal(error.__cause__):
+            if isinstance(error.__cause__, Exception) and self.dialect.classify_error(error.__cause__):
                 return ()
             raise
 
-    def _refusal(self, error: Exception) -> Result | None:
+    def _classify_error(self, error: Exception) -> Result | None:
         if isinstance(error, NotCommittedError):
             return Result(Outcome.UNKNOWN, error="not_committed", detail=str(error))
-        refusal = _NOT_TEXT if isinstance(error, UnicodeError) else self.dialect.refusal(error)
-        if refusal is not None and refusal.error == NOT_ALLOWED and NOTES in refusal.detail:
+        rejection = _NOT_TEXT if isinstance(error, UnicodeError) else self.dialect.classify_error(error)
+        if rejection is not None and rejection.error == NOT_ALLOWED and NOTES in rejection.detail:
             grant = f"GRANT SELECT, INSERT, UPDATE, DELETE ON {NOTES} TO {printable(self.dialect.login.user)}"
-            return refusal._replace(detail=f"{refusal.detail}; that table has ycsbpy's metadata, and needs {grant}")
-        return _MISSING if refusal is not None and refusal.error == NO_TABLE else refusal
+            return rejection._replace(detail=f"{rejection.detail}; that table has ycsbpy's metadata, and needs {grant}")
+        return _MISSING if rejection is not None and rejection.error == NO_TABLE else rejection
 
     # -- single records; the hottest calls return the inner coroutine, because each wrapper costs CPU time
 

@@ -17,7 +17,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar, cast
 
 from ycsbpy.databases.sql.key_table import fits_one_statement
-from ycsbpy.drivers.access import AccessError, AutoCommit, refusal
+from ycsbpy.drivers.access import AccessError, AutoCommit, unsupported_call_error
 from ycsbpy.drivers.buffered import BufferedTransaction, checked_keys, checked_pairs, write_conflict
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ class KeyCalls(AutoCommit):
         return _pairs(await self._retry_on_conflict(scan))
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
-        _refuse_ttl(ttl)
+        _reject_ttl(ttl)
         values = checked_pairs(pairs)
         if fits_one_statement(values):
             await self._retry_on_conflict(lambda: self._table.put(self._session, values))
@@ -80,9 +80,9 @@ class KeyCalls(AutoCommit):
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> tuple[bool, bytes | None]:
-        _refuse_ttl(ttl)
+        _reject_ttl(ttl)
         if not self._atomic:
-            raise refusal("atomic")
+            raise unsupported_call_error("atomic")
         checked_pairs({key: value})
         checked_pairs({key: b"" if expected is None else expected})
 
@@ -195,6 +195,6 @@ def _pairs(rows: Iterable[Stored]) -> list[Pair]:
     return [(row.key, row.value) for row in rows]
 
 
-def _refuse_ttl(ttl: int | None) -> None:
+def _reject_ttl(ttl: int | None) -> None:
     if ttl:
-        raise refusal("ttl in sql")
+        raise unsupported_call_error("ttl in sql")

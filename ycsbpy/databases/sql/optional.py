@@ -49,13 +49,13 @@ class OptionalQueries:
             try:
                 return await query(connection)
             except Exception as error:
-                if (refusal := self._dialect.refusal(error)) is None:
+                if (rejection := self._dialect.classify_error(error)) is None:
                     raise
-            if refusal.error not in (NO_TABLE, NOT_ALLOWED):  # after a panic, TiDB sends an error and then closes
+            if rejection.error not in (NO_TABLE, NOT_ALLOWED):  # after a panic, TiDB sends an error and then closes
                 with suppress(Exception):
                     await connection.leave()
                 connection.abort()
-            return refusal
+            return rejection
 
         try:
             with reading_the_leader():

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
 from ycsbpy.databases.sql.statements.parsing import POSTGRES, Effect, parse
-from ycsbpy.drivers.access import ended_by, refusal
+from ycsbpy.drivers.access import ended_by, unsupported_call_error
 from ycsbpy.drivers.sessions import StatementError
 
 if TYPE_CHECKING:
@@ -32,12 +32,12 @@ class ExpectingTransaction(SqlTransaction):
         self._needs_savepoints = self.sessions.dialect.syntax is POSTGRES
         self._turn = asyncio.Lock()
         self._must_recover = False
-        self._refusal: StatementError | None = None
+        self._last_expected_error: StatementError | None = None
         """The most recent expected error."""
 
     def sql(self, text: str, values: Sequence[object] = ()) -> Any:
-        if self._refusal is not None and self._refusal.ends_transaction:
-            raise ended_by(self._refusal)
+        if self._last_expected_error is not None and self._last_expected_error.ends_transaction:
+            raise ended_by(self._last_expected_error)
         self._ensure_begun()
         if text not in self.sessions.known:  # now, while the user's line is on the stack
             self.sessions.statement(text)
@@ -48,7 +48,7 @@ class ExpectingTransaction(SqlTransaction):
         async with self._turn:
             await self._recover()
             if self.has_ended:
-                raise refusal("ended")
+                raise unsupported_call_error("ended")
             if self._needs_savepoints and can_be_undone:
                 self._steer("SAVEPOINT ycsbpy")  # nobody waits for it; if it fails, so does the statement
             try:
@@ -56,7 +56,7 @@ class ExpectingTransaction(SqlTransaction):
             except StatementError as error:
                 if self._is_expected(error):
                     error.ends_transaction = error.is_conflict or not can_be_undone
-                    self._refusal, self._must_recover = error, not error.ends_transaction
+                    self._last_expected_error, self._must_recover = error, not error.ends_transaction
                 raise
 
     async def _recover(self) -> None:
@@ -78,7 +78,7 @@ class ExpectingTransaction(SqlTransaction):
         """
         self.has_ended = True
         try:
-            if self._refusal is not None:
+            if self._last_expected_error is not None:
                 async with self._turn:
                     pass
         finally:

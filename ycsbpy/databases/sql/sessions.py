@@ -19,7 +19,7 @@ from ycsbpy.databases.sql.statements.mysql_literals import CHARACTER_SETS, check
 from ycsbpy.databases.sql.statements.parsing import Effect, cache_size_for, parse
 from ycsbpy.databases.sql.statements.preparation import Preparation
 from ycsbpy.databases.sql.statements.session_changes import changes_session, restarts_transaction
-from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, refusal
+from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import (
     CANNOT_WRITE,
@@ -76,19 +76,19 @@ class _SingleUse(Pool["SqlChannel"]):
 
 
 class SqlSessions(Sessions):
-    merges_inserts = survives_refusals = True
+    merges_inserts = continues_after_errors = True
 
     def __init__(
         self,
         dialect: Dialect,
         pool: Pool[SqlChannel],
         batch_transaction_class: type[SqlTransaction],
-        for_refusals: Callable[[SqlSession, str, Callable[[StatementError], object]], SqlTransaction],
+        recoverable_transaction_class: Callable[[SqlSession, str, Callable[[StatementError], object]], SqlTransaction],
         for_scripts: type[SqlSession],
         key_calls: Callable[[SqlSession], Access],
         parameter_types: dict[str, ParameterTypes],
     ) -> None:
-        self.for_refusals, self.for_scripts = for_refusals, for_scripts
+        self.recoverable_transaction_class, self.for_scripts = recoverable_transaction_class, for_scripts
         self.dialect, self.pool, self.batch_transaction_class, self.key_calls = (
             dialect,
             pool,
@@ -310,7 +310,7 @@ class SqlTransaction(TransactionSender, SqlSession):
 
     def _key_calls(self) -> Access:
         if self.has_ended:
-            raise refusal("ended")
+            raise unsupported_call_error("ended")
         if self._on_keys is None:
             single_calls = self._outer._key_calls()
             if self._has_begun:
@@ -325,7 +325,7 @@ class SqlTransaction(TransactionSender, SqlSession):
 
     def _begin_statements(self) -> Sequence[str]:
         if self.has_ended:
-            raise refusal("ended")
+            raise unsupported_call_error("ended")
         if self._on_keys is not None:
             raise NotSupportedError(_MIXED)
         if self.isolation not in ISOLATION_LEVELS:
@@ -337,7 +337,7 @@ class SqlTransaction(TransactionSender, SqlSession):
 
     async def _commit_without_statements(self) -> None:
         if self.has_ended:
-            raise refusal("ended")
+            raise unsupported_call_error("ended")
         self.has_ended = True
         if self._on_keys is not None:
             await self._on_keys.commit()

@@ -175,9 +175,9 @@ def store_failure(text: str) -> Failure:
 def key_failure(error: kvrpcpb.KeyError) -> Failure:
     """Classify a transaction's ``KeyError``. A request that received one had no effect."""
     text = error.retryable or error.abort
-    refusal = store_failure(error.abort)
-    if refusal.proof is Proof.REQUEST_REFUSED:
-        return refusal
+    rejection = store_failure(error.abort)
+    if rejection.proof is Proof.REQUEST_REFUSED:
+        return rejection
     if error.HasField("conflict"):
         detail = text or "another transaction has changed the same record"
         return Failure(WRITE_CONFLICT, Proof.ATTEMPT_DEAD, detail)

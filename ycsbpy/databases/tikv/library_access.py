@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from ycsbpy.databases.tikv.errors import Failure, Proof, failed
 from ycsbpy.databases.tikv.region_calls import CallFailed
-from ycsbpy.drivers.access import CONFLICTS, Access, AccessError, AutoCommit, Pair, Transaction, refusal
+from ycsbpy.drivers.access import CONFLICTS, Access, AccessError, AutoCommit, Pair, Transaction, unsupported_call_error
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.ops import Outcome
 
@@ -128,13 +128,13 @@ class RawAccess(Access):
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> tuple[bool, bytes | None]:
         if not self._atomic:
-            raise refusal("atomic")
+            raise unsupported_call_error("atomic")
         whole = self._table.prefix + key
         swap = self._library.compare_and_swap(whole, expected, _require_bytes(value), self._deadline(), ttl=ttl)
         return await _await_result(swap, write=True)
 
     def begin(self, *, pessimistic: bool = False) -> Transaction:
-        raise refusal("begin")
+        raise unsupported_call_error("begin")
 
 
 class TxnAccess(AutoCommit):
@@ -183,7 +183,7 @@ class _Transaction(Transaction):
     async def _turn(self) -> AsyncIterator[LibraryTransaction]:
         async with self._lock:
             if self._has_ended:
-                raise refusal("ended")
+                raise unsupported_call_error("ended")
             try:
                 self._inner = self._inner or await self._access.begin_in_library(
                     is_pessimistic=self._is_pessimistic, is_latest=self._is_latest
@@ -218,7 +218,7 @@ class _Transaction(Transaction):
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         if ttl:
-            raise refusal("ttl")
+            raise unsupported_call_error("ttl")
         async with self._turn() as inner:
             for key, value in pairs.items():
                 await _await_if_needed(inner.put(self._table.prefix + key, _require_bytes(value)))

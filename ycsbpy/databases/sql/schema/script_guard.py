@@ -59,7 +59,7 @@ class ScriptGuard(Guard):
         """The parser for statements outside scripts, which share a connection and its settings."""
         self._routines: dict[str, Sequence[str]] = {}
         self._owned_before: list[DatabaseObject] = []
-        self._refused_creations: list[Mention] = []
+        self._failed_creates: list[Mention] = []
         self._skipped_settings: set[str] = set()
         self._has_run_code = False
         qualified = (parts for parts in map(name_parts, rights.names) if len(parts) > 1)
@@ -83,21 +83,21 @@ class ScriptGuard(Guard):
         is_strict = is_script and purpose is not Purpose.BEFORE_DROP
         for statement in statements:
             if reason := (is_script and statement.objection) or self._way_out(statement, is_strict=is_strict):
-                raise _refusal(statement, f"{reason}; take that statement out", is_script=is_script)
+                raise _rejection_error(statement, f"{reason}; take that statement out", is_script=is_script)
         mentions = [mention for each in statements for mention in mentions_of(each)]
         found = await self._ledger.look_up([each for each in mentions if self._needs_lookup(each, is_script=is_script)])
         if purpose is Purpose.BEFORE_DROP:
             return [each for each in statements if await self._is_needed_before_drop(each, found)]
         for statement in statements:
             if reason := await self._mixes_owners(statement) or await self._hidden_rename(statement):
-                raise _refusal(statement, reason + self.rights.advice, is_script=is_script)
+                raise _rejection_error(statement, reason + self.rights.advice, is_script=is_script)
         may_remove_any = purpose is Purpose.BEFORE_RUN and not is_script
         await self._record_colliding_tables(mentions, found)
         for statement in statements:
             if reason := "" if may_remove_any else await self._harm(statement, found, is_strict=is_strict):
                 reason += "; take that statement out, or drop the object yourself if nobody needs it"
             if reason := reason or await self._mistaken_write(self._writes_of(statement)):
-                raise _refusal(statement, reason + self.rights.advice, is_script=is_script)
+                raise _rejection_error(statement, reason + self.rights.advice, is_script=is_script)
         await self._record_planned_objects(mentions)
         return [each for each in statements if may_remove_any or not self._skip_replication(each)]
 
@@ -182,7 +182,7 @@ class ScriptGuard(Guard):
     async def _record_colliding_tables(self, mentions: Sequence[Mention], found: Sequence[DatabaseObject]) -> None:
         """Record the user's existing tables that the scenario tries to create, with ``IF NOT EXISTS`` or by catching
         the error."""
-        ledger, refused = self._ledger, self._refused_creations
+        ledger, refused = self._ledger, self._failed_creates
         found = [*found, *await ledger.look_up(refused)]
         for mention in (*refused, *(each for each in mentions if each.action.verb is Verb.MAY_CREATE)):
             if mention.action.family != "table":
@@ -345,7 +345,7 @@ class ScriptGuard(Guard):
         """
         if is_certain and not statement.runs_code:
             self.rights.sent.discard(_checksum(statement))
-            self._refused_creations += mentions_of(statement, CREATING)
+            self._failed_creates += mentions_of(statement, CREATING)
         else:
             looked_up = [each for each in mentions_of(statement) if self._needs_lookup(each, is_script=is_script)]
             self._ledger.record(looked_up, is_certain=False)
@@ -400,7 +400,7 @@ class ScriptGuard(Guard):
             return False
         if (owner := ledger.owner_of(table)) is not None:
             return owner in (Owner.NEW, Owner.SCENARIO)
-        if ledger.has_altered_users_table or any(ledger.may_mean(each, table) for each in self._refused_creations):
+        if ledger.has_altered_users_table or any(ledger.may_mean(each, table) for each in self._failed_creates):
             return False
         return self._has_run_code or not has_failed
 
@@ -420,6 +420,6 @@ def _checksum(statement: Statement) -> str:
     return hashlib.sha256(" ".join(statement.step.text.split()).encode()).hexdigest()[:10]
 
 
-def _refusal(statement: Statement, reason: str, *, is_script: bool) -> ScriptRefusedError:
+def _rejection_error(statement: Statement, reason: str, *, is_script: bool) -> ScriptRefusedError:
     subject = f"nothing of the script was sent, because its line {statement.step.line}" if is_script else "a statement"
     return ScriptRefusedError(printable(f"{subject} {reason}", 600))

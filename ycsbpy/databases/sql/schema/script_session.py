@@ -12,7 +12,7 @@ from ycsbpy._native.channels import Rows, SqlStatement
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.schema.actions import Verb
 from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
-from ycsbpy.databases.sql.statements.parsing import Effect, refuse_unsupported
+from ycsbpy.databases.sql.statements.parsing import Effect, reject_unsupported_sql
 from ycsbpy.databases.sql.statements.scripts import Step, split_script
 from ycsbpy.databases.sql.statements.session_changes import changes_session
 from ycsbpy.drivers.own_tables import GUARD
@@ -72,7 +72,7 @@ class ScriptSession(SqlSession):
         if self._channel is not None and self._channel.is_in_transaction:
             raise UsageError("db.sql: a script has a connection of its own; write BEGIN and COMMIT into the script")
         for step in steps:
-            refuse_unsupported(step.text, syntax)
+            reject_unsupported_sql(step.text, syntax)
         if steps and all(changes_session(step.text, syntax) for step in steps):  # they are meant for other statements
             self.sessions.first_setting = self.sessions.first_setting or steps[0].text
         return self._run(steps, _guard())

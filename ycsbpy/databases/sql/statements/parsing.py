@@ -28,7 +28,7 @@ __all__ = [
     "calls_procedure",
     "find_placeholders",
     "parse",
-    "refuse_unsupported",
+    "reject_unsupported_sql",
     "split_pieces",
 ]
 
@@ -127,7 +127,7 @@ def parse(text: str, syntax: Syntax) -> Parsed:
 
 
 def _parse(text: str, syntax: Syntax) -> Parsed:
-    refuse_unsupported(text, syntax)
+    reject_unsupported_sql(text, syntax)
     tokens = list(syntax.tokens.finditer(text))
     words = [token["word"].lower() for token in tokens if token["word"]]
     effect = _effect(words)
@@ -230,7 +230,7 @@ def _width(names: Sequence[str], last: int) -> int:
     return 1 + sum(names[at] == "," and _opening(names, at) == opening for at in range(opening, last))
 
 
-def refuse_unsupported(text: str, syntax: Syntax) -> None:
+def reject_unsupported_sql(text: str, syntax: Syntax) -> None:
     """Raise an error for SQL that contains a zero byte, or that streams data to or from the client, such as ``COPY …
     FROM STDIN``."""
     if "\0" in text:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import SqlStatement
-from ycsbpy.databases.sql.statements.parsing import PlaceholderContext, find_placeholders, parse, refuse_unsupported
+from ycsbpy.databases.sql.statements.parsing import PlaceholderContext, find_placeholders, parse, reject_unsupported_sql
 from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
 from ycsbpy.databases.sql.statements.scripts import split_script
 from ycsbpy.databases.sql.statements.shapes import Shapes
@@ -26,7 +26,7 @@ def check_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str]
     """Validate a ``db.sql`` call without a server, for a dry run. For a script, return its statements."""
     if not values and (steps := split_script(text, syntax)) is not None:
         for step in steps:
-            refuse_unsupported(step.text, syntax)
+            reject_unsupported_sql(step.text, syntax)
         return [step.text for step in steps]
     placeholders = len(set(parse(text, syntax).order))
     if placeholders != len(values):
