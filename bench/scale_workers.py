@@ -27,7 +27,7 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import make_config
 from ycsbpy.fleet.counts import pack_series, with_total
-from ycsbpy.fleet.crew import WorkerPool, _share_of
+from ycsbpy.fleet.crew import WorkerPool, _plan_for_shard
 from ycsbpy.fleet.live import Live
 from ycsbpy.fleet.member import Link
 from ycsbpy.fleet.messages import ExactWindow, Tick
@@ -142,7 +142,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
         if second % 1000 == 0 and job.journal._saving is not None:  # in a real run, its thread has time
             job.journal._saving.result()
     for member in crew._workers:
-        summary = _share_of(plan, member.shard).summary(_counts_of_worker(seconds))
+        summary = _plan_for_shard(plan, member.shard).summary(_counts_of_worker(seconds))
         member.document = job.document([summary], cluster={"pd": "simulated"})
 
     began_s, began_cpu_s = time.monotonic(), time.process_time()

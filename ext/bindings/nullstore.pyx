@@ -24,7 +24,7 @@ cdef extern from "tikv/nullstore/null_stores.hpp" namespace "ycsbpy::nullstore" 
     cdef cppclass Delay:
         int64_t floor_ns
         int64_t mean_ns
-        double rare_share
+        double spike_probability
         int64_t rare_ns
         size_t workers
 
@@ -45,7 +45,7 @@ cdef class NullStores:
         self, size_t stores, bytes value not None, uint64_t drop_after=0, delay=(0, 0, 0.0, 0), size_t workers=0
     ):
         cdef Delay law
-        law.floor_ns, law.mean_ns, law.rare_share, law.rare_ns = delay
+        law.floor_ns, law.mean_ns, law.spike_probability, law.rare_ns = delay
         law.workers = workers
         self._stores = make_unique[CxxNullStores](stores, <string> value, drop_after, law)
 

@@ -205,7 +205,7 @@ def _command(name: str, job: Job | UsageError) -> str:
 def _operations(plan: Explanation) -> list[str]:
     if not plan.drawn:
         return []
-    mix = ", ".join(f"{kind.lower().replace('_', '-')} {share:.1%}" for kind, share in plan.mix.items())
+    mix = ", ".join(f"{kind.lower().replace('_', '-')} {fraction:.1%}" for kind, fraction in plan.mix.items())
     lines = [f"mix      {mix} (of {plan.drawn:,} drawn)"]
     if plan.keys_drawn:
         lines.append(

@@ -22,7 +22,7 @@ from ycsbpy.cli.options import (
     workers_option,
 )
 from ycsbpy.cli.progress import ProgressLine, loading
-from ycsbpy.cli.share_flags import SHARE
+from ycsbpy.cli.share_flags import FRACTION_TYPE
 from ycsbpy.cli.signals import stopped_by_sigterm
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.tls import tls_options
@@ -100,7 +100,7 @@ def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFi
 )
 @click.option(
     "--tolerance",
-    type=SHARE,
+    type=FRACTION_TYPE,
     metavar="SHARE",
     help="Largest allowed difference of Region counts, as a share of their mean, such as 10%.",
 )

@@ -14,7 +14,7 @@ import click
 from ycsbpy.cli.echo import fitted, notify
 from ycsbpy.cli.options import FILE, playground_options, report_option
 from ycsbpy.cli.progress import ProgressLine, loading
-from ycsbpy.cli.share_flags import SHARE
+from ycsbpy.cli.share_flags import FRACTION_TYPE
 from ycsbpy.cli.signals import stopped_by_sigterm
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.top_screen import board
@@ -61,7 +61,7 @@ POSITIVE = click.IntRange(1)
     "--threads", type=POSITIVE, default=16, show_default=True, metavar="N", help="Number of concurrent clients."
 )
 @click.option("--conncount", type=POSITIVE, default=16, show_default=True, metavar="N", help="Connections per store.")
-@click.option("--tolerance", type=SHARE, metavar="SHARE",
+@click.option("--tolerance", type=FRACTION_TYPE, metavar="SHARE",
               help="Largest allowed difference of Region counts, as a share of their mean. [default: what PD "
                    "tolerates]")  # fmt: skip
 @click.option("--timeout", type=TimeRange(1), default=600.0, show_default=True,

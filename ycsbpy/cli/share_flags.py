@@ -7,10 +7,10 @@ from typing import Any
 
 import click
 
-__all__ = ["SHARE"]
+__all__ = ["FRACTION_TYPE"]
 
 
-class _Share(click.FloatRange):
+class _FractionType(click.FloatRange):
     """A fraction such as ``0.1`` or ``10%``."""
 
     name = "share"
@@ -28,4 +28,4 @@ class _Share(click.FloatRange):
         return super().convert(number, param, ctx)
 
 
-SHARE = _Share(min=0)
+FRACTION_TYPE = _FractionType(min=0)

@@ -155,9 +155,9 @@ def probe_pd(endpoints: Sequence[str], timeout_s: float, tls: TlsFiles | None = 
     deadline = time.monotonic() + timeout_s
     problems: list[ClusterError] = []
     for index, endpoint in enumerate(endpoints):
-        share = (deadline - time.monotonic()) / (len(endpoints) - index)
+        budget_s = (deadline - time.monotonic()) / (len(endpoints) - index)
         try:
-            return _query_pd(endpoint, max(0.05, share), tls)
+            return _query_pd(endpoint, max(0.05, budget_s), tls)
         except ClusterError as error:
             problems.append(error)
     kind = _NotReadyError if any(isinstance(error, _NotReadyError) for error in problems) else ClusterError

@@ -408,9 +408,9 @@ class RateSearch:
         for slo in self._slos:
             if not slo.late(summary.series).total:
                 raise UsageError(slo.judge(summary).text)
-        shares = [slo.allowed or 0.0 for slo in self._slos]
+        fractions = [slo.allowed or 0.0 for slo in self._slos]
         first_rate = float(f"{summary.throughput / 10:.2g}")
-        search = CapacitySearch(shares, first_rate, seconds=self._seconds, max_rate=self._max_rate or math.inf)
+        search = CapacitySearch(fractions, first_rate, seconds=self._seconds, max_rate=self._max_rate or math.inf)
         limit, client_rate = Limit.CLUSTER, 0.0
         while limit is Limit.CLUSTER and (step := search.next_step()) is not None:
             counter = _StepCounter(step, search, self._slos)

@@ -56,7 +56,7 @@ _SPARE = 10_000
 """The number of extra operations to read ahead, because timestamps may be out of order."""
 _SAMPLE = 50_000
 """The number of operations validated up front when a trace is streamed during the run."""
-_FEW_WAITS, _WAITING_SHARE = 100, 0.1
+_FEW_WAITS, _KEY_WAIT_WARNING_FRACTION = 100, 0.1
 _PROGRESS_INTERVAL_S = 2.0
 
 
@@ -246,7 +246,7 @@ async def _run_replay(
     summary = await run_here(replace(order, plan=replace(plan, recorded=times)))
     ended, problems = summary.accounting, list(summary.problems)
     waits = min(workload.key_order.waits, ended.done)
-    if waits > _WAITING_SHARE * ended.done:
+    if waits > _KEY_WAIT_WARNING_FRACTION * ended.done:
         waited = f"{waits:,} of {ended.done:,} operations waited for an earlier one on their key"
         missed = next((problem for problem in problems if problem.kind == Kind.TARGET_MISSED), None)
         has_cause = client_is_limit(summary) or total_stall_ns(summary)

@@ -135,7 +135,7 @@ def _verified(
     config = config.with_value("operationcount", str(count), "verify data")
     job = Job.of("run", database, config, driver=driver, workload=workload)
     job = replace(job, existing_data=True, left_out=left_out, inputs=tuple(named("the log of writes", *logs)))
-    document, count = do(job), job.settings.shard.share(count)
+    document, count = do(job), job.settings.shard.local_count(count)
     if workload is None or workload.strict_data is None:
         text = _data_line(document, count) if document.phases and not document.phases[-1].stopped_by else ""
         return Verification(text, count, _error_of(count_records, document, count))

@@ -67,7 +67,7 @@ def _count(
     )
 
 
-def _share(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _BOTH) -> Property:
+def _fraction_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _BOTH) -> Property:
     return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS, tools, minimum=0, maximum=1)
 
 
@@ -391,8 +391,8 @@ _OPERATION_PROPERTIES = (
         "Whether an update overwrites the whole record without reading it first.",
         _OPERATIONS,
     ),
-    _share("hotspotdatafraction", "0.2", "hotspot: share of the records that are hot."),
-    _share("hotspotopnfraction", "0.8", "hotspot: share of the operations that go to the hot set."),
+    _fraction_property("hotspotdatafraction", "0.2", "hotspot: share of the records that are hot."),
+    _fraction_property("hotspotopnfraction", "0.8", "hotspot: share of the operations that go to the hot set."),
     Property(
         "exponential.percentile",
         Kind.FLOAT,
@@ -404,7 +404,9 @@ _OPERATION_PROPERTIES = (
         minimum=0,
         maximum=100,
     ),
-    _share("exponential.frac", "0.8571428571", "exponential: size of that newest part, as a share of the table."),
+    _fraction_property(
+        "exponential.frac", "0.8571428571", "exponential: size of that newest part, as a share of the table."
+    ),
     Property(
         "minscanlength",
         Kind.INT,

@@ -634,12 +634,14 @@ def _check_row_size(config: Config, max_field_length: int) -> None:
 
 
 def _mix_warnings(config: Config) -> list[str]:
-    shares = {name: config.number(name) for name in PROPORTIONS}
-    total = sum(shares.values())
+    fractions = {name: config.number(name) for name in PROPORTIONS}
+    total = sum(fractions.values())
     if abs(total - 1) <= 1e-6:
         return []
-    mix = ", ".join(f"{name.removesuffix('proportion')} {share / total:.1%}" for name, share in shares.items() if share)
-    by_default = [name for name in shares if shares[name] and not config.was_set(name)]
+    mix = ", ".join(
+        f"{name.removesuffix('proportion')} {fraction / total:.1%}" for name, fraction in fractions.items() if fraction
+    )
+    by_default = [name for name in fractions if fractions[name] and not config.was_set(name)]
     hint = f" ({', '.join(_value_and_origin(config, name) for name in by_default)})" if by_default else ""
     return [f"proportions sum to {total:.6g}{hint} and are scaled to 1: {mix}"]
 

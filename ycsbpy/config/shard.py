@@ -39,7 +39,7 @@ class Shard:
     def is_whole(self) -> bool:
         return self.count == 1
 
-    def share(self, total: int) -> int:
+    def local_count(self, total: int) -> int:
         """Return how many of the first ``total`` operations belong to this shard."""
         return (total - self.index + self.count - 1) // self.count
 

@@ -56,7 +56,7 @@ def round_trips(run: PhaseMetrics, calls: Sequence[Call]) -> Blame | None:
         together = [each for each in run.calls if each.operation == call.operation]
         if all_calls < _MANY_CALLS or sum(each.counts.sum_ns for each in together) > _AT_ONCE * call.operation_ns:
             continue
-        if call.per_operation >= _MANY_CALLS and call.share >= _MIN_TIME_FRACTION:
+        if call.per_operation >= _MANY_CALLS and call.time_fraction >= _MIN_TIME_FRACTION:
             sends, ns = f"sends {call.name} {min(call.per_operation, all_calls):,.0f} times", call.ns
             each_ns = call.mean_ns
         elif all_calls >= _MANY_DIFFERENT_CALLS:
@@ -91,7 +91,7 @@ def large_results(run: PhaseMetrics, calls: Sequence[Call], record_bytes: int = 
         written = 0 if run.summary.phase == "load" else counts.bytes_written  # a load sends whole batches
         rows, size = counts.keys_found, max(counts.bytes_read, written)
         has_many_rows = rows >= _MANY_ROWS * call.counts.count
-        if call.share < _MIN_TIME_FRACTION or not (has_many_rows or size >= MANY_BYTES * call.counts.count):
+        if call.time_fraction < _MIN_TIME_FRACTION or not (has_many_rows or size >= MANY_BYTES * call.counts.count):
             continue
         if (rows * _ROW_NS + size * _BYTE_NS) / call.operations < _MIN_TIME_FRACTION * call.fastest_operation_ns:
             continue

@@ -48,7 +48,7 @@ class Call(NamedTuple):
     texts: tuple[str, ...] = ()
 
     @property
-    def share(self) -> float:
+    def time_fraction(self) -> float:
         return self.ns / self.operation_ns
 
     @property
@@ -137,9 +137,9 @@ def subject_of(calls: Sequence[Call], blame: Blame | None, operations: Collectio
     else:
         candidates = (call for call in calls if call.operation in operations or TOTAL in operations)
         call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]
-        if call is None or call.share < _MIN_HEADLINE_FRACTION or NOTES in call.text:  # skip metadata queries
+        if call is None or call.time_fraction < _MIN_HEADLINE_FRACTION or NOTES in call.text:  # skip metadata queries
             return None
     if call.text in ("", OTHER_STATEMENTS):
         return None
-    share, per_operation = round(call.share, 4), round(call.per_operation, 2)
+    share, per_operation = round(call.time_fraction, 4), round(call.per_operation, 2)
     return Subject(call.operation, call.text, call.counts.places, share, per_operation, round(server_share, 4))

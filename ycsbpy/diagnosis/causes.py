@@ -16,9 +16,9 @@ __all__ = [
     "FEWER_WRITERS",
     "MEETING_OR_OTHERS",
     "NOTABLE",
+    "format_time_fraction",
     "misses_in_cache",
     "other_clients",
-    "share_text",
     "slow_disk",
     "suspects",
 ]
@@ -45,10 +45,10 @@ MEETING_OR_OTHERS = suspects(
 )
 
 
-def share_text(time: Time) -> str:
+def format_time_fraction(time: Time) -> str:
     """Format a fraction of latency, such as ``90% of UPDATE's time``."""
     whose = "the" if time.operation == TOTAL else f"{time.operation}'s"
-    return f"{min(1.0, time.share):.0%} of {whose} time"
+    return f"{min(1.0, time.fraction):.0%} of {whose} time"
 
 
 def slow_disk(log: str, sync_ns: float, where: str, time: Time, setting: str = "") -> Finding:
@@ -57,7 +57,7 @@ def slow_disk(log: str, sync_ns: float, where: str, time: Time, setting: str = "
     ``where`` is appended to the sync duration. ``setting`` is the server setting for the log's location.
     """
     takes = f"{duration(sync_ns)} {where}".strip()
-    evidence = f"syncing the {log} takes {takes}, and explains {share_text(time)}"
+    evidence = f"syncing the {log} takes {takes}, and explains {format_time_fraction(time)}"
     advice = f"Put the {log} on a faster disk"
     if setting:
         advice += f" ({setting})"
@@ -67,7 +67,7 @@ def slow_disk(log: str, sync_ns: float, where: str, time: Time, setting: str = "
 def misses_in_cache(title: str, unit: str, missed: float, time: Time | None, setting: str) -> Finding:
     """Build the finding for cache misses. ``missed`` is the miss ratio; ``time`` is ``None`` if misses are not
     timed."""
-    evidence = [] if time is None else [f"reading {unit} from disk explains {share_text(time)}"]
+    evidence = [] if time is None else [f"reading {unit} from disk explains {format_time_fraction(time)}"]
     if missed:
         evidence.append(f"{missed:.0%} of the {unit} are not in the cache")
     advice = f"Raise {setting}, or warm the cache (warmuptime)"

@@ -17,7 +17,7 @@ from ycsbpy.diagnosis.client_waits import with_client_waits, with_parts
 from ycsbpy.diagnosis.metrics import READS, WRITES
 from ycsbpy.measure.call_counts import BEGINNINGS
 from ycsbpy.measure.waits import PART_OF
-from ycsbpy.runner.contention import share_of_lost_attempts
+from ycsbpy.runner.contention import conflict_fraction
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -51,7 +51,7 @@ def _divided(whole: Breakdown, server: ServerMetrics, rest: str) -> Breakdown:
     parts["network"] = min(left_ns, _round_trips(calls, server) * server.round_trip_ns)
     parts[rest] = left_ns - parts["network"]
     # An attempt that ended in a conflict counts entirely as conflict time.
-    lost = share_of_lost_attempts(server.run.summary, whole.operation)
+    lost = conflict_fraction(server.run.summary, whole.operation)
     lost_ns = lost * (whole.of("rest") - parts["lock_waits"])
     kept = {part: ns if part == "lock_waits" else ns * (1 - lost) for part, ns in parts.items()}
     return with_parts(whole, {**kept, "locks": whole.of("locks") + lost_ns, "rest": 0})

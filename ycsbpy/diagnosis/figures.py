@@ -36,12 +36,12 @@ _NOTABLE_OPERATION = 0.05
 class Time(NamedTuple):
     """A component of latency.
 
-    ``ns`` is its mean over all operations. ``operation`` is the type that it affects most, and ``share`` is its
+    ``ns`` is its mean over all operations. ``operation`` is the type that it affects most, and ``fraction`` is its
     fraction of that type's service time.
     """
 
     ns: float
-    share: float
+    fraction: float
     operation: str
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.calls import Blame
-from ycsbpy.diagnosis.causes import MEETING_OR_OTHERS, NOTABLE, share_text, suspects
+from ycsbpy.diagnosis.causes import MEETING_OR_OTHERS, NOTABLE, format_time_fraction, suspects
 from ycsbpy.diagnosis.server_figures import MIN_EVENTS
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import LOCKS, PART_OF, Activity
@@ -134,7 +134,7 @@ def _waits_for_locks(server: ServerMetrics, operation: Breakdown) -> tuple[str, 
     run, kind, holder = server.run, _kind_of_lock(server, operation), server.holder
     time = run.time(lambda each: each.of("lock_waits") if each is operation else 0.0)
     clients, waiting = run.summary.clients, round(time.ns * run.operations / run.summary.elapsed_ns)
-    evidence = f"{share_text(time)} is spent waiting for {_LOCKED[kind]}"
+    evidence = f"{format_time_fraction(time)} is spent waiting for {_LOCKED[kind]}"
     if waiting >= max(2, NOTABLE * clients):
         evidence = f"{min(waiting, clients):,} of {clients:,} clients wait for {_LOCKED[kind]}"
     if holder == Activity.FOREIGN:

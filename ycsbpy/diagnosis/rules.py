@@ -18,9 +18,9 @@ from ycsbpy.diagnosis.causes import (
     FEWER_WRITERS,
     MEETING_OR_OTHERS,
     NOTABLE,
+    format_time_fraction,
     misses_in_cache,
     other_clients,
-    share_text,
     slow_disk,
 )
 from ycsbpy.diagnosis.client_waits import is_builtin_scenario, load_of, scenario_thread_fraction
@@ -157,9 +157,9 @@ def client_cpu(run: PhaseMetrics) -> Finding | None:
 def slow_timestamps(run: PhaseMetrics) -> Finding | None:
     """Detect slow timestamp requests. PD serves them from memory, so they should take no longer than a read."""
     time = run.time_in("timestamps")
-    if time.ns < 2 * _MS or time.share < 2 * NOTABLE or client_is_limit(run.summary):
+    if time.ns < 2 * _MS or time.fraction < 2 * NOTABLE or client_is_limit(run.summary):
         return None
-    evidence = f"an operation waits {duration(time.ns)} for PD, {share_text(time)}"
+    evidence = f"an operation waits {duration(time.ns)} for PD, {format_time_fraction(time)}"
     advice = "Check the CPU of PD's leader and the network to it"
     return Finding("slow_timestamps", "Slow timestamps", evidence, advice, time.ns)
 
@@ -178,11 +178,11 @@ def conflicts(run: PhaseMetrics) -> Finding | None:
     met, failed = conflicts_met(run.summary), failed_by_conflicts(run.summary)
     lost = [each for each in lost_attempts(run.summary) if not run.focus or each.operation in run.focus]
     time = run.time_in("latch", "locks")
-    if time.share < NOTABLE and failed < run.operations / 10 and not lost:
+    if time.fraction < NOTABLE and failed < run.operations / 10 and not lost:
         return None
     keys = _hot_keys(run)
     title = "Conflicts on hot keys" if keys else "Conflicts and latches"
-    evidence = [f"latches, locks and retries take {share_text(time)}"] if time.share >= NOTABLE else []
+    evidence = [f"latches, locks and retries take {format_time_fraction(time)}"] if time.fraction >= NOTABLE else []
     if lost:
         title, evidence = "Contention", [lost[0].text, *evidence]
     elif met:
@@ -287,11 +287,13 @@ def full_pool(run: PhaseMetrics) -> Finding | None:
         full = [store for store in run.stores if _is_full(run, store, name)]
         stores, time = [store.id for store in full], run.time_in(*pool.stages)
         share = run.share_of_time(stores)
-        if time.share * share < NOTABLE:
+        if time.fraction * share < NOTABLE:
             continue
         used, size = max((store.rate(f"cpu.{name}"), pool_size(store, name)) for store in full)
         threads = f" with {counted(size, 'thread')}" if size else ""
-        evidence = f"it uses {used:.1f} cores{threads} on {named(run, stores)}, and takes up to {share_text(time)}"
+        evidence = (
+            f"it uses {used:.1f} cores{threads} on {named(run, stores)}, and takes up to {format_time_fraction(time)}"
+        )
         advice = f"Raise {pool.setting}" if pool.setting else "An embedded store has only one; measure a real TiKV"
         if used < FULL * size:
             advice = f"Its threads also wait for cores or the disk: look for other programs, or raise {pool.setting}"
@@ -304,7 +306,7 @@ def one_stream(run: PhaseMetrics) -> Finding | None:
     """Detect one saturated gRPC thread among idle ones. This happens because one thread serves a whole connection."""
     full = [store for store in run.stores if store.rate("busiest.grpc") >= FULL and not _is_full(run, store, "grpc")]
     stores, time = [store.id for store in full], run.time_in(*POOLS["grpc"].stages)
-    if time.share * run.share_of_time(stores) < NOTABLE:
+    if time.fraction * run.share_of_time(stores) < NOTABLE:
         return None
     worst = max(full, key=lambda store: store.rate("busiest.grpc"))
     evidence = (
@@ -332,7 +334,7 @@ def slow_syncs(run: PhaseMetrics) -> Finding | None:
         sync_ns, where = 0.0 if timed else max(each.of("sync") for each in run.breakdowns), "for an operation"
     time = _waits_for_syncs(run)
     # Without a free core, a thread also waits for one after each sync.
-    if sync_ns < SLOW_SYNC_S * 1e9 or time.share < NOTABLE * (2 if _full_hosts(run) else 1):
+    if sync_ns < SLOW_SYNC_S * 1e9 or time.fraction < NOTABLE * (2 if _full_hosts(run) else 1):
         return None
     finding = slow_disk("Raft log", sync_ns, where, time, "raft-engine.dir")
     return replace(finding, title=finding.title if len(slow) == 1 else "Slow disks", stores=tuple(stores))
@@ -341,7 +343,7 @@ def slow_syncs(run: PhaseMetrics) -> Finding | None:
 def cache_misses(run: PhaseMetrics) -> Finding | None:
     """Detect reads that wait for the disk after block cache misses. Misses served by the page cache cost little."""
     misses, hits = (sum(store.rate(name) for store in run.stores) for name in ("cache_misses", "cache_hits"))
-    of_reads = _share_of_disk(run, run.stores)
+    of_reads = _disk_read_fraction(run, run.stores)
     # Threads that wait for the disk also cause their share of the queue.
     time = run.time(
         lambda each: (
@@ -349,7 +351,7 @@ def cache_misses(run: PhaseMetrics) -> Finding | None:
             * each.of("read", "block_read", "read_queue")
         )
     )
-    if time.share < NOTABLE:
+    if time.fraction < NOTABLE:
         return None
     missed = misses / (misses + hits or 1)
     return misses_in_cache("Block cache misses", "blocks", missed, time, "storage.block-cache.capacity")
@@ -360,7 +362,7 @@ def compaction_debt(run: PhaseMetrics) -> Finding | None:
     growing = [store for store in run.stores if _debt_grows(store)]
     stalled = max((store.rate("stall_us") / 1e6 for store in run.stores), default=0.0)
     time = run.time(lambda each: each.of("throttle") + (each.of("apply", "apply_queue") if stalled > 0.05 else 0.0))
-    evidence = [f"the stores hold writes back for {share_text(time)}"] if time.share >= NOTABLE else []
+    evidence = [f"the stores hold writes back for {format_time_fraction(time)}"] if time.fraction >= NOTABLE else []
     if growing:
         worst = max(growing, key=lambda store: store.points[-1].debt_bytes)
         first, last = worst.figures.get("first_debt", 0.0) / _MIB, worst.points[-1].debt_bytes / _MIB
@@ -404,7 +406,7 @@ def _inherent_load_fraction(run: PhaseMetrics, stores: Sequence[int]) -> float:
 
 def _has_queue(run: PhaseMetrics, servers: float) -> bool:
     """Return whether requests queue at all. A single client can keep a thread busy without ever waiting for it."""
-    return run.in_flight > 2 * servers or run.time_in(*_QUEUES).share >= 2 * NOTABLE
+    return run.in_flight > 2 * servers or run.time_in(*_QUEUES).fraction >= 2 * NOTABLE
 
 
 def _full_hosts(run: PhaseMetrics) -> list[Host]:
@@ -418,7 +420,7 @@ def _is_full(run: PhaseMetrics, store: Store, pool: str) -> bool:
     # By Little's law, the waiting time per second is the mean length of the queue.
     if store.rate(f"{pool}_queue.sum") < 2 * (size or 4) or store.mean_ns(f"{pool}_queue") < _MS:
         return False
-    waits_for_disk = pool == "read" and _share_of_disk(run, [store]) > 0.5
+    waits_for_disk = pool == "read" and _disk_read_fraction(run, [store]) > 0.5
     return not waits_for_disk and not _on_full_host(run, store.id)
 
 
@@ -431,7 +433,7 @@ def overloaded(run: PhaseMetrics) -> tuple[int, float]:
     served, of_time = run.served[busiest], run.share_of_time([busiest])
     is_full = any(_is_full(run, store, pool) for store in run.stores if store.id == busiest for pool in POOLS)
     is_slower = 0 < 1.5 * run.usual_ns(busiest) < served.mean_ns - served.stalled_ns
-    queues = is_slower or run.time_in(*_QUEUES).share >= NOTABLE or _on_full_host(run, busiest)
+    queues = is_slower or run.time_in(*_QUEUES).fraction >= NOTABLE or _on_full_host(run, busiest)
     excess = of_time * (1 - fair / share)
     if not (is_full or (queues and run.in_flight * of_time >= 4)) or served.stalled_ns > served.mean_ns / 2:
         return 0, 0.0
@@ -456,7 +458,7 @@ def _slowness(run: PhaseMetrics, store: int) -> float:
     return run.share_of_time([store]) * excess / max(1.0, served.mean_ns)
 
 
-def _share_of_disk(run: PhaseMetrics, stores: Sequence[Store]) -> float:
+def _disk_read_fraction(run: PhaseMetrics, stores: Sequence[Store]) -> float:
     """Estimate the fraction of read time that is spent loading blocks after cache misses.
 
     RocksDB's mean block read time covers up to a minute, so the readers' off-CPU time is also considered, unless the

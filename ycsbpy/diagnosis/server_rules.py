@@ -75,7 +75,7 @@ _RULES: dict[tuple[str, ...], tuple[Rule, ...]] = {
 """The rules for each group of latency components. The first rule that returns a finding wins."""
 
 
-class _Share(NamedTuple):
+class _ComponentTime(NamedTuple):
     """The total time that one operation type spent in one group of latency components."""
 
     ns: float
@@ -125,66 +125,66 @@ def server_causes(server: ServerMetrics) -> list[Blame]:
         for each in run.breakdowns
         if each.service_ns * each.count >= min(_NOTABLE_OPERATION, 1 / len(run.breakdowns)) * run.all_ns
     ]
-    shares = [one for one in _shares(relevant) if one.is_large]
+    components = [one for one in _component_times(relevant) if one.is_large]
     if not run.has_responses:  # nothing can be tuned, but a lock may be the reason
-        return _explained([one for one in shares if one.parts == _LOCKS and one.operation.of("lock_waits")], server)[
-            -1:
-        ]
-    causes = _explained(shares, server)
+        return _explained(
+            [one for one in components if one.parts == _LOCKS and one.operation.of("lock_waits")], server
+        )[-1:]
+    causes = _explained(components, server)
     if not any(cause.finding.rule == "conflicts" for cause in causes):
         causes += filter(None, [lock_rules.lost_attempts_only(server)])
     if traffic := other_traffic(server):
         causes.append(Blame(traffic))
-    if not causes and shares and shares[0].parts == UNDIVIDED:
-        causes += filter(None, [_by_rules(shares[0], [work_rules.unexplained_time], server)])
+    if not causes and components and components[0].parts == UNDIVIDED:
+        causes += filter(None, [_by_rules(components[0], [work_rules.unexplained_time], server)])
     if not causes or causes[0].finding.rule == SLOW_NETWORK:
         last = None if causes else client_cpu(run) or busy_machine(server)
         causes += map(Blame, filter(None, [last or few_clients(run, knows_writes=server.knows_writes)]))
     return causes
 
 
-def _shares(operations: Iterable[Breakdown]) -> list[_Share]:
+def _component_times(operations: Iterable[Breakdown]) -> list[_ComponentTime]:
     """Return the time of each operation type in each group of latency components, largest first."""
-    shares = (_Share(each.of(*parts) * each.count, each, parts) for each in operations for parts in _RULES)
-    return sorted(shares, key=lambda share: -share.ns)
+    components = (_ComponentTime(each.of(*parts) * each.count, each, parts) for each in operations for parts in _RULES)
+    return sorted(components, key=lambda component: -component.ns)
 
 
-def _explained(shares: Sequence[_Share], server: ServerMetrics) -> list[Blame]:
+def _explained(components: Sequence[_ComponentTime], server: ServerMetrics) -> list[Blame]:
     """Return the cause of the largest latency component that a rule can explain.
 
     The search continues after finding a saturated client, which may only be a symptom of a busy machine.
     """
     causes: list[Blame] = []
-    for share in shares:
-        cause = _by_rules(share, _RULES[share.parts], server)
+    for component in components:
+        cause = _by_rules(component, _RULES[component.parts], server)
         if cause is not None and cause.finding.rule != "client_cpu":
-            found = [*_cause_of_locks(share, server), cause] if share.parts == _LOCKS else [cause]
-            is_largest_part = share.operation.of(*share.parts) >= share.operation.of(*IN_CLIENT)
+            found = [*_cause_of_locks(component, server), cause] if component.parts == _LOCKS else [cause]
+            is_largest_part = component.operation.of(*component.parts) >= component.operation.of(*IN_CLIENT)
             return [*found, *causes] if is_largest_part else [*causes, *found]
         causes = causes or [*filter(None, [cause])]
     return causes
 
 
-def _by_rules(share: _Share, rules: Sequence[Rule], server: ServerMetrics) -> Blame | None:
-    cause = next(filter(None, (rule(server, share.operation) for rule in rules)), None)
+def _by_rules(component: _ComponentTime, rules: Sequence[Rule], server: ServerMetrics) -> Blame | None:
+    cause = next(filter(None, (rule(server, component.operation) for rule in rules)), None)
     if cause is None:
         return None
-    finding = replace(cause.finding, explains_ns=share.ns / server.run.operations)
-    return cause._replace(finding=finding, operation=share.operation.operation)
+    finding = replace(cause.finding, explains_ns=component.ns / server.run.operations)
+    return cause._replace(finding=finding, operation=component.operation.operation)
 
 
-def _cause_of_locks(locks: _Share, server: ServerMetrics) -> list[Blame]:
+def _cause_of_locks(locks: _ComponentTime, server: ServerMetrics) -> list[Blame]:
     """Find out why locks are held so long, by diagnosing the largest other latency component of their holders."""
     holder = server.holder
     if not lock_rules.may_follow_from_calls(server, locks.operation):
         return []
-    shares = [share for share in _shares(server.run.breakdowns) if share.parts != _LOCKS]
+    components = [component for component in _component_times(server.run.breakdowns) if component.parts != _LOCKS]
     if holder in PART_OF:
         part = "tidb" if server.counters.is_tidb else PART_OF[holder]
-        shares = [share for share in shares if part in share.parts]
+        components = [component for component in components if part in component.parts]
     else:
-        shares = [share for share in shares if share.operation is locks.operation]
-    largest = shares[0]
+        components = [component for component in components if component.operation is locks.operation]
+    largest = components[0]
     if largest.parts in (IN_CLIENT, UNDIVIDED):  # on a busy machine, these hide the work of a server
         cause = _by_rules(largest, [work_rules.scans], server)
     else:

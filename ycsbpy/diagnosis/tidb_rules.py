@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis import rules
 from ycsbpy.diagnosis.calls import Blame
-from ycsbpy.diagnosis.causes import NOTABLE, share_text, suspects
+from ycsbpy.diagnosis.causes import NOTABLE, format_time_fraction, suspects
 from ycsbpy.diagnosis.metrics import READS
 from ycsbpy.diagnosis.server_figures import MIN_EVENTS
 from ycsbpy.diagnosis.work_rules import is_slow, rows_per_call
@@ -71,25 +71,25 @@ def slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Blame | None
     each_ns = waited_s * NS_PER_SECOND / (counters.of("all_timestamps") or counters.of("timestamps") or math.inf)
     fastest_ns = min(call.fastest_operation_ns for call in server.calls_of(operation))
     may_be_hidden = fastest_ns >= each_ns / 2 and min(each_ns, operation.of("tidb")) >= operation.service_ns / 2
-    if each_ns < _SLOW_TIMESTAMP_NS * _doubt(server) or (time.share < NOTABLE / 2 and not may_be_hidden):
+    if each_ns < _SLOW_TIMESTAMP_NS * _doubt(server) or (time.fraction < NOTABLE / 2 and not may_be_hidden):
         return None
     evidence = f"TiDB waits {duration(each_ns)} for a timestamp from PD"
-    if time.share >= NOTABLE / 2:
-        evidence += f", which explains {share_text(time)}"
+    if time.fraction >= NOTABLE / 2:
+        evidence += f", which explains {format_time_fraction(time)}"
     advice = "Check the CPU of PD's leader, the network to it, and whether TiDB lacks cores"
     return Blame(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
 
 
 def quota(server: ServerMetrics, operation: Breakdown) -> Blame:
     """Report that TiDB throttles statements because their resource group has used up its request units."""
-    evidence = f"{share_text(_time(server, operation, 'quota'))} is spent waiting for request units"
+    evidence = f"{format_time_fraction(_time(server, operation, 'quota'))} is spent waiting for request units"
     advice = "Raise RU_PER_SEC of the user's resource group, or read the result as what that group allows"
     return Blame(Finding("resource_group", "Resource group", evidence, advice))
 
 
 def retries(server: ServerMetrics, operation: Breakdown) -> Blame:
     """Report the time that TiDB spends backing off before it retries store requests."""
-    evidence = f"{share_text(_time(server, operation, 'retries'))} is spent in TiDB's backoff between retries"
+    evidence = f"{format_time_fraction(_time(server, operation, 'retries'))} is spent in TiDB's backoff between retries"
     causes = "a store is down or busy", "Regions split or move", "reads meet the locks of long transactions"
     return Blame(Finding("retries", "Retries", evidence, suspects(*causes, test="See BACKOFF_TYPES in the slow log")))
 
@@ -125,9 +125,9 @@ def _slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding | None
     commits = counters.of("commits")
     each_ns = sum(counters.by_name("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
     is_small = counters.of("written_keys") <= _FEW_KEYS * commits
-    if time.share < NOTABLE or not is_small or each_ns < _SLOW_COMMIT_NS * _doubt(server):
+    if time.fraction < NOTABLE or not is_small or each_ns < _SLOW_COMMIT_NS * _doubt(server):
         return None
-    evidence = f"a commit waits {duration(each_ns)} for them, which explains {share_text(time)}"
+    evidence = f"a commit waits {duration(each_ns)} for them, which explains {format_time_fraction(time)}"
     test = "The stores' metrics show which" if server.run.stores else "--pd shows which"
     advice = suspects("slow disks", "one slow store", "a hot Region", "too little CPU", test=test)
     return Finding(SLOW_STORES, "Slow stores", evidence, advice, time.ns)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.calls import Blame
-from ycsbpy.diagnosis.causes import NOTABLE, misses_in_cache, share_text, slow_disk, suspects
+from ycsbpy.diagnosis.causes import NOTABLE, format_time_fraction, misses_in_cache, slow_disk, suspects
 from ycsbpy.diagnosis.server_time import timed_sync_ns
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import LOCKS, NAMES, Activity
@@ -31,7 +31,7 @@ _COLD_PAGES = 500
 def _time(server: ServerMetrics, operation: Breakdown, part: str) -> Time:
     """Return one component of an operation's latency, plus its lock waits if the holders were mostly in that
     component."""
-    parts = (part, "lock_waits") if server.waits.share_of_holders_in(part) >= _MOSTLY else (part,)
+    parts = (part, "lock_waits") if server.waits.lock_holder_fraction(part) >= _MOSTLY else (part,)
     return server.run.time(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
@@ -59,7 +59,7 @@ def slow_syncs(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     wait_ns = _for_a_commit_ns(server, operation, "log")
     if wait_ns < 2 * server.slow_sync_ns + 4 * sync_ns:
         return None
-    evidence = f"a commit waits {duration(wait_ns)} for the log, which explains {share_text(time)}"
+    evidence = f"a commit waits {duration(wait_ns)} for the log, which explains {format_time_fraction(time)}"
     if sync_ns:
         advice = suspects("a delay for group commits", "a second log", test="The log's own syncs are quick")
         return Blame(Finding("slow_commits", "Slow commits", evidence, advice))
@@ -73,7 +73,7 @@ def slow_replicas(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     if wait_ns < 2 * server.slow_sync_ns:  # a replica has to receive the write, and to sync it
         return None
     whom = "a replica" if server.setup.copies > 1 else "a replica or the log"
-    share = share_text(_time(server, operation, "replicas"))
+    share = format_time_fraction(_time(server, operation, "replicas"))
     evidence = f"a commit waits {duration(wait_ns)} for {whom}, which explains {share}"
     advice = "Check the replicas' disks and the network to them, or wait for fewer replicas"
     return Blame(Finding("slow_replicas", "Slow replica", evidence, advice))
@@ -105,9 +105,9 @@ def _missed(server: ServerMetrics) -> float:
 def inner_locks(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     """Detect contention on the server's latches. Skipped on a saturated machine, where holders simply lack CPU."""
     time = _time(server, operation, "queues")
-    if not server.waits.samples or time.share < _MOSTLY or server.is_machine_full:
+    if not server.waits.samples or time.fraction < _MOSTLY or server.is_machine_full:
         return None
-    evidence = f"{share_text(time)} is spent waiting for {NAMES[Activity.LATCH]}"
+    evidence = f"{format_time_fraction(time)} is spent waiting for {NAMES[Activity.LATCH]}"
     return Blame(Finding("inner_locks", "Crowded server", evidence, "Use fewer clients"))
 
 

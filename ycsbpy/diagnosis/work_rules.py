@@ -145,7 +145,7 @@ def _fits(server: ServerMetrics, call: Call, reads: _Reads) -> bool:
     if rows < max(_MANY_ROWS * count, _WASTEFUL * _rows_used(server, call)):
         return False
     # On a full machine, samples miss short statements. But the fastest operation has hardly waited for a core.
-    fastest_ns = call.fastest_operation_ns * call.share / call.per_operation - server.round_trip_ns
+    fastest_ns = call.fastest_operation_ns * call.time_fraction / call.per_operation - server.round_trip_ns
     worked_ns = max(server.spent_ns(call, *_WORKING) / count, fastest_ns if fastest_ns >= _SLOW_NS / 5 else 0.0)
     if worked_ns < rows / count * _MIN_ROW_NS or fastest_ns > rows / count * _MAX_ROW_NS:
         return False

@@ -80,7 +80,7 @@ class Tables:
             return config
         if case.table_names or case.has_unnamed_tables:  # only their metadata prove that the sweep may drop them
             config = config.without("ignoremanifest")
-        await self._share_or_free_names(case, config)
+        await self._resolve_name_collisions(case, config)
         database, key = case.database, self.key[case]
         table = self._state.tables.get(key)
         if table and (table.state == "changed" or await asyncio.to_thread(is_empty, database, self._at(config, table))):
@@ -107,7 +107,7 @@ class Tables:
         if self._options.reload == "always":
             self._notify("warning: --reload always has no effect on tables that the sweep has not loaded")
 
-    async def _share_or_free_names(self, case: Case, config: Config) -> None:
+    async def _resolve_name_collisions(self, case: Case, config: Config) -> None:
         """Share or drop tables with the same names that another variant has loaded into this variant's database.
 
         This queries the server, because one database may have several addresses, as with a proxy.

@@ -133,7 +133,7 @@ class WorkerPool:
                 worker.document = None
             elif not worker.has_ended:
                 worker.document = worker.error = None
-                _send(worker, messages.RunStep(_share_of(order.plan, worker.shard), order.workload.seed))
+                _send(worker, messages.RunStep(_plan_for_shard(order.plan, worker.shard), order.workload.seed))
 
     async def _follow(self, order: PhaseOrder, live: Live) -> None:
         """Wait until each worker has a result."""
@@ -318,7 +318,7 @@ class WorkerPool:
             return []
         phases = (phase for one in self._workers if one.document for phase in one.document.phases)
         others_ns = max((phase.elapsed_ns for phase in phases), default=worker.metrics.end_ns)
-        share, wall_ns = _share_of(plan, worker.shard), self._started_wall_ns
+        share, wall_ns = _plan_for_shard(plan, worker.shard), self._started_wall_ns
         return [worker.summary_of_lost(share, started_wall_ns=wall_ns, started_s=self._started_s, others_ns=others_ns)]
 
 
@@ -327,6 +327,6 @@ def _send(worker: WorkerState, message: messages.ToWorker) -> None:
         worker.link.send(messages.pack(message))
 
 
-def _share_of(plan: PhasePlan, shard: Shard) -> PhasePlan:
+def _plan_for_shard(plan: PhasePlan, shard: Shard) -> PhasePlan:
     """Return the phase plan for one shard. It has no SLOs, because only the parent evaluates them."""
-    return replace(plan, shard=shard, clients=shard.share(plan.clients), all_clients=plan.clients, slos=())
+    return replace(plan, shard=shard, clients=shard.local_count(plan.clients), all_clients=plan.clients, slos=())

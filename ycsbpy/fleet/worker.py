@@ -224,7 +224,7 @@ class _StartByParent(CommonStart):
     async def agree(self, is_ok: bool) -> bool:
         return all(await self.meet(is_ok))
 
-    async def share(self, value: Any) -> Any:
+    async def broadcast_from_first(self, value: Any) -> Any:
         try:
             packed = messages.pack_with_code(value)
         except Exception as error:  # pickling a user's object can raise anything

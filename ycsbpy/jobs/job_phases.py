@@ -70,8 +70,10 @@ async def run_phases(
             if plan.phase == Phase.LOAD and not stop.reason:
                 await _load_first(running, plan, workload, driver, clock)
         if job.command == "run" and not stop.reason:
-            share = running.start.share if running.is_worker and running.start is not None else None
-            await stop.unless_requested(lifecycle_for(workload).begin_run(job, driver, table, running.notify, share))
+            broadcast = running.start.broadcast_from_first if running.is_worker and running.start is not None else None
+            await stop.unless_requested(
+                lifecycle_for(workload).begin_run(job, driver, table, running.notify, broadcast)
+            )
         for plan in unmeasured:
             if plan.phase != Phase.LOAD and not stop.reason:
                 await _run_unmeasured(running, plan, workload, driver, clock)

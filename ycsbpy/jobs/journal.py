@@ -148,7 +148,7 @@ def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     """Summarise the phase as if it had been killed at the end of the last time window."""
     due = 0
     if (times := plan.recorded or due_times(plan)) is not None:
-        due = plan.shard.share(times.due_before(max(0, counts.elapsed_ns - _ABOUT_TO_BEGIN_NS)))
+        due = plan.shard.local_count(times.due_before(max(0, counts.elapsed_ns - _ABOUT_TO_BEGIN_NS)))
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
     phase = plan.summary(counts.cut_off(planned=plan.operations, due=due))
     text = f"killed after {seconds(phase.seconds)} or more; later operations are missing"

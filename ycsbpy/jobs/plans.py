@@ -27,7 +27,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
     measured = PhasePlan(
         phase=Phase.LOAD if job.command == "load" else Phase.RUN,
         count=settings.operations,
-        clients=shard.share(settings.threadcount),
+        clients=shard.local_count(settings.threadcount),
         all_clients=0 if shard.is_whole else settings.threadcount,
         allows_workers=workers_unsupported_error(job) is None and job.preload is None,  # replay has no --workers
         target=settings.target,

@@ -29,7 +29,7 @@ OTHER_STATEMENTS = "(all others)"
 BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
 _MISSING_ROWS = "missing rows"
 """The name of the event that a scenario counts when a statement finds no row but should have."""
-_MAX_MISSING_SHARE = 0.01
+_MAX_MISSING_FRACTION = 0.01
 _REDIS_COMMAND = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
 
 
@@ -150,7 +150,7 @@ def missing_share(calls: Mapping[str, CallCounts]) -> float:
 
 def rows_not_found(calls: Mapping[str, CallCounts]) -> Problem | None:
     """Return a warning if so many statements found no row that the phase did not measure the intended work."""
-    if (share := missing_share(calls)) <= _MAX_MISSING_SHARE:
+    if (share := missing_share(calls)) <= _MAX_MISSING_FRACTION:
         return None
     return make_problem(
         Kind.ROWS_NOT_FOUND,

@@ -62,7 +62,7 @@ class Attempts:
 
 CLIENT_BOUND = 0.9
 """The utilisation of a client thread from which the client counts as the bottleneck."""
-WAITING_SHARE = 0.2
+HIGH_CPU_WAIT_FRACTION = 0.2
 """The fraction of time spent waiting for a core from which the client's machine counts as busy."""
 
 
@@ -99,7 +99,7 @@ class ClientLoad:
 
 def load_text(load: ClientLoad) -> str:
     """Format the client's utilisation: ``36% busy``, or ``38% busy, waits for a core 54% of the time``."""
-    if load.waiting < WAITING_SHARE:
+    if load.waiting < HIGH_CPU_WAIT_FRACTION:
         return f"{load.cpu + load.waiting:.0%} busy"
     return f"{load.cpu:.0%} busy, waits for a core {load.waiting:.0%} of the time"
 

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
-    "RARE_SHARE",
+    "RARE_OPERATION_FRACTION",
     "ScriptError",
     "ScriptErrorResult",
     "always_failing",
@@ -35,7 +35,7 @@ __all__ = [
     "script_error_problems",
 ]
 
-RARE_SHARE = 0.1
+RARE_OPERATION_FRACTION = 0.1
 """A run continues despite script errors if the failing operations are less than this fraction of all operations."""
 _BEFORE_STATEMENT = "; the statement: "
 _MAX_LINE_CHARS = 300
@@ -74,7 +74,7 @@ def always_failing(by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCoun
             error_counts[error.kind] += error.count
     names = [name for name, ended in by_kind.items() if not ended.ok and 2 * error_counts[name] > ended.done]
     failed, done = sum(by_kind[name].done for name in names), sum(ended.done for ended in by_kind.values())
-    return names if is_load or failed >= RARE_SHARE * done else []
+    return names if is_load or failed >= RARE_OPERATION_FRACTION * done else []
 
 
 def script_error_problems(summary: Summary, names: Iterable[str]) -> list[Problem]:

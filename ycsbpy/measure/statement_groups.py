@@ -21,7 +21,7 @@ __all__ = ["group_key", "grouped", "groups_of", "numbered_like"]
 _TABLE = re.compile(r"""\b(?:FROM|JOIN|INTO|UPDATE|TABLE) ([\w.`"]+)""", re.IGNORECASE)
 _WORD = re.compile(r"\b([^\W\d]\w*)")
 _MIN_TABLES_PER_GROUP = 3
-_SLOWER, _LARGE_SHARE = 3, 0.25
+_SLOWER, _OUTLIER_TIME_FRACTION = 3, 0.25
 
 
 def numbered_like(table: str) -> str:
@@ -65,7 +65,7 @@ def _much_slower(group: Mapping[str, StatementCounts]) -> list[str]:
     """The statements that are much slower than the rest of their group. The longest execution of each is ignored,
     because a stall can hit any table."""
     usual_ns = median(each.sum_ns / max(1, each.count) for each in group.values())
-    large_ns = _LARGE_SHARE * sum(each.sum_ns for each in group.values())
+    large_ns = _OUTLIER_TIME_FRACTION * sum(each.sum_ns for each in group.values())
     return [
         text
         for text, each in group.items()

@@ -113,6 +113,6 @@ class Waits:
     def seconds_in(self, *activities: str) -> float:
         return sum(wait.seconds for wait in self.waits if wait.activity in activities)
 
-    def share_of_holders_in(self, part: str) -> float:
+    def lock_holder_fraction(self, part: str) -> float:
         found = sum(count for activity, count in self.holders.items() if PART_OF.get(activity) == part)
         return found / (sum(self.holders.values()) or 1)

@@ -29,7 +29,7 @@ __all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replicatio
 
 EMPTY_MIB = 1
 EMPTY_MOVES_BELOW = 100
-MIN_REGIONS_TO_SHARE = 5
+MIN_REGIONS_TO_BALANCE = 5
 """PD may leave a store empty while no other store has this many Regions, because it tolerates small differences."""
 SHOWN = 5
 HALTED = "halt-scheduling is true, so PD does not move Regions"
@@ -354,7 +354,7 @@ def balance(snapshot: Snapshot, *, new_stores: Collection[int] = (), tolerance: 
 
 def _reason_for_empty_stores(snapshot: Snapshot) -> str:
     """Return why PD may legitimately leave a store without Regions, or an empty string."""
-    if all(store.regions < MIN_REGIONS_TO_SHARE for store in snapshot.tikv_stores):
+    if all(store.regions < MIN_REGIONS_TO_BALANCE for store in snapshot.tikv_stores):
         return "there are too few Regions for all stores"
     if snapshot.rules and all(rule.constraints for rule in snapshot.rules):
         return "the placement rules may exclude it"

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["call_lines", "call_rows", "event_rows", "flow_lines", "flow_text", "statement_rows", "traffic_metrics"]
 
-_NOTABLE_SHARE = 0.05
+_NOTABLE_CONFLICT_FRACTION = 0.05
 """Failed compare-and-swaps and transaction retries are mentioned only above this fraction."""
 _NOTABLE_SCENARIO_TIME_FRACTION = 0.2
 _NOTABLE_SCENARIO_TIME_NS = 1_000_000
@@ -151,9 +151,9 @@ def _flow_cells(counts: CallCounts, seconds: float) -> dict[str, str]:
 def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
     if counts.finds_nothing and counts.bytes_written and summary.phase != "load":  # without writes, it is a problem
         yield "no query returned a row" if reads_rows(counts) else "no read found its key"
-    if counts.lost_swaps > _NOTABLE_SHARE * counts.swaps > 0:
+    if counts.lost_swaps > _NOTABLE_CONFLICT_FRACTION * counts.swaps > 0:
         yield f"{counts.lost_swaps / counts.swaps:.0%} of {counted(counts.swaps, 'swap')} found another value"
-    if counts.repeated_transactions > _NOTABLE_SHARE * first_attempts(counts):
+    if counts.repeated_transactions > _NOTABLE_CONFLICT_FRACTION * first_attempts(counts):
         times = counted(counts.repeated_transactions, "time")
         yield f"{counted(first_attempts(counts), 'transaction')}, retried {times} after conflicts"
     if OTHER_STATEMENTS in counts.statements:

@@ -100,7 +100,9 @@ def _curve(capacity: Capacity) -> list[str]:
         p50, high = (f"{text:>7}" for text in latencies)
         missed = "" if point.met else "  missed"
         bar = scale.bar(point.percentiles_ns[rank])
-        lines.append(f"{rounded_rate(point.rate):>11}  {p50}  {high}  {_share(point.late):>6}  {bar}{missed}".rstrip())
+        lines.append(
+            f"{rounded_rate(point.rate):>11}  {p50}  {high}  {_format_percent(point.late):>6}  {bar}{missed}".rstrip()
+        )
         if point.reason:
             lines.append(f"{'':15}{point.reason}")
     return lines
@@ -125,7 +127,7 @@ class _Scale:
         return max(1, round(_BAR * (math.log(latency_ns) - self._start) / self._width))
 
 
-def _share(late: float) -> str:
+def _format_percent(late: float) -> str:
     if not late:
         return "0%"
     return f"{100 * late:.2g}%" if late < 0.1 else f"{late:.0%}"

@@ -89,7 +89,7 @@ def different_engine_threads(runs: Iterable[Summary]) -> str:
 class Hits(NamedTuple):
     """The fraction of a run's requests that found their row. A miss is far less work for the server."""
 
-    share: float = 1.0
+    fraction: float = 1.0
     operations: int = 1
 
     @classmethod
@@ -100,12 +100,12 @@ class Hits(NamedTuple):
 
 def different_hits(sides: Iterable[Sequence[Hits]]) -> str:
     """Return a warning if the hit ratios of the groups of runs differ significantly; otherwise an empty string."""
-    totals = [Hits(fmean(run.share for run in runs), sum(run.operations for run in runs)) for runs in sides if runs]
+    totals = [Hits(fmean(run.fraction for run in runs), sum(run.operations for run in runs)) for runs in sides if runs]
     low, high = min(totals, default=Hits()), max(totals, default=Hits())
     error = math.sqrt(sum(share * (1 - share) / operations for share, operations in (low, high)))
-    if high.share - low.share <= max(_MAX_HIT_DIFFERENCE * high.share, 4 * error):
+    if high.fraction - low.fraction <= max(_MAX_HIT_DIFFERENCE * high.fraction, 4 * error):
         return ""
-    return f"different work: some runs found {low.share:.1%} of their rows, and others {high.share:.1%}"
+    return f"different work: some runs found {low.fraction:.1%} of their rows, and others {high.fraction:.1%}"
 
 
 def is_limited_by_client(named: NamedDocument) -> bool:

@@ -86,11 +86,11 @@ class LiveLine:
             self._phase = progress.phase
         assert self._task is not None
         self._lines[:] = [line for line in (stores_line(progress), *map(event_line, progress.events)) if line]
-        share = _share(progress)
+        fraction = _fraction_done(progress)
         self._bars.update(
             self._task,
-            total=1.0 if share is not None else None,
-            completed=share or 0.0,
+            total=1.0 if fraction is not None else None,
+            completed=fraction or 0.0,
             facts=format_progress(progress),
         )
         self._bars.refresh()
@@ -110,8 +110,8 @@ class LiveLine:
 
 def format_progress(progress: Progress) -> str:
     """Format the progress metrics, such as ``25%   4,012 ops/s   p99 1.2 ms   0 errors   0:21 left``."""
-    share = _share(progress)
-    parts = [f"{progress.ended:,} done" if share is None else f"{share:4.0%}"]
+    fraction = _fraction_done(progress)
+    parts = [f"{progress.ended:,} done" if fraction is None else f"{fraction:4.0%}"]
     if progress.window is not None:
         sizes = progress.block_sizes
         now = progress.window.glance(block_sizes=sizes)
@@ -153,7 +153,7 @@ def event_line(event: ClusterEvent) -> str:
     return f"{datetime.fromtimestamp(event.wall_ns / NS_PER_SECOND):%H:%M:%S}  {event.text}"  # noqa: DTZ006  local time
 
 
-def _share(progress: Progress) -> float | None:
+def _fraction_done(progress: Progress) -> float | None:
     shares = []
     if len(progress.steps) > 1:
         shares.append(records_in(progress.steps, progress.ended) / sum(step.records for step in progress.steps))
@@ -165,8 +165,8 @@ def _share(progress: Progress) -> float | None:
 
 
 def _seconds_left(progress: Progress) -> float | None:
-    share = _share(progress)
-    if not share:
+    fraction = _fraction_done(progress)
+    if not fraction:
         return None
     elapsed = progress.elapsed_ns / NS_PER_SECOND
-    return max(0.0, elapsed / share - elapsed)
+    return max(0.0, elapsed / fraction - elapsed)

@@ -30,7 +30,7 @@ _OLD_REPORT = make_problem(
     "the recovery from faults cannot be computed; where seconds are joined, the highest percentile is shown",
 )
 
-_LATE_SHARE, _LATE_S = 0.02, 0.1
+_MAX_LAG_FRACTION, _LATE_S = 0.02, 0.1
 
 
 def with_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[str, Any]:
@@ -65,7 +65,7 @@ def _problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
     if phase.target and phase.elapsed_ns:
         records = ended.done * phase.batch
         late_s = phase.seconds - records / phase.target - phase.last_service_ns / 1e9
-        if late_s > max(_LATE_S, _LATE_SHARE * phase.seconds):
+        if late_s > max(_LATE_S, _MAX_LAG_FRACTION * phase.seconds):
             yield make_problem(
                 Kind.TARGET_MISSED, f"{per_second(records / phase.seconds)} of {per_second(phase.target)} per second"
             )

@@ -27,21 +27,21 @@ _NS_PER_MS, _NS_PER_US = 1_000_000, 1000
 
 class _Step(NamedTuple):
     value_ns: int
-    share: float
+    fraction: float
     """The fraction of latencies at or below ``value_ns``, from 0 to 1."""
     total: int
 
     @property
     def inverse(self) -> float:
-        return 1 / (1 - self.share) if self.share < 1 else math.inf
+        return 1 / (1 - self.fraction) if self.fraction < 1 else math.inf
 
 
 def hgrm(counts: LatencyCounts) -> str:
     """Return HdrHistogram's percentile distribution, in milliseconds."""
     lines = [f"{'Value':>12} {'Percentile':>14} {'TotalCount':>10} {'1/(1-Percentile)':>14}", ""]
     for step in _steps(counts, 5):
-        line = f"{step.value_ns / _NS_PER_MS:12.3f} {step.share:2.12f} {step.total:10d}"
-        lines.append(f"{line} {step.inverse:14.2f}" if step.share < 1 else line)
+        line = f"{step.value_ns / _NS_PER_MS:12.3f} {step.fraction:2.12f} {step.total:10d}"
+        lines.append(f"{line} {step.inverse:14.2f}" if step.fraction < 1 else line)
     return "\n".join([*lines, *_foot(counts, _NS_PER_MS)]) + "\n"
 
 
@@ -49,7 +49,7 @@ def go_ycsb_spectrum(counts: LatencyCounts) -> str:
     """Return the percentile distribution in go-ycsb's format, in microseconds."""
     lines = [" Value\tPercentile\tTotalCount\t1/(1-Percentile)", ""]
     lines += [
-        f"{step.value_ns / _NS_PER_US:12.3f} {step.share:12.6f} {step.total:12d} {step.inverse:12.2f}"
+        f"{step.value_ns / _NS_PER_US:12.3f} {step.fraction:12.6f} {step.total:12d} {step.inverse:12.2f}"
         for step in _steps(counts, 1)
     ]
     return "\n".join([*lines, *_foot(counts, _NS_PER_US)]) + "\n"

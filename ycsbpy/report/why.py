@@ -163,7 +163,7 @@ def where_time_went(summary: Summary) -> Lead:
     if subject is None or (is_only_call and not is_about_call):
         return Lead(f"{times}. {ending}".strip())
     is_one_word = " " not in subject.text
-    text = times + _share_of(subject) + _name_of(subject, is_one_word=is_one_word)
+    text = times + _format_call_fraction(subject) + _name_of(subject, is_one_word=is_one_word)
     if is_one_word:
         return Lead(f"{text}. {ending}".strip())
     return Lead(f"{text}:", printable(subject.text, _MAX_STATEMENT_CHARS), ending)
@@ -175,7 +175,7 @@ def _too_short(summary: Summary) -> str:
     return "The run was too short to find a bottleneck" + ("." if summary.stopped_by else "; try --duration 10s.")
 
 
-def _share_of(subject: Subject) -> str:
+def _format_call_fraction(subject: Subject) -> str:
     if subject.server_share:
         return f". The server spends {subject.server_share:.0%} of its time on "
     if subject.share >= 1 - _MIN_SHOWN_FRACTION / 2:

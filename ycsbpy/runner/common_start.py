@@ -50,7 +50,7 @@ class CommonStart:
         """
         return is_ok
 
-    async def share(self, value: Any) -> Any:
+    async def broadcast_from_first(self, value: Any) -> Any:
         """Wait for all workers, and return the first worker's ``value``, or ``None`` if that worker has ended."""
         return value
 

@@ -14,7 +14,7 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Lost", "conflicts_met", "contention", "failed_by_conflicts", "lost_attempts", "share_of_lost_attempts"]
+__all__ = ["Lost", "conflict_fraction", "conflicts_met", "contention", "failed_by_conflicts", "lost_attempts"]
 
 _NOTABLE = 0.1
 _MIN_CONFLICTS = 5
@@ -67,7 +67,7 @@ def lost_attempts(summary: Summary) -> list[Lost]:
     return sorted(found, key=lambda lost: -lost.wasted_ns)
 
 
-def share_of_lost_attempts(summary: Summary, operation: str) -> float:
+def conflict_fraction(summary: Summary, operation: str) -> float:
     """Return the fraction of an operation's attempts that were retried or failed because of a conflict."""
     counts, done = summary.calls.get(operation, CallCounts()), summary.by_kind[operation].done
     failed = sum(error.count for error in summary.errors if error.error in _ERRORS and error.kind == operation)

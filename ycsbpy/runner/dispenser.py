@@ -57,7 +57,7 @@ class Dispenser(Turns):
         """Count the operations that did not begin. Call this after the end of the phase."""
         due = self.begun + self.given_up
         if self.schedule is not None and self.stopped_by:
-            due = max(due, self.shard.share(self.schedule.due_before(self.stopped_ns)))
+            due = max(due, self.shard.local_count(self.schedule.due_before(self.stopped_ns)))
             if self.count is not None:
                 due = min(due, self.count)
         planned = due if self.count is None else self.count

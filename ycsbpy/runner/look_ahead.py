@@ -101,7 +101,7 @@ class LookAhead:
         count = _ENDLESS if plan.operations is None else plan.operations
         if self._times is None or plan.seconds is None:
             return count
-        return min(count, plan.shard.share(self._times.due_before(round(plan.seconds * NS_PER_SECOND))) + 1)
+        return min(count, plan.shard.local_count(self._times.due_before(round(plan.seconds * NS_PER_SECOND))) + 1)
 
     def _draw_batch(self, phase: Phase, number: int) -> list[Operation]:
         return draw_batch(self._workload, phase, number, self._plan.batch, self._plan.count)

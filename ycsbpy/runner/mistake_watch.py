@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.mistakes import RARE_SHARE
+from ycsbpy.measure.mistakes import RARE_OPERATION_FRACTION
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -43,5 +43,5 @@ class ScriptErrorWatch:
             return failed >= enough
         # In a small sample, a rare operation can exceed the threshold by chance. The margin is over 4 standard
         # deviations.
-        beyond_chance = RARE_SHARE / 2 * begun + math.sqrt(begun)
-        return failed >= max(enough, RARE_SHARE * begun, beyond_chance)
+        beyond_chance = RARE_OPERATION_FRACTION / 2 * begun + math.sqrt(begun)
+        return failed >= max(enough, RARE_OPERATION_FRACTION * begun, beyond_chance)

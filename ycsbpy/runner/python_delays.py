@@ -38,16 +38,16 @@ __all__ = ["DelayWatch", "DrawingWatch", "ThreadsWatch", "busy_problem"]
 
 _SAMPLE_INTERVAL_S = 0.02
 _MIN_DELAY_NS = 200_000_000
-_BLOCKED_SHARE = 0.1
-_STALLED_SHARE = 0.01
+_MAX_BLOCKED_FRACTION = 0.1
+_MAX_STALLED_FRACTION = 0.01
 """The fraction of the time above which long stalls affect the 99th percentile."""
-_BUSY_SHARE = 0.75
+_MAX_BUSY_FRACTION = 0.75
 """The CPU utilization at which a thread counts as saturated. A response then waits about three times its processing
 time."""
-_WAITED_SHARE = 0.2
+_MAX_WAIT_FRACTION = 0.2
 """If responses spend this fraction of their latency waiting for the thread, the CPU threshold is halved. Bursts cause
 such waits."""
-_HARMLESS_SHARE = 0.05
+_HARMLESS_WAIT_FRACTION = 0.05
 """If responses wait for less than this fraction of their latency, the thread keeps up. Its CPU use then comes from
 frequent wake-ups."""
 _OUTSIDE_PYTHON = 1.5
@@ -104,8 +104,8 @@ class DelayWatch:
         elapsed, blocked = self._elapsed_ns, self._blocked_ns.total()
         # A database in this thread keeps it busy all the time, so even the lightest code has a notable share of it.
         harmful = blocked if self._has_server else min(blocked, self._asleep_ns)
-        often = harmful >= max(_MIN_DELAY_NS, _BLOCKED_SHARE * elapsed)
-        if not often and self._stalled_ns < max(_MIN_DELAY_NS, _STALLED_SHARE * elapsed):
+        often = harmful >= max(_MIN_DELAY_NS, _MAX_BLOCKED_FRACTION * elapsed)
+        if not often and self._stalled_ns < max(_MIN_DELAY_NS, _MAX_STALLED_FRACTION * elapsed):
             return None
         return make_problem(
             Kind.DELAYED_BY_PYTHON,
@@ -190,8 +190,8 @@ class DrawingWatch:
     def problem(self, service_ns: int, advice: str) -> Problem | None:
         """Return a problem if Python generated operations too slowly. Time spent waiting for a CPU is discounted."""
         elapsed = max(1, self._elapsed_ns)
-        notable_share = _STALLED_SHARE if self._is_paced else _BLOCKED_SHARE
-        if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(_MIN_DELAY_NS, notable_share * elapsed):
+        max_fraction = _MAX_STALLED_FRACTION if self._is_paced else _MAX_BLOCKED_FRACTION
+        if self.late_ns * (1 - self._without_cpu_ns / elapsed) < max(_MIN_DELAY_NS, max_fraction * elapsed):
             return None
         effect = "response times include that wait" if self._is_paced else "the throughput is not the database's"
         return make_problem(
@@ -201,16 +201,16 @@ class DrawingWatch:
         )
 
 
-def busy_problem(load: ClientLoad, waited_share: float, advice: str = "use --workers auto") -> Problem | None:
+def busy_problem(load: ClientLoad, wait_fraction: float, advice: str = "use --workers auto") -> Problem | None:
     """Return a problem if the Python thread was saturated.
 
-    ``waited_share`` is the fraction of the service time that responses waited for the thread, or 0 if unknown. The
+    ``wait_fraction`` is the fraction of the service time that responses waited for the thread, or 0 if unknown. The
     thread's waits for a CPU are attributed to the machine.
     """
-    waited = waited_share >= _WAITED_SHARE and load.cpu >= load.waiting / 2
-    if 0 < waited_share < _HARMLESS_SHARE or load.cpu < (_BUSY_SHARE / 2 if waited else _BUSY_SHARE) * (
-        1 - load.waiting
-    ):
+    waited = wait_fraction >= _MAX_WAIT_FRACTION and load.cpu >= load.waiting / 2
+    if 0 < wait_fraction < _HARMLESS_WAIT_FRACTION or load.cpu < (
+        _MAX_BUSY_FRACTION / 2 if waited else _MAX_BUSY_FRACTION
+    ) * (1 - load.waiting):
         return None
     state = f"ran or waited for a core for {min(1, load.cpu + load.waiting):.0%} of the time"
     if load.waiting >= load.cpu:

@@ -15,7 +15,7 @@ from ycsbpy.drivers.access import CONFLICTS
 from ycsbpy.drivers.transient_errors import TRANSIENT
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows, rows_not_found
-from ycsbpy.measure.count_types import WAITING_SHARE
+from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS
 from ycsbpy.measure.mistakes import always_failing, filter_script_errors, rejected_statements, script_error_problems
 from ycsbpy.measure.problems import (
@@ -108,7 +108,7 @@ _ABSENT: dict[str, str] = {
 }
 """Problems of load generators, and how they explain a missed target."""
 
-LATE_SHARE = 0.02
+MAX_LAG_FRACTION = 0.02
 LATE_NS = 100_000_000
 """A target is missed if the phase exceeded its scheduled time by more than both of these."""
 
@@ -117,7 +117,7 @@ _MAX_EXCEPTION_CHARS = 160
 ENOUGH_FAILURES = 10
 """The number of failures without any success after which an operation counts as broken."""
 
-BUSY_SHARE = 0.9
+PYTHON_BOUND_UTILIZATION = 0.9
 """The fraction of one core above which Python clients are CPU-bound, because they share one interpreter."""
 
 
@@ -418,7 +418,7 @@ def _find_missed_target(summary: Summary, seen: Sequence[Problem] = ()) -> Probl
             late_ns = min(late_ns, summary.elapsed_ns - ended.ok * records_per_call(summary) * record_ns)
     else:
         late_ns = summary.elapsed_ns - ended.done * records_per_call(summary) * record_ns - summary.last_service_ns
-    if late_ns < max(LATE_NS, LATE_SHARE * summary.elapsed_ns):
+    if late_ns < max(LATE_NS, MAX_LAG_FRACTION * summary.elapsed_ns):
         return None
     if absent := next((_ABSENT[problem.kind] for problem in seen if problem.kind in _ABSENT), ""):
         return target_missed(summary, Cause.LOAD_GENERATOR, absent)
@@ -431,7 +431,7 @@ def client_is_limit(summary: Summary) -> bool:
         return True
     clients = [(one.load, one.cpu) for one in summary.load_generators]
     clients = clients or [(summary.client_load, summary.cpu_ns / max(1, summary.elapsed_ns))]
-    return any(load.is_limit if load is not None else cpu >= BUSY_SHARE for load, cpu in clients)
+    return any(load.is_limit if load is not None else cpu >= PYTHON_BOUND_UTILIZATION for load, cpu in clients)
 
 
 def cpu_advice(summary: Summary) -> str:
@@ -446,7 +446,7 @@ def cpu_advice(summary: Summary) -> str:
             return f"more than these {len(summary.load_generators)} processes, each with a core of its own"
         return "more cores or a machine of its own, or more processes (--workers N)"
     load = summary.client_load
-    if load is not None and load.waiting < WAITING_SHARE:
+    if load is not None and load.waiting < HIGH_CPU_WAIT_FRACTION:
         return "more threads (native.threads), each with a core"
     return "more cores or a machine of its own"
 
@@ -514,6 +514,10 @@ def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) ->
 def _busy_machine(summary: Summary) -> str:
     """Return a sentence to append to the advice if the client often waited for a core; otherwise an empty string."""
     load = summary.client_load
-    if load is None or load.waiting < WAITING_SHARE or any(one.rule == "other_programs" for one in summary.findings):
+    if (
+        load is None
+        or load.waiting < HIGH_CPU_WAIT_FRACTION
+        or any(one.rule == "other_programs" for one in summary.findings)
+    ):
         return ""
     return f". Busy machine: the client waited for a core {load.waiting:.0%} of the time"

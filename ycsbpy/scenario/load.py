@@ -105,7 +105,7 @@ class ScenarioLoad(ScenarioWorkload):
         self.order: StepOrder | None = None
         if len(self._tasks) > 1:
             shares = {
-                task.kind: shard.share(task.operations.stop) - shard.share(task.operations.start)
+                task.kind: shard.local_count(task.operations.stop) - shard.local_count(task.operations.start)
                 for task in self._tasks
             }
             self.key_order = self.order = StepOrder(shares)
@@ -129,7 +129,7 @@ class ScenarioLoad(ScenarioWorkload):
     @property
     def has_written_all(self) -> bool:
         """Whether all operations of this shard have succeeded."""
-        return self._whole_turns() == self._shard.share(sum(len(task.operations) for task in self._tasks))
+        return self._whole_turns() == self._shard.local_count(sum(len(task.operations) for task in self._tasks))
 
     def draw(self, phase: int, number: int) -> Operation:
         if phase != Phase.LOAD:  # explain shows a run too
@@ -190,7 +190,7 @@ class ScenarioLoad(ScenarioWorkload):
 
     def _whole_turns(self) -> int:
         """Count this shard's operations that have succeeded without a gap, in key order."""
-        return self._shard.share(self._in_key_order(self._first_unfinished()))
+        return self._shard.local_count(self._in_key_order(self._first_unfinished()))
 
     def _first_unfinished(self) -> int:
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))

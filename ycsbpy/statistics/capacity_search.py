@@ -98,21 +98,21 @@ class SearchResult:
 class CapacitySearch:
     """Chooses the rates to test in a search for the highest rate that meets the SLOs.
 
-    ``shares`` has each SLO's allowed fraction of late operations. The search ends when the interval is within
+    ``allowed_fractions`` has each SLO's allowed fraction of late operations. The search ends when the interval is within
     ``tolerance`` on each side, or after about ``seconds``. More time also makes the steps longer, which helps with
     clusters that are slow or stall. No step exceeds ``max_rate``.
     """
 
     def __init__(
         self,
-        shares: Sequence[float],
+        allowed_fractions: Sequence[float],
         first_rate: float,
         *,
         tolerance: float = 0.03,
         seconds: float = _USUAL_S,
         max_rate: float = math.inf,
     ) -> None:
-        self._crossings = [Crossing(share) for share in shares]
+        self._crossings = [Crossing(fraction) for fraction in allowed_fractions]
         self._tolerance = tolerance
         self._scale = seconds / _USUAL_S
         self._max_rate = max_rate
@@ -227,7 +227,7 @@ class CapacitySearch:
 
         A step that narrowly misses an SLO runs again, because a single stall must not end the doubling.
         """
-        needed = 10 / min(crossing.share for crossing in self._crossings) / rate
+        needed = 10 / min(crossing.allowed_fraction for crossing in self._crossings) / rate
         step = Step(rate, 2, min(self._long(30), max(5, round(needed))))
         yield step
         if 1 < self._excess() < _FAR:

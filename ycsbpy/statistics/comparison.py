@@ -220,7 +220,7 @@ class _RunSegments:
         t = critical_value(level, len(self._segments) - 1) if self._are_enough else z
         lowest = rank
         for _ in range(2):  # the fraction above the lower rank varies more, especially with a single stall
-            lowest = max(0.0, min(lowest, rank - 100 * t * self._error_of_share(lowest)))
+            lowest = max(0.0, min(lowest, rank - 100 * t * self._tail_fraction_error(lowest)))
         value = self._log_percentile(rank)
         error = (value - self._log_percentile(lowest)) / z
         if rank <= 50:
@@ -228,7 +228,7 @@ class _RunSegments:
         # An uncertain tail comes from disturbances, which differ from run to run.
         return Estimate(value, error, math.hypot(_STEADY_TAIL, 1.5 * self._wander(), 3 * error))
 
-    def _error_of_share(self, rank: float) -> float:
+    def _tail_fraction_error(self, rank: float) -> float:
         """Return the standard error of the fraction of operations above a percentile."""
         share = 1 - rank / 100
         by_chance = math.sqrt(self.total * share * (1 - share) + 1) / max(self.total, 1)

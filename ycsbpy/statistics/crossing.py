@@ -65,8 +65,8 @@ class _Evidence(NamedTuple):
 class Crossing:
     """Estimates the rate above which too many operations miss an SLO. Append each measured step to ``steps``."""
 
-    def __init__(self, share: float) -> None:
-        self.share = share
+    def __init__(self, allowed_fraction: float) -> None:
+        self.allowed_fraction = allowed_fraction
         self.steps: list[StepCounts] = []
         self._burst = _UNKNOWN_BURST
 
@@ -78,11 +78,11 @@ class Crossing:
 
     def excess(self, step: StepCounts) -> float:
         """Return a step's number of late operations, as a multiple of the allowed number."""
-        return sum(step.late) / max(self.share * sum(step.operations), 1e-9)
+        return sum(step.late) / max(self.allowed_fraction * sum(step.operations), 1e-9)
 
     def is_clear(self, step: StepCounts) -> bool:
         """Whether a step has already shown that its rate is much too high or too low."""
-        late, allowed = sum(step.late), self.share * sum(step.operations)
+        late, allowed = sum(step.late), self.allowed_fraction * sum(step.operations)
         return late > 4 * max(allowed, self._burst) or (late < allowed / 4 and allowed > 6 * self._burst)
 
     def estimate(self) -> CrossingRange:
@@ -104,7 +104,7 @@ class Crossing:
         return CrossingRange(*map(math.exp, points))
 
     def _evidence(self, step: StepCounts) -> _Evidence:
-        allowed = max(self.share * sum(step.operations), 1e-9)
+        allowed = max(self.allowed_fraction * sum(step.operations), 1e-9)
         late = min(sum(step.late), allowed * math.exp(_REACH))
         return _Evidence(math.log(step.rate), allowed, late, math.log(max(late, 1e-9) / allowed))
 
@@ -134,7 +134,9 @@ class Crossing:
         """
         near = [step for step in self.steps if 1 / 20 < self.excess(step) < 3]
         sizes = [_variance_over_mean(near, seconds) for seconds in (1, 5)]
-        longest = 20 * self.share * self.steps[-1].rate  # otherwise one long burst would void all other steps
+        longest = (
+            20 * self.allowed_fraction * self.steps[-1].rate
+        )  # otherwise one long burst would void all other steps
         return min(max(sizes), max(longest, _UNKNOWN_BURST)) or _UNKNOWN_BURST
 
 

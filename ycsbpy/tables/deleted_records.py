@@ -17,7 +17,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.formats import Format
 from ycsbpy.ops import OpKind
 from ycsbpy.tables.description import DELETES
-from ycsbpy.tables.insert_position import GAP, exist, first_existing, first_free, missing_share
+from ycsbpy.tables.insert_position import GAP, exist, first_existing, first_free, sample_missing_fraction
 from ycsbpy.tables.suspects import joined
 from ycsbpy.tables.users import each_second, users_of
 from ycsbpy.wording import counted
@@ -106,9 +106,11 @@ async def deleted_records(driver: Driver | SyncDriver, table: Table | None, work
         recorded, unfinished = _parse_entry(stored, table)
     except (KeyError, TypeError, ValueError):
         return Deleted()
-    done = tuple([part for part in recorded.done if await missing_share(driver, workload, part, reads_gaps=True)])
+    done = tuple(
+        [part for part in recorded.done if await sample_missing_fraction(driver, workload, part, reads_gaps=True)]
+    )
     doubtful = tuple(
-        [part for part in recorded.doubtful if await missing_share(driver, workload, part, reads_gaps=True)]
+        [part for part in recorded.doubtful if await sample_missing_fraction(driver, workload, part, reads_gaps=True)]
     )
     is_suspect = recorded.is_suspect and bool(doubtful)
     if unfinished is not None:

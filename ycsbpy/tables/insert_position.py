@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Result
     from ycsbpy.workload.base import Workload
 
-__all__ = ["GAP", "SAMPLE", "exist", "first_existing", "first_free", "missing_share"]
+__all__ = ["GAP", "SAMPLE", "exist", "first_existing", "first_free", "sample_missing_fraction"]
 
 GAP = 64
 """The number of consecutive unused record numbers that marks the end of a table."""
@@ -119,7 +119,7 @@ async def _first_between(exist_at: Callable[[list[int]], Awaitable[list[bool]]],
     return existing
 
 
-async def missing_share(
+async def sample_missing_fraction(
     driver: Driver | SyncDriver, workload: Workload, numbers: range, size: int = SAMPLE, *, reads_gaps: bool = False
 ) -> float | None:
     """Read an evenly spaced sample of the records, including both ends, and return the fraction that is missing.

@@ -19,7 +19,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.formats import Format
 from ycsbpy.ops import OpKind
 from ycsbpy.tables.description import INSERTS
-from ycsbpy.tables.insert_position import exist, first_free, missing_share
+from ycsbpy.tables.insert_position import exist, first_free, sample_missing_fraction
 from ycsbpy.tables.users import each_second
 from ycsbpy.workload.core import CoreWorkload, begin_with_gaps, insert_results, records_of
 from ycsbpy.workload.gaps import Gap, Gaps
@@ -147,7 +147,7 @@ async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Wo
     table, and the result is 0.
     """
     end = max((entry.end for entry in _read_entries(table)), default=0)
-    if end > loaded and await missing_share(driver, workload, range(loaded, end)) != 1:
+    if end > loaded and await sample_missing_fraction(driver, workload, range(loaded, end)) != 1:
         return end
     return 0
 

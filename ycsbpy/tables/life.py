@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.scenario.load import ScenarioLoad
     from ycsbpy.tables.load_proof import Rest
-    from ycsbpy.tables.work import Share, Work
+    from ycsbpy.tables.work import Broadcast, Work
 
 __all__ = ["DataLifecycle"]
 
@@ -120,9 +120,14 @@ class DataLifecycle:
         return None
 
     async def begin_run(
-        self, job: Work, driver: DriverBase, table: Table | None, notify: Callable[[str], None], share: Share | None
+        self,
+        job: Work,
+        driver: DriverBase,
+        table: Table | None,
+        notify: Callable[[str], None],
+        broadcast: Broadcast | None,
     ) -> None:
-        """Run the one-time setup before a run. Every worker calls this; ``share`` is ``None`` without workers."""
+        """Run the one-time setup before a run. Every worker calls this; ``broadcast`` is ``None`` without workers."""
 
     async def end_writes(self, table: Table) -> None:
         """Update the metadata so that the data can be dropped later, even if the job has failed."""

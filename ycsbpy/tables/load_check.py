@@ -15,7 +15,7 @@ from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.runner.run_problems import FOR_A_CACHE
 from ycsbpy.tables.description import is_explicit
 from ycsbpy.tables.holes import Acknowledged, Holes, HoleSearch, numbers_its_records, stretch_of
-from ycsbpy.tables.insert_position import missing_share
+from ycsbpy.tables.insert_position import sample_missing_fraction
 from ycsbpy.tables.loaded_records import may_miss
 from ycsbpy.tables.outage import retry_after_outage
 from ycsbpy.tables.refill import expires, kept_records
@@ -49,7 +49,7 @@ class LoadCheck:
         self._job, self._driver, self._table, self._checkpointer = job, driver, table, checkpointer
         self._is_complete = summary.accounting.ok == summary.accounting.planned
         self._has_errors = bool(summary.errors or (summary.attempts and "timeout" in summary.attempts.failed))
-        self._share_gone = 0.0
+        self._missing_fraction = 0.0
         self._holes = Holes()
         self._why_unchecked = "the command was stopped"
 
@@ -74,7 +74,7 @@ class LoadCheck:
             return
         await heartbeat.poll_between_beats()
         try:
-            if not table.is_lost and (self._share_gone or self._has_errors or table.load.suspects):
+            if not table.is_lost and (self._missing_fraction or self._has_errors or table.load.suspects):
                 await self._search(notify)
             self._why_unchecked = ""
         except ClusterError as error:
@@ -87,9 +87,9 @@ class LoadCheck:
         written = range(part.record_at(0), part.end, part.shards * part.batch)
         for pause_s in _LAG_S:
             await asyncio.sleep(pause_s)
-            self._share_gone = await missing_share(self._driver, self._job.workload, written) or 0.0
-            if not self._share_gone or self._is_allowed(self._share_gone * len(written), len(written)):
-                self._share_gone = 0.0
+            self._missing_fraction = await sample_missing_fraction(self._driver, self._job.workload, written) or 0.0
+            if not self._missing_fraction or self._is_allowed(self._missing_fraction * len(written), len(written)):
+                self._missing_fraction = 0.0
                 return
 
     async def _search(self, notify: Callable[[str], None]) -> None:
@@ -153,8 +153,10 @@ class LoadCheck:
             is_allowed = self._is_allowed(self._holes.missing, part.offset_of(part.end))
             exit_code = 0 if is_allowed else RunError.exit_code
             return make_problem(Kind.RECORDS_LOST, text if is_disturbed else f"{text}; {FOR_A_CACHE}", exit_code)
-        if self._share_gone and (table.is_cached or (self._why_unchecked and not is_disturbed)):
-            text = f"{self._share_gone:.0%} of a sample of the acknowledged records are gone; load the table again"
+        if self._missing_fraction and (table.is_cached or (self._why_unchecked and not is_disturbed)):
+            text = (
+                f"{self._missing_fraction:.0%} of a sample of the acknowledged records are gone; load the table again"
+            )
             return make_problem(Kind.RECORDS_LOST, f"{text}, or {FOR_A_CACHE}", RunError.exit_code)
         return self._unchecked_problem() if is_disturbed and not table.is_cached else None
 

@@ -13,7 +13,7 @@ from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, R
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.tables.deleted_records import deletes
-from ycsbpy.tables.insert_position import SAMPLE, exist, missing_share
+from ycsbpy.tables.insert_position import SAMPLE, exist, sample_missing_fraction
 from ycsbpy.tables.load_parts import Part
 from ycsbpy.tables.load_progress import stored_parts, stored_suspects
 from ycsbpy.tables.state import Condition, state_of
@@ -73,7 +73,7 @@ async def lacks_all_records(job: Work, driver: Driver | SyncDriver, records: ran
     if job.finds_all and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):
             async with asyncio.timeout(_WITHIN_S):
-                return await missing_share(driver, job.workload, records, _SMALL_SAMPLE) == 1
+                return await sample_missing_fraction(driver, job.workload, records, _SMALL_SAMPLE) == 1
     return False
 
 
@@ -116,18 +116,18 @@ async def _check_incomplete(
     if not (rest := state.unwritten):
         _report_or_raise(job, report, make_problem(Kind.LOAD_UNFINISHED, state.reason), is_fatal=True)
         return
-    share = await missing_share(driver, job.workload, rest)
-    if share == 0:  # the load may have gone on after a few failed inserts, which are the first of the rest
-        share = (await exist(driver, job.workload, rest[:_FIRST_OF_REST])).count(False) / len(rest)
-    if share == 0:  # an earlier load may have written them
+    fraction = await sample_missing_fraction(driver, job.workload, rest)
+    if fraction == 0:  # the load may have gone on after a few failed inserts, which are the first of the rest
+        fraction = (await exist(driver, job.workload, rest[:_FIRST_OF_REST])).count(False) / len(rest)
+    if fraction == 0:  # an earlier load may have written them
         return
     is_checked = job.workload.checks or job.workload.strict_data is not None
-    matters = is_checked or not may_miss(job, (share or 1) * len(rest), len(records))
+    matters = is_checked or not may_miss(job, (fraction or 1) * len(rest), len(records))
     _report_or_raise(
         job,
         report,
         make_problem(Kind.LOAD_UNFINISHED, state.reason),
-        is_fatal=matters and (job.finds_all or share is None),
+        is_fatal=matters and (job.finds_all or fraction is None),
     )
 
 
@@ -174,11 +174,11 @@ async def _check_profile(job: Work, report: Report, driver: Driver | SyncDriver,
     go-ycsb hashes record numbers differently, and stores no manifest.
     """
     first = records[:3]
-    if job.has_workload_object or await missing_share(driver, job.workload, first[1:] or first) != 1:
+    if job.has_workload_object or await sample_missing_fraction(driver, job.workload, first[1:] or first) != 1:
         return  # record 0 has the same key in both
     profile, tool = ("ycsb", "YCSB") if job.config.text("profile") == "go-ycsb" else ("go-ycsb", "go-ycsb")
     other = make_workload(job.config.with_value("profile", profile, ""), job.seed)
-    if await missing_share(driver, other, first) == 0:
+    if await sample_missing_fraction(driver, other, first) == 0:
         text = f"the table {printable(other.table)} was loaded with the keys of {tool}; write -p profile={profile}"
         _report_or_raise(job, report, make_problem(Kind.OTHER_KEYS, text), is_fatal=job.finds_all)
 
@@ -197,10 +197,10 @@ def _report_or_raise(job: Work, report: Report, problem: Problem, *, is_fatal: b
 async def _check_sample(job: Work, report: Report, driver: Driver | SyncDriver, records: range) -> None:
     """Read a sample of the records, for a run whose operations would not notice that they are missing. A scan succeeds
     with any later record, and many databases call the delete of a missing record a success."""
-    share = await missing_share(driver, job.workload, records)
-    if share is not None and share > 1 / SAMPLE and not may_miss(job, share * len(records), len(records)):
+    fraction = await sample_missing_fraction(driver, job.workload, records)
+    if fraction is not None and fraction > 1 / SAMPLE and not may_miss(job, fraction * len(records), len(records)):
         text = (
-            f"{share:.0%} of a sample of the {len(records):,} records are missing: perhaps nothing was loaded into "
+            f"{fraction:.0%} of a sample of the {len(records):,} records are missing: perhaps nothing was loaded into "
             "this table, or recordcount is too large"
         )
         report(make_problem(Kind.RECORDS_NOT_FOUND, text, RunError.exit_code))

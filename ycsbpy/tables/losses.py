@@ -11,7 +11,7 @@ from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.ops import OpKind
 from ycsbpy.runner.run_problems import non_insert_counts
 from ycsbpy.tables.deleted_records import deletes
-from ycsbpy.tables.insert_position import first_free, missing_share
+from ycsbpy.tables.insert_position import first_free, sample_missing_fraction
 from ycsbpy.tables.loaded_records import may_miss
 from ycsbpy.workload.core import CoreWorkload, insert_results, next_to_delete, records_of
 
@@ -99,7 +99,7 @@ async def _unexplained_misses(
         may_have_unknown_gaps = bool(summary.errors) and job.settings.shard.count > 1  # those of the other shards
         if oldest >= end and not may_have_unknown_gaps:
             end = await first_free(driver, workload, oldest)
-        if not await missing_share(driver, workload, range(oldest, end), _LARGE_SAMPLE):
+        if not await sample_missing_fraction(driver, workload, range(oldest, end), _LARGE_SAMPLE):
             return None
     text = (
         f"{ended.not_found:,} of {ended.done:,} operations found no record, and the run's deletes do not explain that"

@@ -15,7 +15,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.tables.description import Manifest, is_explicit
 from ycsbpy.tables.holes import Acknowledged, HoleSearch, numbers_its_records, stretch_of
-from ycsbpy.tables.insert_position import missing_share
+from ycsbpy.tables.insert_position import sample_missing_fraction
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import stored_parts, stored_suspects, suspects_of_resume
 from ycsbpy.tables.refill import can_find_holes, kept_records
@@ -135,12 +135,12 @@ async def _are_all_gone(driver: Driver | SyncDriver, table: Table, config: Confi
     """Return whether all records that this part of the load wrote have been deleted, lost or expired."""
     written = range(part.record_at(0), part.next, part.shards * part.batch)
     try:
-        share = await missing_share(driver, make_workload(config, 0), written)
+        fraction = await sample_missing_fraction(driver, make_workload(config, 0), written)
     except ClusterError:
         if await table.is_empty():  # an SQL table may be gone too
             return True
         raise
-    return await table.is_empty() if share is None else share == 1
+    return await table.is_empty() if fraction is None else fraction == 1
 
 
 async def _start_for_holes(driver: Driver | SyncDriver, table: Table, config: Config, start: int) -> int:

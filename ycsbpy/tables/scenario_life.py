@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.load_progress import Checkpointer
     from ycsbpy.tables.state import TableState
     from ycsbpy.tables.table import Table
-    from ycsbpy.tables.work import Share, Work
+    from ycsbpy.tables.work import Broadcast, Work
 
 __all__ = ["ScenarioLifecycle"]
 
@@ -223,7 +223,12 @@ class ScenarioLifecycle(DataLifecycle):
         return await rest_of_scenario(table, self._config, part, start)
 
     async def begin_run(
-        self, job: Work, driver: DriverBase, table: Table | None, notify: Callable[[str], None], share: Share | None
+        self,
+        job: Work,
+        driver: DriverBase,
+        table: Table | None,
+        notify: Callable[[str], None],
+        broadcast: Broadcast | None,
     ) -> None:
         shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._resets  # noqa: SLF001
         if catalog is not None and shard.index == 0 and not self._workload.needs_load:
@@ -235,17 +240,22 @@ class ScenarioLifecycle(DataLifecycle):
         if table is not None and self.tables and created is not None and not (resets or table.is_cached):
             await record_run_start(table)
         if resets:
-            await self._reset(job, driver, table, notify, share)
+            await self._reset(job, driver, table, notify, broadcast)
 
     async def _reset(
-        self, job: Work, driver: DriverBase, table: Table | None, notify: Callable[[str], None], share: Share | None
+        self,
+        job: Work,
+        driver: DriverBase,
+        table: Table | None,
+        notify: Callable[[str], None],
+        broadcast: Broadcast | None,
     ) -> None:
         """Call the writing ``before_run`` functions on the first load generator, and broadcast their results."""
         shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._resets  # noqa: SLF001
         wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
         results: dict[str, object] | None = dict.fromkeys(step.name for step in resets)
         assert results is not None
-        if share is None and not shard.is_whole and (names := sorted(wanted & results.keys())):
+        if broadcast is None and not shard.is_whole and (names := sorted(wanted & results.keys())):
             raise UsageError(f"--shard: only the first shard gets the result of {names[0]}; use --workers instead")
         if shard.index == 0:
             if table is not None and not job.config.boolean("ignoremanifest"):
@@ -255,7 +265,7 @@ class ScenarioLifecycle(DataLifecycle):
                     notify(f"before the run: {step.name} …")
                     result = await call_once(step, self._scenario, self._config, driver, only_reads=False)
                     results[step.name] = result if step.name in wanted else None
-        if share is not None and (results := await share(results)) is None:
+        if broadcast is not None and (results := await broadcast(results)) is None:
             raise RunError("the first worker has ended during before_run")
         self._workload._lookup_results.update(results)  # noqa: SLF001  ours
 

@@ -12,11 +12,11 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import RunSettings
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Report", "Share", "Work"]
+__all__ = ["Broadcast", "Report", "Work"]
 
 Report = Callable[[Problem], None]
 """A callback that shows a problem now, and keeps it for the report."""
-Share = Callable[[Any], Awaitable[Any]]
+Broadcast = Callable[[Any], Awaitable[Any]]
 """A callback that broadcasts the first worker's value to all workers. It returns ``None`` if that worker has exited."""
 
 

@@ -16,8 +16,8 @@ namespace ycsbpy {
 /// An exponential distribution truncated to [0, n). Caches the constant that depends on n.
 class TruncatedExponential {
   public:
-    /// `share` of the requests go to the newest `newest` records; 0 < share < 1, newest > 0.
-    TruncatedExponential(double share, double newest) noexcept : _rate(-portable::log(1 - share) / newest) {}
+    /// `fraction` of the requests go to the newest `newest` records; 0 < share < 1, newest > 0.
+    TruncatedExponential(double fraction, double newest) noexcept : _rate(-portable::log(1 - fraction) / newest) {}
 
     /// Convert one random word to an offset in [0, n); n > 0.
     [[nodiscard]] std::uint64_t offset(std::uint64_t draw, std::uint64_t n) noexcept {

@@ -26,7 +26,7 @@ class KeyChooser {
           _hashed(_slots.count()),
           _loaded(spec.insertcount),
           _hot(hot_records(spec)),
-          _hot_share(spec.hotspotopnfraction),
+          _hot_op_fraction(spec.hotspotopnfraction),
           _exact_zipf(spec.zipfian_exponent),
           _permuted(permuted_ranks()),
           _exponential(exponential_of(spec)) {}
@@ -150,7 +150,7 @@ class KeyChooser {
         const std::uint64_t hot = std::min(_hot, range.size());
         const LiveKeys::Range cold{range.front + hot, range.limit};
         const double u = unit(rng.next());
-        if ((u < _hot_share && hot > 0) || cold.size() == 0) {
+        if ((u < _hot_op_fraction && hot > 0) || cold.size() == 0) {
             return uniform(rng, {range.front, cold.front});
         }
         return uniform(rng, cold);
@@ -161,7 +161,7 @@ class KeyChooser {
     Modulo _hashed;
     std::uint64_t _loaded;
     std::uint64_t _hot;
-    double _hot_share;
+    double _hot_op_fraction;
     YcsbZipfian _ycsb_zipfian;
     ExactZipf _exact_zipf;
     Permutation _permuted;

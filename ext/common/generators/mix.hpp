@@ -39,7 +39,7 @@ class KindMix {
     }
 
     /// The part of the interval [0, 1) of random numbers that selects one kind of operation.
-    struct Share {
+    struct Interval {
         double from;
         double until;
         [[nodiscard]] bool has(std::uint64_t draw) const noexcept {
@@ -47,7 +47,7 @@ class KindMix {
             return (u >= from) & (u < until);  // without a branch, which could not be predicted
         }
     };
-    [[nodiscard]] Share share_of(OpKind kind) const noexcept {
+    [[nodiscard]] Interval interval_of(OpKind kind) const noexcept {
         double from = 0;
         for (std::size_t i = 0; i < _count; ++i) {
             if (_entries[i].kind == kind) {

@@ -31,7 +31,7 @@ class ShardInserts {
           _shard(spec.shard),
           _batch(spec.batchsize),
           _rows(spec.operationcount),
-          _inserts(KindMix(spec.proportions).share_of(OpKind::insert)),
+          _inserts(KindMix(spec.proportions).interval_of(OpKind::insert)),
           _run(spec.seed, Domain::run) {}
 
     /// Convert a shard-local insert number to the global number across all shards.
@@ -173,7 +173,7 @@ class ShardInserts {
     const std::uint64_t _shard;
     const std::uint64_t _batch;
     const std::uint64_t _rows;  ///< rows of the whole run; 0: it has no planned end
-    const KindMix::Share _inserts;
+    const KindMix::Interval _inserts;
     const StreamFamily _run;
     std::array<std::unique_ptr<Block[]>, 56> _chunks;
     std::atomic<std::size_t> _blocks{0};

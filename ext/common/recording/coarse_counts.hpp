@@ -107,8 +107,8 @@ class Packed {
                 return true;
             }
             const auto width = static_cast<double>(lowest(index + 1) - 1 - lowest(index));
-            const double share = static_cast<double>(wanted - seen) / static_cast<double>(count);
-            value = lowest(index) + static_cast<std::uint64_t>(width * share);
+            const double fraction = static_cast<double>(wanted - seen) / static_cast<double>(count);
+            value = lowest(index) + static_cast<std::uint64_t>(width * fraction);
             return false;
         });
         return std::min(value, _max);
@@ -124,8 +124,8 @@ class Packed {
         each([&](std::size_t index, std::uint64_t count) {
             if (index == last) {
                 const auto width = static_cast<double>(std::min(lowest(index + 1) - 1, _max) - lowest(index) + 1);
-                const double share = static_cast<double>(value - lowest(index) + 1) / width;
-                below += static_cast<std::uint64_t>(static_cast<double>(count) * share);
+                const double fraction = static_cast<double>(value - lowest(index) + 1) / width;
+                below += static_cast<std::uint64_t>(static_cast<double>(count) * fraction);
             } else if (index < last) {
                 below += count;
             }

@@ -12,11 +12,11 @@
 
 namespace ycsbpy::nullstore {
 
-/// Parameters in nanoseconds. If all are 0, the store responds immediately. `rare_share` is from 0 to 1.
+/// Parameters in nanoseconds. If all are 0, the store responds immediately. `spike_probability` is from 0 to 1.
 struct Delay {
     std::int64_t floor_ns = 0;
     std::int64_t mean_ns = 0;  ///< mean of the exponential part
-    double rare_share = 0;
+    double spike_probability = 0;
     std::int64_t rare_ns = 0;
     std::size_t workers = 0;  ///< commands that all stores together can serve at the same time; 0 for no limit
 
@@ -47,7 +47,7 @@ class Delays {
   private:
     [[nodiscard]] std::int64_t draw() noexcept {
         const double exponential = -std::log1p(-unit()) * static_cast<double>(_law.mean_ns);
-        const std::int64_t rare = unit() < _law.rare_share ? _law.rare_ns : 0;
+        const std::int64_t rare = unit() < _law.spike_probability ? _law.rare_ns : 0;
         return _law.floor_ns + static_cast<std::int64_t>(exponential) + rare;
     }
 

@@ -33,7 +33,7 @@ __all__ = ["Channels"]
 _MAX_PREPARED_STATEMENTS = 2000
 """The maximum number of prepared statements per connection. One SQL text can need several, for different parameter
 types and list lengths."""
-_OUR_SHARE = 0.9
+_PREPARED_LIMIT_FRACTION = 0.9
 """The fraction of the server-wide prepared statement limit that all clients together may use."""
 
 _CONFLICTS = {
@@ -111,7 +111,7 @@ class Channels(Connector[SqlChannel]):
             return 0
         if (limit := self._dialect.prepared_limit) is None:
             return _MAX_PREPARED_STATEMENTS
-        return max(1, min(_MAX_PREPARED_STATEMENTS, int(_OUR_SHARE * limit) // self._clients))
+        return max(1, min(_MAX_PREPARED_STATEMENTS, int(_PREPARED_LIMIT_FRACTION * limit) // self._clients))
 
     def check_cache_size(self, statements: int) -> None:
         """Warn before a run if each client has more statements than its cache holds."""
@@ -119,7 +119,7 @@ class Channels(Connector[SqlChannel]):
             return
         advice = "use fewer tables"
         if statements <= _MAX_PREPARED_STATEMENTS:
-            needed = math.ceil(statements * self._clients / _OUR_SHARE / 1000) * 1000
+            needed = math.ceil(statements * self._clients / _PREPARED_LIMIT_FRACTION / 1000) * 1000
             advice = f"run SET GLOBAL max_prepared_stmt_count = {needed}"
         prefix = "mysql" if self._dialect.syntax.is_mysql else "pg"
         connection_log().cache_warning = make_problem(

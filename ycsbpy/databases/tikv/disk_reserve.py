@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.databases.tikv.pd_directory import Disk
 
-__all__ = ["NO_RESERVE", "SHARE", "Reserve", "reserve_of", "reserves_of"]
+__all__ = ["MIN_RESERVE_FRACTION", "NO_RESERVE", "Reserve", "reserve_of", "reserves_of"]
 
-SHARE = 0.05
+MIN_RESERVE_FRACTION = 0.05
 """The minimum disk reserve as a fraction of capacity, unless the reserve is disabled."""
 _DEFAULT = 5 * GIB
 _HTTP_TIMEOUT_S = 2.0
@@ -42,11 +42,11 @@ NO_RESERVE = Reserve(0)
 
 def reserve_of(disk: Disk, setting: str = "") -> Reserve:
     """Compute a store's disk reserve from ``storage.reserve-space``, or from TiKV's default if that is unknown."""
-    size, share = size_in_bytes(setting), int(disk.capacity * SHARE)
+    size, minimum = size_in_bytes(setting), int(disk.capacity * MIN_RESERVE_FRACTION)
     if size is None:
-        return Reserve(max(_DEFAULT, share), "assuming the default of storage.reserve-space")
-    if 0 < size < share:
-        return Reserve(share, "5 % of its capacity")
+        return Reserve(max(_DEFAULT, minimum), "assuming the default of storage.reserve-space")
+    if 0 < size < minimum:
+        return Reserve(minimum, "5 % of its capacity")
     return Reserve(size)
 
 

@@ -6,7 +6,7 @@ import asyncio
 from contextlib import asynccontextmanager, closing, suppress
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.tikv.disk_reserve import NO_RESERVE, SHARE, Reserve, reserve_of, reserves_of
+from ycsbpy.databases.tikv.disk_reserve import MIN_RESERVE_FRACTION, NO_RESERVE, Reserve, reserve_of, reserves_of
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.measure.progress import NullObserver, Observers
@@ -97,7 +97,7 @@ class DiskWatch(NullObserver):
         floor, reserve = self.floor(disk), self._reserve(disk)
         if floor == reserve.size:
             reason = f"TiKV's reserve: {reserve.origin}"
-        elif floor == disk.capacity * SHARE:
+        elif floor == disk.capacity * MIN_RESERVE_FRACTION:
             reason = "5 % of the capacity"
         else:
             reason = "this load may use half of the space that was left for it"
@@ -108,7 +108,7 @@ class DiskWatch(NullObserver):
 
     def _floor(self, disk: Disk) -> float:
         reserve = self._reserve(disk)
-        usual, limit = max(reserve.size, disk.capacity * SHARE), reserve.size
+        usual, limit = max(reserve.size, disk.capacity * MIN_RESERVE_FRACTION), reserve.size
         if self._is_forced or disk.available <= reserve.size:  # otherwise the transactions of others must go on
             limit = reserve.limit(is_txn=self._is_txn)
         if self._is_forced and disk.available <= limit:
