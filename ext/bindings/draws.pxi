@@ -10,7 +10,7 @@ from cxx_generators cimport CxxDraws, ZipfCache, kMaxExponent, kMaxFieldLength, 
 cdef uint64_t MAX_SAMPLE = 1 << 24
 cdef int SAMPLE_TRIES = 100
 cdef int64_t SMALL = (<int64_t> 1) << 62
-cdef object ALL_WORDS = 0x1_0000_0000_0000_0000
+cdef object TWO_POW_64 = 0x1_0000_0000_0000_0000
 
 
 cdef object integer_of(value, str name):
@@ -104,14 +104,14 @@ cdef class Draw:
         self._start()
 
     cdef object _below(self, n):
-        return self._draws.word() if n == ALL_WORDS else self._draws.uniform(n)
+        return self._draws.word() if n == TWO_POW_64 else self._draws.uniform(n)
 
     def uniform(self, n):
         cdef int64_t count = 0
         if is_small(n, &count) and count > 0:
             return self._draws.uniform(count)
         n = integer_of(n, "draw.uniform: n")
-        if not 0 < n <= ALL_WORDS:
+        if not 0 < n <= TWO_POW_64:
             raise ValueError(f"draw.uniform: n must be from 1 to 2^64, not {n!r:.40}")
         return self._below(n)
 
@@ -121,7 +121,7 @@ cdef class Draw:
             return first + <int64_t> self._draws.uniform(last - first + 1)
         low, high = integer_of(low, "draw.between: low"), integer_of(high, "draw.between: high")
         n = high - low + 1
-        if not 0 < n <= ALL_WORDS:
+        if not 0 < n <= TWO_POW_64:
             raise ValueError(f"draw.between: high must be from low to low + 2^64 - 1, but they are {low} and {high}")
         return low + self._below(n)
 

@@ -12,7 +12,7 @@ cdef enum:
 cdef Output packing  # scratch buffer; only used while the GIL is held
 
 
-cpdef bytes command_word(word):
+cpdef bytes encode_argument(word):
     kind = type(word)
     if kind is bytes:
         return word
@@ -31,7 +31,7 @@ cpdef bytes command_word(word):
 
 
 def packed_command(words):
-    cdef list plain = [word if type(word) is str else command_word(word) for word in words]
+    cdef list plain = [word if type(word) is str else encode_argument(word) for word in words]
     cdef Py_ssize_t size = 0
     cdef const char* data
     packing.clear()

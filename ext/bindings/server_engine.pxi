@@ -21,16 +21,16 @@ cdef extern from *:
     QueryCallback ask_through(cbool (*)(void*, const vector[string]&, vector[string]&) noexcept nogil, void*) except +
 
 
-cdef list encoded(words):
+cdef list encoded(args):
     result = []
-    for word in words:
+    for word in args:
         if isinstance(word, int):
             word = "%d" % word
         result.append(word.encode(errors="surrogateescape") if isinstance(word, str) else word)
     return result
 
 
-cdef cbool call_python_handler(void* function, const vector[string]& query, vector[string]& words) noexcept with gil:
+cdef cbool call_python_handler(void* function, const vector[string]& query, vector[string]& args) noexcept with gil:
     cdef vector[string] reply
     cdef list asked
     cdef cbool is_answered = True
@@ -40,7 +40,7 @@ cdef cbool call_python_handler(void* function, const vector[string]& query, vect
     except BaseException as error:
         reply = [repr(error).encode(errors="replace")]
         is_answered = False
-    words.swap(reply)
+    args.swap(reply)
     return is_answered
 
 

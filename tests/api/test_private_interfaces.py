@@ -13,7 +13,7 @@ from hiding import Without
 import ycsbpy
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.cli.app import app
-from ycsbpy.cli.variables import WordsOption
+from ycsbpy.cli.variables import RepeatableOption
 from ycsbpy.fleet import dask_workers
 from ycsbpy.measure import histogram
 
@@ -49,8 +49,8 @@ def test_dask(caplog):
 
 def test_click_without_consume_value(monkeypatch):
     monkeypatch.setattr("ycsbpy.cli.variables.click", Mock(Option=type("Option", (), {})))
-    monkeypatch.delattr(WordsOption, "consume_value")
-    option = WordsOption(["-p"], multiple=True, envvar="WORDS")
+    monkeypatch.delattr(RepeatableOption, "consume_value")
+    option = RepeatableOption(["-p"], multiple=True, envvar="WORDS")
     command = click.Command("run", params=[option], callback=lambda p: click.echo(" ".join(p)))
     assert CliRunner().invoke(command, "-p a=1 -p b=2").output == "a=1 b=2\n"
     assert "WORDS: cannot be read" in str(CliRunner().invoke(command, "-p a=1", env={"WORDS": "b=2"}).exception)

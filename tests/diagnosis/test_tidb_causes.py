@@ -9,7 +9,7 @@ from tidb_recordings import answers, recorded, statement_counters
 from ycsbpy.databases.tidb.summary import grown, rows_of
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.diagnosis import counters_of, subject_in
-from ycsbpy.measure.statement_words import words_of
+from ycsbpy.measure.statement_words import normalize_statement
 from ycsbpy.report.details import details
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.page.run_report import run_report
@@ -112,7 +112,7 @@ def test_the_executions_of_others_do_not_count_as_our_time():
 def test_only_our_statements_are_kept():
     statement = "UPDATE item SET stock = stock + 1 WHERE id = $1"
     subjects = {name.partition(":")[2] for name in statement_counters("hot_row_in_transaction", [statement])}
-    assert subjects == {"", words_of(statement)}
+    assert subjects == {"", normalize_statement(statement)}
     assert statement_counters("hot_row_in_transaction", ["SELECT 1 FROM elsewhere"]) == {}
 
 
@@ -135,7 +135,11 @@ def test_a_statement_that_was_evicted_counts_from_zero():
     ],
 )
 def test_words_are_those_of_the_normalised_statement(ours, normalised):
-    assert words_of(ours) == words_of(normalised) != words_of(normalised.replace("`t", "`u"))
+    assert (
+        normalize_statement(ours)
+        == normalize_statement(normalised)
+        != normalize_statement(normalised.replace("`t", "`u"))
+    )
 
 
 @pytest.mark.parametrize(("name", "titles"), [("healthy_b", {"Stores"}), ("healthy_b_pd", {"Regions"})])

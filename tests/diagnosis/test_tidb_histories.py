@@ -14,7 +14,7 @@ from ycsbpy.databases.tidb.counters import read_tidb
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.statement_words import name_of, words_of
+from ycsbpy.measure.statement_words import name_of, normalize_statement
 from ycsbpy.observe.events import with_ddl_jobs
 from ycsbpy.report.details import details
 from ycsbpy.report.document import from_json, to_json
@@ -43,7 +43,11 @@ def watched(statement=SCAN, digest=DIGEST, *, jobs=((), ()), refuses=False, time
             raise ClusterError("out of memory quota")
         if "digest IN" in sql:
             return raw["plans"]
-        return [[*row[:3], digest, *row[4:]] for row in next(readings) if words_of(row[3]) == words_of(original)]
+        return [
+            [*row[:3], digest, *row[4:]]
+            for row in next(readings)
+            if normalize_statement(row[3]) == normalize_statement(original)
+        ]
 
     async def read():
         return replace(await read_tidb(query, query, "tidb:4000", "t", SimpleNamespace(close=None)), sampler=None)
@@ -120,7 +124,7 @@ def test_ddl_jobs_of_the_phase_are_findings_and_events(monkeypatch):
     ],
 )
 def test_only_a_low_hit_rate_of_the_plan_cache_is_shown(executions, misses, uncacheable, expected):
-    summary, words = replace(watched(), clients=100), words_of(SCAN)
+    summary, words = replace(watched(), clients=100), normalize_statement(SCAN)
     counters = counters_of(summary.diagnosis)
     growth = {f"executions:{words}": executions, f"plan_misses:{words}": misses, f"uncacheable:{words}": uncacheable}
     counters = replace(counters, growth=counters.growth | growth, why_uncacheable={words: "<why>"})

@@ -18,8 +18,8 @@
 namespace kit {
 
 using namespace ycsbpy;
+using servers::CodecArgs;
 using servers::Outcome;
-using servers::Words;
 
 /// The records user0 to user99, with field0 and field1 of 12 bytes. Keys are drawn in order, from user0 on.
 inline WorkloadSpec workload() {
@@ -37,7 +37,7 @@ inline WorkloadSpec workload() {
 struct Setup {
     std::function<std::unique_ptr<servers::Codec>(servers::Context&)> codec;
     servers::QueryCallback response;  ///< for all topics but errors, which are failures that are named by their code
-    Words login = {};
+    CodecArgs login = {};
     WorkloadSpec spec = workload();
 };
 
@@ -47,8 +47,8 @@ class Rig {
     explicit Rig(const Setup& setup)
         : _source(setup.spec),
           _context(_source, _violations,
-                   [response = setup.response](const Words& query) {
-                       return query.at(0) == "error" ? Words{query.at(1), query.at(2), "2", "0"} : response(query);
+                   [response = setup.response](const CodecArgs& query) {
+                       return query.at(0) == "error" ? CodecArgs{query.at(1), query.at(2), "2", "0"} : response(query);
                    }),
           _codec(setup.codec(_context)),
           _session(_codec->open(setup.login)) {}

@@ -12,7 +12,7 @@ namespace kit {
 inline Setup etcd_setup() {
     return {
         .codec = [](servers::Context& context) { return std::make_unique<etcd::Codec>(context); },
-        .response = [](const Words&) { return Words{"t:", "t;", "0", "2", "1000", "key not found"}; },
+        .response = [](const CodecArgs&) { return CodecArgs{"t:", "t;", "0", "2", "1000", "key not found"}; },
         .login = {"member:2379", "0", "secret.1", "2000", "invalid auth token"},
     };
 }

@@ -13,9 +13,9 @@ std::string text(const std::string& bytes) {
     return "$" + std::to_string(bytes.size()) + "\r\n" + bytes + "\r\n";
 }
 
-std::string texts(const Words& words) {
-    std::string reply = "*" + std::to_string(words.size()) + "\r\n";
-    for (const std::string& word : words) {
+std::string texts(const CodecArgs& args) {
+    std::string reply = "*" + std::to_string(args.size()) + "\r\n";
+    for (const std::string& word : args) {
         reply += text(word);
     }
     return reply;

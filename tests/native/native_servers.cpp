@@ -55,7 +55,7 @@ class ByteSession final : public servers::Session {
 };
 
 struct ByteCodec final : servers::Codec {
-    [[nodiscard]] std::unique_ptr<servers::Session> open(const Words& login) override {
+    [[nodiscard]] std::unique_ptr<servers::Session> open(const CodecArgs& login) override {
         return std::make_unique<ByteSession>(login.at(0));
     }
 };
@@ -87,7 +87,7 @@ struct Phase {
     Phase(OpKind kind, std::uint32_t threads, std::uint64_t clients, std::uint64_t count,
           std::int64_t timeout_ms = 600'000)
         : engine(plan_of(threads, clients, count, timeout_ms), source_of(kind),
-                 [](const Words&) { return Words{"refused", "", "2", "0"}; }) {}
+                 [](const CodecArgs&) { return CodecArgs{"refused", "", "2", "0"}; }) {}
     ~Phase() { engine.disconnect(); }
 
     static ServerPlan plan_of(std::uint32_t threads, std::uint64_t clients, std::uint64_t count,

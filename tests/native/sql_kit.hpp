@@ -16,9 +16,9 @@ using Values = std::vector<std::optional<std::string>>;
 /// A statement has at most two keys or rows. Without batches, the one for reads is prepared at once.
 template <class Session>
 Setup sql_setup(bool is_batch, std::size_t max_prepared) {
-    const auto response = [=](const Words& query) {
+    const auto response = [=](const CodecArgs& query) {
         if (query[0] == "settings") {
-            return Words{"0", is_batch ? "1" : "0", "2", "2", std::to_string(max_prepared), "40000000"};
+            return CodecArgs{"0", is_batch ? "1" : "0", "2", "2", std::to_string(max_prepared), "40000000"};
         }
         std::string text = query[0] == "insert" ? "INSERT" : "SELECT";
         text = query[0] == "update" ? "UPDATE" : text;
@@ -26,7 +26,7 @@ Setup sql_setup(bool is_batch, std::size_t max_prepared) {
         for (std::size_t i = 1; i < query.size(); ++i) {
             text += " " + query[i];
         }
-        return Words{text};
+        return CodecArgs{text};
     };
     const auto codec = [](servers::Context& context) { return std::make_unique<sql::SqlCodec<Session>>(context); };
     return {codec, response, {"s_"}};

@@ -270,11 +270,11 @@ def copy_data(batch: Batch, fields: list[tuple[int, object, Any]]) -> bytes | No
     Each of the ``fields`` is (placeholder index or -1, the constant to use for -1, encoders by value type).
     """
 
-def command_word(word: object) -> bytes:
+def encode_argument(word: object) -> bytes:
     """Encode one argument of a Redis command. Raises ``TypeError`` unless it is a string, bytes or a number."""
 
 def packed_command(words: Iterable[object]) -> bytes:
-    """Encode a command in the Redis protocol. Raises ``TypeError`` as ``command_word`` does."""
+    """Encode a command in the Redis protocol. Raises ``TypeError`` as ``encode_argument`` does."""
 
 @final
 class Exchange:

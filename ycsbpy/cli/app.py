@@ -160,12 +160,12 @@ def _missing_build_in_one_line() -> Iterator[None]:
         raise ShownError(DriverError(str(error))) from error
 
 
-def _check_for_loose_secrets(words: list[str]) -> None:
+def _check_for_loose_secrets(args: list[str]) -> None:
     """Reject ``-p db.password SECRET`` before click can print the secret as an unexpected argument."""
     from ycsbpy.config.masking import masked_unless_name, resembles_secret
     from ycsbpy.drivers.registry import driver_names
 
-    for flag, (written, following) in zip(words, pairwise(words[1:]), strict=False):
+    for flag, (written, following) in zip(args, pairwise(args[1:]), strict=False):
         name, equals, value = written.partition("=")
         name = re.split(r"[\s:]", name)[0]
         if flag not in ("-p", "--prop") or value or following.startswith("-") or not resembles_secret(name):

@@ -89,20 +89,20 @@ def _trace_files(command: Callable[..., None]) -> Callable[..., None]:
     def wrapped(file: str, database: str, more: tuple[str, ...], **rest: Any) -> None:
         if (is_url(file) or file in driver_names()) and not os.path.exists(file):  # noqa: PTH110  it raises nothing
             raise UsageError("replay takes the trace first, then the database: ycsbpy replay FILE DB")
-        words = list(more)
+        args = list(more)
         if click.get_current_context().get_parameter_source("database") is ParameterSource.COMMANDLINE:
-            words.insert(0, database)
-            database = DATABASE_TIKV if _is_trace(words[-1]) else words.pop()
-        command(database=database, files=[Path(name) for name in (file, *words)], **rest)
+            args.insert(0, database)
+            database = DATABASE_TIKV if _is_trace(args[-1]) else args.pop()
+        command(database=database, files=[Path(name) for name in (file, *args)], **rest)
 
     return wrapped
 
 
-def _is_trace(word: str) -> bool:
-    if word in driver_names() or is_script(word) or is_url(word):
+def _is_trace(arg: str) -> bool:
+    if arg in driver_names() or is_script(arg) or is_url(arg):
         return False
-    looks_like_file = ("." in word or "/" in word) and "=" not in word
-    return word == "-" or looks_like_file or os.path.isfile(word)  # noqa: PTH113  it raises nothing
+    looks_like_file = ("." in arg or "/" in arg) and "=" not in arg
+    return arg == "-" or looks_like_file or os.path.isfile(arg)  # noqa: PTH113  it raises nothing
 
 
 @click.command()

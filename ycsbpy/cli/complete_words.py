@@ -176,8 +176,8 @@ def _meaning(entry: Property) -> str:
     return sentence if len(sentence) <= HELP_WIDTH else f"{sentence[:HELP_WIDTH]} …"
 
 
-def _matching(words: Iterable[str], typed: str) -> list[CompletionItem]:
-    return [CompletionItem(word) for word in words if word.startswith(typed)]
+def _matching(candidates: Iterable[str], typed: str) -> list[CompletionItem]:
+    return [CompletionItem(word) for word in candidates if word.startswith(typed)]
 
 
 def _paths(typed: str) -> list[CompletionItem]:

@@ -13,7 +13,7 @@ import click
 from ycsbpy.cli import complete_words, echo
 from ycsbpy.cli.time_flags import TimeRange
 from ycsbpy.cli.userfile import user_file
-from ycsbpy.cli.variables import SharedOption, WordsOption, placed
+from ycsbpy.cli.variables import RepeatableOption, SharedOption, placed
 from ycsbpy.deprecated import keep_old_flag
 from ycsbpy.errors import ClusterError, UsageError
 
@@ -123,7 +123,7 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
         "--property-file",
         "--property_file",
         "property_files",
-        cls=WordsOption,
+        cls=RepeatableOption,
         multiple=True,
         metavar="FILE",
         help=FILES,
@@ -133,7 +133,7 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
         "-p",
         "--prop",
         "properties",
-        cls=WordsOption,
+        cls=RepeatableOption,
         multiple=True,
         metavar="NAME=VALUE",
         help=PROPERTIES,
@@ -297,7 +297,7 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     )
     @click.option(
         "--slo",
-        cls=WordsOption,
+        cls=RepeatableOption,
         multiple=True,
         metavar="SLO",
         help="An SLO, such as 'READ.p99<5ms', 'errors<0.1%' or 'rate>=99%' of the target. Exit code 5 if it is "

@@ -21,7 +21,7 @@ __all__ = ["STORE_HEAD", "board", "sparkline", "store_lines", "store_rows"]
 
 STORE_HEAD = ("Store", "Address", "State", "Regions", "Leaders", "Size (MiB)", "Score")
 BOARD_HEAD = (*STORE_HEAD[:5], "MiB", *STORE_HEAD[6:])
-WORDS = {"Address", "State"}
+TEXT_COLUMNS = {"Address", "State"}
 """Columns that do not contain numbers."""
 
 OVER_TIME, OVER_TIME_AT = "over time", 4
@@ -59,7 +59,7 @@ def _drawn(timeline: Timeline, footer: str, width: int) -> RenderableType:
     for at, name in enumerate(BOARD_HEAD):
         if at == OVER_TIME_AT and spark_width:
             table.add_column(OVER_TIME, no_wrap=True)
-        table.add_column(name, justify="left" if name in WORDS else "right", no_wrap=True)
+        table.add_column(name, justify="left" if name in TEXT_COLUMNS else "right", no_wrap=True)
     highest = max((store.regions for sample in samples for store in sample.stores), default=0)
     for store, row in zip(last.stores, rows, strict=True):
         past = [
@@ -88,7 +88,7 @@ def _spark_width(rows: Sequence[Sequence[str]], width: int) -> int:
 
 def store_lines(stores: Iterable[StoreFacts]) -> list[str]:
     """Format the stores as a plain-text table."""
-    return columns(STORE_HEAD, store_rows(stores), underlined=False, numbers={*STORE_HEAD} - WORDS)
+    return columns(STORE_HEAD, store_rows(stores), underlined=False, numbers={*STORE_HEAD} - TEXT_COLUMNS)
 
 
 def store_rows(stores: Iterable[StoreFacts]) -> list[tuple[str, ...]]:

@@ -19,7 +19,7 @@ from ycsbpy.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["PREFIX", "SharedOption", "WordsOption", "name_variables", "placed", "variables"]
+__all__ = ["PREFIX", "RepeatableOption", "SharedOption", "name_variables", "placed", "variables"]
 
 PREFIX = "YCSBPY"
 
@@ -28,7 +28,7 @@ class SharedOption(click.Option):
     """A flag that has the same meaning and the same environment variable in every command."""
 
 
-class WordsOption(SharedOption):
+class RepeatableOption(SharedOption):
     """A repeatable flag. Values from its environment variable precede those from the command line."""
 
     def consume_value(self, ctx: click.Context, opts: Mapping[str, Any]) -> tuple[Any, ParameterSource]:

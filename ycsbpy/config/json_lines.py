@@ -11,7 +11,7 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["json_object", "typed_field", "unexpected", "word"]
+__all__ = ["choice_field", "json_object", "typed_field", "unexpected"]
 
 _Meaning = TypeVar("_Meaning")
 
@@ -35,7 +35,7 @@ def typed_field(members: Mapping[str, Any], name: str, types: tuple[type, ...], 
     return value
 
 
-def word(members: Mapping[str, Any], name: str, meanings: Mapping[str, _Meaning]) -> _Meaning:
+def choice_field(members: Mapping[str, Any], name: str, meanings: Mapping[str, _Meaning]) -> _Meaning:
     """Look up a JSON field's string value in ``meanings``, ignoring case. Raises ``ValueError`` if it is not there."""
     try:
         return meanings[members[name].lower()]

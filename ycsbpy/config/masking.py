@@ -78,7 +78,7 @@ _NAME = re.compile(r"""(?<![\w.-])(?P<name>[\w.-]++)(?: ?= ?|["']: ?(?=["']))"""
 _QUOTED = r"""'((?>\\.|''|[^'\\])++)'|"((?>\\.|""|[^"\\])++)"|\{((?>\}\}|[^}])++)\}"""
 _VALUE_IN_QUERY = re.compile(r"([^&\s]+)")
 _VALUE_IN_LIST = re.compile(rf"{_QUOTED}|([^;\n]+)")
-_VALUE_IN_WORDS = re.compile(rf"{_QUOTED}|((?:\\ |\S)+)")
+_SPACE_DELIMITED_VALUE = re.compile(rf"{_QUOTED}|((?:\\ |\S)+)")
 _BEARER = re.compile(r"\b(?:Bearer|Authorization: Basic) ([\w.~+/=-]{8,})")
 _MECHANISM = re.compile(r"authMechanismProperties=([^&;\s]+)", re.IGNORECASE)
 _MECHANISM_PROPERTY = re.compile(r"(\w+)(?::|%3A)([^,]+)", re.IGNORECASE)
@@ -285,7 +285,7 @@ def _named_secret_spans(text: str, is_hidden: Callable[[str, str], object]) -> I
     for name in _NAME.finditer(text):
         if name.start() >= end and is_hidden(name["name"], ""):
             before = text[max(0, name.start() - 2) : name.start()].rstrip()[-1:]
-            form = {"?": _VALUE_IN_QUERY, "&": _VALUE_IN_QUERY, ";": _VALUE_IN_LIST}.get(before, _VALUE_IN_WORDS)
+            form = {"?": _VALUE_IN_QUERY, "&": _VALUE_IN_QUERY, ";": _VALUE_IN_LIST}.get(before, _SPACE_DELIMITED_VALUE)
             value = form.match(text, name.end())
             if value and is_hidden(name["name"], value[value.lastindex or 0]):
                 begin, end = value.span(value.lastindex or 0)

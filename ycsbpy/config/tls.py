@@ -28,8 +28,8 @@ class TlsFiles:
 
 _LAST_ERROR = re.compile(r"last error: (?:[A-Z_]+: )?(?:ipv[46]:)?(?P<address>\S+:\d+): (?P<rest>.*)")
 _WITH_TLS = tuple(
-    (re.compile(pattern), words)
-    for pattern, words in (
+    (re.compile(pattern), message)
+    for pattern, message in (
         ("Hostname Verification", "its certificate is for another name or address"),
         ("CERTIFICATE_VERIFY_FAILED: (?P<why>[^:]+)", "its certificate is not accepted: {why}"),
         ("WRONG_VERSION_NUMBER", "it does not use TLS"),
@@ -78,7 +78,7 @@ def connection_problem(details: str, *, tls: bool, for_tls: str = "tikv.ca, --ca
     if not tls:
         closed = _WITHOUT_TLS.search(rest)
         return address, f"it closed the connection; perhaps it needs TLS ({for_tls})" if closed else rest
-    for pattern, words in _WITH_TLS:
+    for pattern, message in _WITH_TLS:
         if matched := pattern.search(rest):
-            return address, words.format(**matched.groupdict())
+            return address, message.format(**matched.groupdict())
     return address, rest

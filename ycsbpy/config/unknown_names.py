@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Misnomer", "hint_for", "hint_for_argument", "meant_property"]
 
-_OTHER_WORDS = {
+_PROPERTY_SYNONYMS = {
     "threadcount": ("thread", "clients", "client", "concurrency", "numthreads", "vus", "users"),
     "recordcount": ("records", "rows", "rowcount", "tablesize", "scale"),
     "operationcount": ("operations", "ops", "opcount", "iterations", "transactions", "requests"),
@@ -100,8 +100,8 @@ def hint_for_argument(name: str) -> str:
     """Return a hint if an unknown Python keyword resembles an argument of ``ycsbpy.run``, else an empty string."""
     if name in (*_PYTHON_ARGUMENTS, "junit"):
         return f"; {name}= is an argument of some functions, such as ycsbpy.run"
-    for argument, words in _PYTHON_ARGUMENTS.items():
-        if get_close_matches(_plain(name.lower()).removesuffix("path"), (argument, *words), cutoff=_TYPO_SIMILARITY):
+    for argument, synonyms in _PYTHON_ARGUMENTS.items():
+        if get_close_matches(_plain(name.lower()).removesuffix("path"), (argument, *synonyms), cutoff=_TYPO_SIMILARITY):
             return f"; did you mean {argument}=?"
     return ""
 
@@ -109,7 +109,7 @@ def hint_for_argument(name: str) -> str:
 def meant_property(name: str, table: Mapping[str, Property]) -> str:
     """Return the property that ``name`` matches as a flag, as a synonym or ignoring separators; "" if there is none."""
     effective = [entry for entry in table.values() if not entry.name.endswith(".*") and not entry.ignored]
-    meanings = {word: meant for meant, words in _OTHER_WORDS.items() for word in words}
+    meanings = {word: meant for meant, synonyms in _PROPERTY_SYNONYMS.items() for word in synonyms}
     if "warehouses" in table:  # the size of TPC-C
         meanings["scale"] = "warehouses"
     meanings |= {_plain(entry.flag): entry.name for entry in effective if entry.flag}

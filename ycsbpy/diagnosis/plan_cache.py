@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.server_facts import LowHitRate
 from ycsbpy.measure.statement_groups import groups_of
-from ycsbpy.measure.statement_words import words_of
+from ycsbpy.measure.statement_words import normalize_statement
 
 if TYPE_CHECKING:
     from ycsbpy.measure.server_facts import Counters
@@ -30,7 +30,7 @@ def low_hit_rates(summary: Summary, counters: Counters) -> tuple[LowHitRate, ...
         return ()
     statements = {text: each for counts in summary.calls.values() for text, each in counts.statements.items()}
     groups = groups_of(statements, keep_slow=False)
-    names = {frozenset(map(words_of, texts)): name for name, texts in groups.items()}
+    names = {frozenset(map(normalize_statement, texts)): name for name, texts in groups.items()}
     if not names:  # the statements of a built-in workload are known only by their verbs
         names = {frozenset([verb]): verb.upper() for verb in counters.by_name("executions")}
     found = []

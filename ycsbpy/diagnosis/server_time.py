@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, TypeVar
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.server_figures import MIN_EVENTS, TOLERANCE
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS
-from ycsbpy.measure.statement_words import words_of
+from ycsbpy.measure.statement_words import normalize_statement
 from ycsbpy.measure.waits import PART_OF, Activity
 from ycsbpy.ops import READING_KINDS
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.calls import Call
     from ycsbpy.diagnosis.server_figures import ServerMetrics, Spent
 
-__all__ = ["call_of_command", "calls_with_words", "is_of_driver", "server_time", "timed_sync_ns"]
+__all__ = ["call_of_command", "calls_matching", "is_of_driver", "server_time", "timed_sync_ns"]
 
 Key = TypeVar("Key")
 
@@ -67,35 +67,37 @@ def _add_statements(spent: Spent, server: ServerMetrics) -> None:
     """
     counters = server.counters
     executions = counters.by_name("executions")
-    for words in sorted(executions, key=lambda words: {"select": 1, "begin": 2}.get(words, 0)):
-        times_s = {activity: counters.of(f"{activity}_s:{words}") for activity in PART_OF}
-        calls = calls_with_words(server.run.calls, words)
+    for fingerprint in sorted(executions, key=lambda fingerprint: {"select": 1, "begin": 2}.get(fingerprint, 0)):
+        times_s = {activity: counters.of(f"{activity}_s:{fingerprint}") for activity in PART_OF}
+        calls = calls_matching(server.run.calls, fingerprint)
         left = {call: max(0.0, call.ns - sum(spent[call].values())) for call in calls}
-        benchmark_fraction = min(1.0, sum(_max_executions(server, call, words) for call in calls) / executions[words])
+        benchmark_fraction = min(
+            1.0, sum(_max_executions(server, call, fingerprint) for call in calls) / executions[fingerprint]
+        )
         all_ns = min(sum(times_s.values()) * NS_PER_SECOND * benchmark_fraction, sum(left.values()))
         for call, call_ns in _shared(all_ns, left).items():
             for activity, ns in _shared(call_ns, times_s).items():
                 spent[call][activity] += ns
 
 
-def calls_with_words(calls: Sequence[Call], words: str) -> list[Call]:
+def calls_matching(calls: Sequence[Call], fingerprint: str) -> list[Call]:
     """Return the calls that may have sent the statement with this normalised text."""
-    if words == "begin":
+    if fingerprint == "begin":
         beginnings = [call for call in calls if call.text.startswith(BEGINNINGS)]
         return beginnings or [call for call in calls if call.operation not in READING_KINDS]
-    if same := [call for call in calls if words in map(words_of, call.texts)]:
+    if same := [call for call in calls if fingerprint in map(normalize_statement, call.texts)]:
         return same
     unnamed = [call for call in calls if call.text in ("", OTHER_STATEMENTS) or call.text.startswith("db.")]
-    others = _ONLY_WRITING if words.startswith("select") else _ONLY_READING
+    others = _ONLY_WRITING if fingerprint.startswith("select") else _ONLY_READING
     return [call for call in unnamed if not (call.text or call.operation).endswith(others)]
 
 
-def _max_executions(server: ServerMetrics, call: Call, words: str) -> float:
+def _max_executions(server: ServerMetrics, call: Call, fingerprint: str) -> float:
     """Return how often a call can at most have sent a statement. Any excess comes from other programs or shards."""
     if len(call.texts) > 1:
         statements = server.run.summary.calls[call.operation].statements
-        return sum(statements[text].count for text in call.texts if words_of(text) == words)
-    if call.text and not call.text.startswith("db.") and words != "begin":
+        return sum(statements[text].count for text in call.texts if normalize_statement(text) == fingerprint)
+    if call.text and not call.text.startswith("db.") and fingerprint != "begin":
         return call.counts.count
     for_a_record = server.counters.requests_per_record.get(call.operation.removeprefix("BATCH_"), math.inf)
     return call.counts.count * server.run.summary.batch * for_a_record

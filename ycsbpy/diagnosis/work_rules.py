@@ -15,12 +15,12 @@ from ycsbpy.diagnosis.calls import Blame
 from ycsbpy.diagnosis.causes import NOTABLE, suspects
 from ycsbpy.diagnosis.figures import stalled_ns
 from ycsbpy.diagnosis.server_figures import MIN_EVENTS
-from ycsbpy.diagnosis.server_time import call_of_command, calls_with_words, is_of_driver
+from ycsbpy.diagnosis.server_time import call_of_command, calls_matching, is_of_driver
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNDIVIDED, UNEXPLAINED_TIME, Finding
 from ycsbpy.measure.silences import has_outage, total_stall_ns
 from ycsbpy.measure.statement_groups import numbered_like
-from ycsbpy.measure.statement_words import CUT, words_of
+from ycsbpy.measure.statement_words import CUT, normalize_statement
 from ycsbpy.measure.waits import Activity
 from ycsbpy.ops import READING_KINDS
 from ycsbpy.wording import duration
@@ -109,10 +109,18 @@ def _by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
 def rows_per_call(server: ServerMetrics, call: Call, counter: str) -> float:
     """Return the mean per execution of one of the server's per-statement row counters."""
     counters, calls = server.counters, server.run.calls
-    ours = {words: rows for words, rows in counters.by_name(counter).items() if call in calls_with_words(calls, words)}
+    ours = {
+        fingerprint: rows
+        for fingerprint, rows in counters.by_name(counter).items()
+        if call in calls_matching(calls, fingerprint)
+    }
     if len(call.texts) > 1:
-        return sum(ours.values()) / (sum(counters.of(f"executions:{words_of(text)}") for text in call.texts) or 1)
-    return max((rows / (counters.of(f"executions:{words}") or 1) for words, rows in ours.items()), default=0.0)
+        return sum(ours.values()) / (
+            sum(counters.of(f"executions:{normalize_statement(text)}") for text in call.texts) or 1
+        )
+    return max(
+        (rows / (counters.of(f"executions:{fingerprint}") or 1) for fingerprint, rows in ours.items()), default=0.0
+    )
 
 
 def _counted_scan(server: ServerMetrics, call: Call) -> Blame | None:

@@ -205,10 +205,10 @@ def _command(plan: Plan) -> list[str]:
     arguments = sys.argv[1:]
     if arguments[:1] != ["sweep"]:
         return []
-    words: list[str] = []
+    tokens: list[str] = []
     for argument in arguments:
-        words += argument.split("=", 1) if argument.startswith(("--before=", "--vary=")) else [argument]
-    shown = ["…" if flag == "--before" else word for flag, word in pairwise(["", *words])]
+        tokens += argument.split("=", 1) if argument.startswith(("--before=", "--vary=")) else [argument]
+    shown = ["…" if flag == "--before" else word for flag, word in pairwise(["", *tokens])]
     configs = [case.job.config for case in plan.cases]
     secret = set.intersection(*(config.secret_names() for config in configs))  # known properties vary by variant
     secret |= {name for config in configs for name, entry in config.properties.items() if entry.secret}

@@ -14,7 +14,7 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
 from ycsbpy.config.input_files import MIB, file_name, numbered_lines
-from ycsbpy.config.json_lines import json_object, typed_field, word
+from ycsbpy.config.json_lines import choice_field, json_object, typed_field
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import Format
 from ycsbpy.ops import Outcome
@@ -118,7 +118,7 @@ def _nanoseconds(line: dict[str, Any], name: str) -> int:
 
 
 def _parsed(line: dict[str, Any]) -> Call | None:
-    writes, outcome = word(line, "kind", _KINDS), word(line, "outcome", _OUTCOMES)
+    writes, outcome = choice_field(line, "kind", _KINDS), choice_field(line, "outcome", _OUTCOMES)
     if not writes and outcome not in (Outcome.OK, Outcome.NOT_FOUND):
         return None
     began, ended = _nanoseconds(line, "began_ns"), _nanoseconds(line, "ended_ns")

@@ -92,11 +92,11 @@ def _verify_command(job: Job, document: Document) -> str:
     if not keeps_data or document.cluster.get("kind") == "embedded":
         return ""
     models = {str(path): name for name, path in builtin_scenario_paths().items()}
-    words = ["ycsbpy", "verify", "data", job.database]
+    args = ["ycsbpy", "verify", "data", job.database]
     of_user = " ".join(config.origin(name) for name in config.settings if config.rank(name) == Rank.USER)
     for file in config.files:
         if file not in of_user:  # every command reads the user's settings file anyway
-            words += ["-P", models.get(file, file.removeprefix(f"{Path.cwd()}/"))]
+            args += ["-P", models.get(file, file.removeprefix(f"{Path.cwd()}/"))]
     secrets = []
     for name, text in config.non_default().items():
         is_for_runs = config.properties[name].section in _NOT_FOR_CHECKS or name.startswith("weight.")
@@ -107,6 +107,6 @@ def _verify_command(job: Job, document: Document) -> str:
         if text == MASK:
             secrets.append(name)
         else:
-            words += ["-p", f"{name}={text}"]
-    command = shlex.join(words)
+            args += ["-p", f"{name}={text}"]
+    command = shlex.join(args)
     return f"{command} # add {' and '.join(secrets)}" if secrets else command

@@ -23,7 +23,7 @@ Made = TypeVar("Made")
 
 _MAX_NUMBER = 1e24
 """The limit for numbers in a report. It exceeds the sum of all latencies of any run, in nanoseconds."""
-_WORDS = {
+_TYPE_DESCRIPTIONS = {
     bool: "true or false",
     int: "a whole number",
     float: "a number",
@@ -101,7 +101,7 @@ def _fields_of(cls: Any) -> list[tuple[str, Any, bool]]:
 def _converted(kind: Any, value: Any) -> Any:
     if kind in (int, float):
         return _number(kind, value)
-    if kind in _WORDS:
+    if kind in _TYPE_DESCRIPTIONS:
         _expect(value, kind)
         return without_controls(value) if kind is str else value
     if kind in (Any, object):
@@ -146,4 +146,6 @@ def _number(kind: type, value: Any) -> Any:
 
 def _expect(value: Any, kind: type) -> None:
     if not isinstance(value, kind) or (kind is not bool and isinstance(value, bool)):
-        raise InvalidFieldError(f"is {_WORDS.get(type(value), 'null')}, but must be {_WORDS[kind]}")
+        raise InvalidFieldError(
+            f"is {_TYPE_DESCRIPTIONS.get(type(value), 'null')}, but must be {_TYPE_DESCRIPTIONS[kind]}"
+        )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from functools import lru_cache
 
-__all__ = ["CUT", "name_in_0_6", "name_of", "words_of"]
+__all__ = ["CUT", "name_in_0_6", "name_of", "normalize_statement"]
 
 CUT = "…"
 """The suffix of a statement name that was truncated."""
@@ -39,7 +39,7 @@ def name_in_0_6(name: str) -> str:
 
 
 @lru_cache(maxsize=8192)
-def words_of(name: str) -> str:
+def normalize_statement(name: str) -> str:
     """Reduce a statement to its lower-case keywords and identifiers, without values, comments, hints or punctuation.
 
     The result is the same for ycsbpy's name of a statement and for the text in TiDB's statement summary.

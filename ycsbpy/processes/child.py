@@ -248,7 +248,7 @@ class Child:
             self._ready, ready_write = os.pipe()
             pipes = [owner_read, ready_write]
             numbers = {OWNER_FD: str(owner_read), READY_FD: str(ready_write)}
-            command = [numbers.get(word, word) for word in command]
+            command = [numbers.get(arg, arg) for arg in command]
         try:
             with log.open("ab") as output:
                 self._process = subprocess.Popen(

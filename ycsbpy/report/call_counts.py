@@ -113,7 +113,7 @@ def flow_lines(summary: Summary) -> list[tuple[str, str]]:
         if not counts.keys_absent:
             cells.pop(_HIT_RATIO, None)
         if cells:
-            lines.append((Topic.DATA, f"{name}: {_in_words(cells)}"))
+            lines.append((Topic.DATA, f"{name}: {_join_traffic_cells(cells)}"))
     return lines
 
 
@@ -131,10 +131,10 @@ def traffic_metrics(counts: CallCounts, seconds: float) -> dict[str, float]:
 
 def flow_text(counts: CallCounts, seconds: float) -> str:
     """Format the hit ratio and any significant data rates: ``hit ratio 93.1%, 12.5 MB/s read``."""
-    return _in_words(_flow_cells(counts, seconds))
+    return _join_traffic_cells(_flow_cells(counts, seconds))
 
 
-def _in_words(cells: dict[str, str]) -> str:
+def _join_traffic_cells(cells: dict[str, str]) -> str:
     return ", ".join(f"{title} {cell}" if title == _HIT_RATIO else f"{cell} {title}" for title, cell in cells.items())
 
 

@@ -90,9 +90,9 @@ class _DroppingDb(Db):
         self._failure = None
         return Rows()
 
-    async def _send_command(self, words: tuple[object, ...]) -> Any:
+    async def _send_command(self, args: tuple[object, ...]) -> Any:
         try:
-            return await super().command(*words)
+            return await super().command(*args)
         except StatementError as error:
             self._skip_if_missing(error)
         self._failure = None

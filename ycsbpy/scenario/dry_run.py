@@ -195,8 +195,8 @@ def _call_lines(call: Call) -> list[str]:
             lines = [f"{_key_text(key)} = {_bytes_text(new)} if {_bytes_text(old)} -> {is_swapped}"]
         case "sql", (statement, parameters, *_):
             return _statement_lines(statement, parameters)
-        case "command", (words, *_):
-            return _command_lines(words)
+        case "command", (args, *_):
+            return _command_lines(args)
         case _:
             lines = []
     return _first_lines(lines)
@@ -215,7 +215,7 @@ def _command_lines(arguments: Sequence[object]) -> list[str]:
             text = printable(repr(_shorten_parts(document)), 2000)
             return textwrap.wrap(text, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")
         case [list() as pipeline]:
-            return _first_lines([_command_text(words) for words in pipeline])
+            return _first_lines([_command_text(args) for args in pipeline])
         case _:
             return [_command_text(arguments)]
 
@@ -245,16 +245,14 @@ def _shorten_parts(part: object) -> object:
     return f"{len(part):,} bytes" if isinstance(part, bytes) and len(part) > _VALUE_BYTES else part
 
 
-def _command_text(words: Iterable[object]) -> str:
+def _command_text(args: Iterable[object]) -> str:
     """Format a Redis command on one line."""
-    return printable(" ".join(map(_word_text, words)), 2 * _TEXT_WIDTH)
+    return printable(" ".join(map(_format_command_arg, args)), 2 * _TEXT_WIDTH)
 
 
-def _word_text(word: object) -> str:
+def _format_command_arg(arg: object) -> str:
     """Format one argument of a Redis command."""
-    return (
-        word if isinstance(word, str) and len(word) <= _KEY_BYTES and word.split() == [word] else _parameter_text(word)
-    )
+    return arg if isinstance(arg, str) and len(arg) <= _KEY_BYTES and arg.split() == [arg] else _parameter_text(arg)
 
 
 def _key_text(key: bytes) -> str:

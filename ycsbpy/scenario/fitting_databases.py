@@ -52,6 +52,6 @@ def _find_fitting(scenario: Scenario, config: Config) -> tuple[str, str] | None:
             if call.name == "sql":
                 return _SQL
             if call.name == "command":
-                (words,) = call.arguments
-                return _MONGODB if words and isinstance(words[0], Mapping) else _REDIS
+                (args,) = call.arguments
+                return _MONGODB if args and isinstance(args[0], Mapping) else _REDIS
     return None

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["check_signature"]
 
 _BY_POSITION = ("db", "draw")
-_OTHER_WORDS_FOR_DB = ("table", "target")
+_DB_ARGUMENT_ALIASES = ("table", "target")
 """Argument names that are accepted for ``db``, although they are also property names."""
 
 
@@ -48,7 +48,7 @@ def _is_for_another_value(argument: inspect.Parameter, role: str, scenario: Scen
     name = argument.name
     if argument.kind in (argument.KEYWORD_ONLY, argument.VAR_KEYWORD):
         return True
-    if name == role or (role == "db" and name in _OTHER_WORDS_FOR_DB and name not in scenario.parameters):
+    if name == role or (role == "db" and name in _DB_ARGUMENT_ALIASES and name not in scenario.parameters):
         return False
     declared = (*scenario.parameters, *scenario.lookups, *scenario._derived)  # noqa: SLF001  ours
     is_filled_by_name = name in declared or find_property(name) is not None

@@ -30,7 +30,7 @@ __all__ = ["checksum_of", "texts_of"]
 _FILE_NAME = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
 _MAX_FILE_BYTES = 16 << 20
 _STATEMENT = re.compile(r"\b(create|alter|rename|insert|replace|update|delete)|\.sql\b", re.IGNORECASE)
-_WORD_OR_COMMENT = re.compile(r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL)
+_TOKEN_OR_COMMENT = re.compile(r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL)
 """Matches an SQL token (captured), or a comment or pg_dump's random key (not captured). ``/*! … */`` is code in
 MySQL."""
 
@@ -44,8 +44,8 @@ def texts_of(steps: Iterable[Step]) -> list[str]:
 def checksum_of(steps: Iterable[Step]) -> str:
     """Return a checksum of the literals that the steps use, ignoring comments, layout and variable names; empty without
     literals."""
-    words = [word for text in texts_of(steps) for word in _WORD_OR_COMMENT.findall(text) if word]
-    return hashlib.sha256(json.dumps(words).encode()).hexdigest()[:12] if words else ""
+    tokens = [token for text in texts_of(steps) for token in _TOKEN_OR_COMMENT.findall(text) if token]
+    return hashlib.sha256(json.dumps(tokens).encode()).hexdigest()[:12] if tokens else ""
 
 
 class _Collector:

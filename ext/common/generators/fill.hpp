@@ -48,13 +48,13 @@ inline char* fill_portable(std::uint64_t state, std::uint64_t gamma, char* out, 
 #define YCSBPY_AVX512 __attribute__((target("avx512f,avx512bw,avx512dq")))
 
 /// Eight 64-bit words (a vector extension of GCC and Clang).
-using Words = std::uint64_t __attribute__((vector_size(64)));
+using WordVector = std::uint64_t __attribute__((vector_size(64)));
 
 YCSBPY_AVX512 inline char* fill_avx512(std::uint64_t state, std::uint64_t gamma, char* out,
                                        std::size_t length) noexcept {
-    Words states = state + gamma * Words{1, 2, 3, 4, 5, 6, 7, 8};
+    WordVector states = state + gamma * WordVector{1, 2, 3, 4, 5, 6, 7, 8};
     for (;;) {
-        Words z = states;
+        WordVector z = states;
         z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9;
         z = (z ^ (z >> 27)) * 0x94D049BB133111EB;
         z = z ^ (z >> 31);

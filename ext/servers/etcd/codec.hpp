@@ -25,7 +25,7 @@ class Session final : public servers::Session {
   public:
     /// `login` holds the member's address, a TLS flag, the auth token (may be empty), the timeout for the server's
     /// SETTINGS in milliseconds, and the error messages that indicate an expired token.
-    Session(Table& table, const servers::Words& login)
+    Session(Table& table, const servers::CodecArgs& login)
         : _table(table),
           _greeting_ns(static_cast<std::int64_t>(servers::number(login.at(3))) * 1'000'000),
           _old_token(login.begin() + 4, login.end()) {
@@ -203,7 +203,7 @@ class Session final : public servers::Session {
 
     Table& _table;
     const std::int64_t _greeting_ns;
-    const servers::Words _old_token;
+    const servers::CodecArgs _old_token;
     std::vector<http2::hpack::Block> _heads;  ///< request headers for each method
     std::deque<Stream> _streams;
     std::vector<std::size_t> _unused;
@@ -217,7 +217,7 @@ class Codec final : public servers::Codec {
   public:
     explicit Codec(servers::Context& context) : _table(context) {}
 
-    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
+    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         return std::make_unique<Session>(_table, login);
     }
 

@@ -28,7 +28,7 @@ using servers::Verb;
 /// The table settings and scratch buffers that all calls of one thread share.
 struct Table {
     explicit Table(servers::Context& context) : json(context.source().field_names()) {
-        const servers::Words settings = context.query_python({"settings"});
+        const servers::CodecArgs settings = context.query_python({"settings"});
         prefix = settings.at(0);
         end = settings.at(1);
         is_serializable = servers::number(settings.at(2)) != 0;

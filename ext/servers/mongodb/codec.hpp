@@ -20,7 +20,7 @@ namespace ycsbpy::mongodb {
 
 class Session final : public servers::Session {
   public:
-    Session(servers::Context& context, const servers::Words& login)
+    Session(servers::Context& context, const servers::CodecArgs& login)
         : _fields(context.fields()), _commands(context.source().field_names(), login, out) {}
 
     [[nodiscard]] bool takes_call() const noexcept override { return _call == nullptr; }
@@ -273,7 +273,7 @@ class Codec final : public servers::Codec {
   public:
     explicit Codec(servers::Context& context) noexcept : _context(context) {}
 
-    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
+    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         return std::make_unique<Session>(_context, login);
     }
 

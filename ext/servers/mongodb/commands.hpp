@@ -25,7 +25,7 @@ enum class Write : std::uint8_t { insert, replace, update, remove };
 
 /// The collection and command options from Python's login. Options, such as the write concern, are encoded as BSON.
 struct Target {
-    explicit Target(const servers::Words& login)
+    explicit Target(const servers::CodecArgs& login)
         : table(login.at(0)),
           database(login.at(1)),
           read_options(login.at(2)),
@@ -41,7 +41,7 @@ struct Target {
 
 class Commands {
   public:
-    Commands(const std::vector<std::string>& fields, const servers::Words& login, servers::Output& out)
+    Commands(const std::vector<std::string>& fields, const servers::CodecArgs& login, servers::Output& out)
         : _fields(fields), _target(login), _out(out), _bson(out) {}
 
     /// The request ID of the last command, which the reply must echo.

@@ -19,7 +19,7 @@ namespace ycsbpy::mysql {
 
 class Session final : public sql::SqlSession {
   public:
-    Session(sql::Statements& statements, const servers::Words&) : SqlSession(statements) {}
+    Session(sql::Statements& statements, const servers::CodecArgs&) : SqlSession(statements) {}
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
         return _packets.each_message(bytes, settings().max_message_bytes, [this](Reader reader) { message(reader); });

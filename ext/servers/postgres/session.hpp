@@ -18,7 +18,8 @@ namespace ycsbpy::postgres {
 class Session final : public sql::SqlSession {
   public:
     /// `login` holds the prefix of statement names. It is unique to this connection, in case of a pooler.
-    Session(sql::Statements& statements, const servers::Words& login) : SqlSession(statements), _prefix(login.at(0)) {}
+    Session(sql::Statements& statements, const servers::CodecArgs& login)
+        : SqlSession(statements), _prefix(login.at(0)) {}
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
         return each_message(bytes, kTypes, settings().max_message_bytes,

@@ -15,7 +15,7 @@ class Codec final : public servers::Codec {
         : _common(context, context.query_python({"settings"})), _json(context.source().field_names()) {}
 
     /// Create a session for the configured record layout. `login` holds the pool's index.
-    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
+    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         const auto pool = static_cast<std::uint32_t>(servers::number(login.at(0)));
         if (_common.is_hash) {
             return std::make_unique<HashSession>(_common, pool, _table);
@@ -27,7 +27,7 @@ class Codec final : public servers::Codec {
         return _common.is_cluster ? _common.slots.pool_of(_common.stored_key(call.rows.front())) : 0;
     }
 
-    void on_update(const servers::Words& ranges) override { _common.slots.set(ranges, 0); }
+    void on_update(const servers::CodecArgs& ranges) override { _common.slots.set(ranges, 0); }
 
   private:
     Common _common;

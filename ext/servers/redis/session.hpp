@@ -23,7 +23,7 @@ using servers::Verb;
 
 /// State shared by the sessions of one thread. `ycsbpy/databases/redis/native.py` defines the order of the settings.
 struct Common {
-    Common(servers::Context& given, const servers::Words& settings)
+    Common(servers::Context& given, const servers::CodecArgs& settings)
         : context(given),
           prefix(settings.at(0)),
           is_hash(servers::number(settings.at(1)) != 0),

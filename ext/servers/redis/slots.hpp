@@ -32,11 +32,11 @@ class Slots {
     }
 
     /// Update the map from triples that start at index `first`: first slot, end slot (exclusive) and pool.
-    void set(const servers::Words& words, std::size_t first) {
-        for (std::size_t at = first; at + 3 <= words.size(); at += 3) {
-            for (std::size_t slot = servers::number(words[at]), end = servers::number(words[at + 1]); slot < end;
+    void set(const servers::CodecArgs& args, std::size_t first) {
+        for (std::size_t at = first; at + 3 <= args.size(); at += 3) {
+            for (std::size_t slot = servers::number(args[at]), end = servers::number(args[at + 1]); slot < end;
                  ++slot) {
-                _pools.at(slot) = static_cast<std::uint32_t>(servers::number(words[at + 2]));
+                _pools.at(slot) = static_cast<std::uint32_t>(servers::number(args[at + 2]));
             }
         }
         _named.clear();
@@ -51,10 +51,10 @@ class Slots {
         if (!has_moved && !error.starts_with("ASK ")) {
             return servers::kNoPool;
         }
-        const servers::Words query{"pool", std::to_string(from), std::string(error.substr(error.rfind(' ') + 1))};
+        const servers::CodecArgs query{"pool", std::to_string(from), std::string(error.substr(error.rfind(' ') + 1))};
         auto known = _named.find(query);
         if (known == _named.end()) {
-            const servers::Words response = context.query_python(query);
+            const servers::CodecArgs response = context.query_python(query);
             if (response.empty()) {
                 return servers::kNoPool;
             }
@@ -81,7 +81,7 @@ class Slots {
     }();
 
     std::vector<std::uint32_t> _pools = std::vector<std::uint32_t>(kCount);
-    std::map<servers::Words, std::uint32_t> _named;
+    std::map<servers::CodecArgs, std::uint32_t> _named;
 };
 
 }  // namespace ycsbpy::redis

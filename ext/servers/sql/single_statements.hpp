@@ -29,7 +29,7 @@ namespace ycsbpy::sql {
 class SingleStatements final : public servers::Codec {
   public:
     using MakeProtocol =
-        std::function<std::unique_ptr<StatementCodec>(const servers::Words& login, std::size_t max_prepared)>;
+        std::function<std::unique_ptr<StatementCodec>(const servers::CodecArgs& login, std::size_t max_prepared)>;
 
     SingleStatements(servers::Context& context, MakeProtocol make_protocol)
         : _context(context),
@@ -43,7 +43,7 @@ class SingleStatements final : public servers::Codec {
     }
 
     /// Create a session. The last item of `login` selects whether it prepares all statements before its first call.
-    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
+    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         const bool prepares_ahead = servers::number(login.back()) != 0;
         return std::make_unique<Session>(*this, _make_protocol(login, _settings.max_prepared), prepares_ahead);
     }
@@ -82,13 +82,13 @@ class SingleStatements final : public servers::Codec {
     static constexpr std::uint32_t kSent = 1;  ///< `Call::step` once the statement is sent
 
     struct Settings {
-        explicit Settings(const servers::Words& words)
-            : max_prepared(servers::number(words.at(0))),
-              max_result_bytes(servers::number(words.at(1))),
-              error_without_rows(words.at(2)),
-              detail_without_rows(words.at(3)),
-              max_retries(servers::number(words.at(4))),
-              retry_limit_ns(servers::number(words.at(5))) {}
+        explicit Settings(const servers::CodecArgs& args)
+            : max_prepared(servers::number(args.at(0))),
+              max_result_bytes(servers::number(args.at(1))),
+              error_without_rows(args.at(2)),
+              detail_without_rows(args.at(3)),
+              max_retries(servers::number(args.at(4))),
+              retry_limit_ns(servers::number(args.at(5))) {}
 
         std::size_t max_prepared;
         std::size_t max_result_bytes;
@@ -251,8 +251,8 @@ class SingleStatements final : public servers::Codec {
     servers::Context& _context;
     MakeProtocol _make_protocol;
     Settings _settings;
-    servers::Words _conflicts;        ///< the names of the errors after which a statement is retried
-    servers::Words _max_backoffs_ns;  ///< for each retry; the last one repeats
+    servers::CodecArgs _conflicts;        ///< the names of the errors after which a statement is retried
+    servers::CodecArgs _max_backoffs_ns;  ///< for each retry; the last one repeats
     std::minstd_rand _jitter{std::random_device()()};
     std::deque<Known> _statements;  ///< one per table; a deque keeps pointers valid
     std::unordered_map<std::string_view, Known*> _by_text;

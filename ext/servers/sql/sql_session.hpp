@@ -253,7 +253,7 @@ class SqlCodec final : public servers::Codec {
   public:
     explicit SqlCodec(servers::Context& context) : _statements(context) {}
 
-    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::Words& login) override {
+    [[nodiscard]] std::unique_ptr<servers::Session> open(const servers::CodecArgs& login) override {
         auto session = std::make_unique<Session>(_statements, login);
         session->prepare_next();
         return session;

@@ -32,13 +32,13 @@ struct Statement {
 };
 
 struct Settings {
-    explicit Settings(const servers::Words& words)
-        : is_load(servers::number(words.at(0)) != 0),
-          is_batch(servers::number(words.at(1)) != 0),
-          max_keys(servers::number(words.at(2))),
-          max_insert_rows(servers::number(words.at(3))),
-          max_prepared(servers::number(words.at(4))),
-          max_message_bytes(servers::number(words.at(5))) {}
+    explicit Settings(const servers::CodecArgs& args)
+        : is_load(servers::number(args.at(0)) != 0),
+          is_batch(servers::number(args.at(1)) != 0),
+          max_keys(servers::number(args.at(2))),
+          max_insert_rows(servers::number(args.at(3))),
+          max_prepared(servers::number(args.at(4))),
+          max_message_bytes(servers::number(args.at(5))) {}
 
     bool is_load;
     bool is_batch;
@@ -136,7 +136,7 @@ class Statements {
     [[nodiscard]] std::shared_ptr<const Statement> fetch_statement(Verb verb, std::size_t rows, Fields fields) {
         static constexpr const char* kTopics[] = {"read", "scan", "insert", "update", "delete"};
         const bool reads_many = verb == Verb::read && _settings.is_batch;
-        servers::Words query{reads_many ? "read_many" : kTopics[static_cast<int>(verb)], std::to_string(rows)};
+        servers::CodecArgs query{reads_many ? "read_many" : kTopics[static_cast<int>(verb)], std::to_string(rows)};
         std::vector<std::uint32_t> named(fields.begin(), fields.end());
         for (std::uint32_t field = 0; fields.empty() && field < _context.fields().size(); ++field) {
             named.push_back(field);

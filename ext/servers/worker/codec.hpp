@@ -73,13 +73,13 @@ class Codec {
     virtual ~Codec() = default;
 
     /// Create the session for a new connection. `login` is the result of Python's login.
-    [[nodiscard]] virtual std::unique_ptr<Session> open(const Words& login) = 0;
+    [[nodiscard]] virtual std::unique_ptr<Session> open(const CodecArgs& login) = 0;
 
     /// The pool whose connections lead to the server of this call.
     [[nodiscard]] virtual std::uint32_t pool_of(const Call&) { return 0; }
 
     /// Apply an update from Python, such as a new slot map. The worker then reroutes waiting calls with `pool_of`.
-    virtual void on_update(const Words&) {}
+    virtual void on_update(const CodecArgs&) {}
 
     // ---- for a codec that counts a scenario's statements
 

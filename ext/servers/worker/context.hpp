@@ -44,7 +44,7 @@ class Context {
     [[nodiscard]] engine::Violations& violations() noexcept { return _violations; }
 
     /// Send a query to the Python driver. This blocks on the GIL, so call it rarely and cache the result.
-    [[nodiscard]] Words query_python(const Words& query) const { return _query_python(query); }
+    [[nodiscard]] CodecArgs query_python(const CodecArgs& query) const { return _query_python(query); }
 
     /// Classify a server error. Python's result is cached by `code`, so it must depend on nothing else. The reference
     /// is valid until the next call.
@@ -56,7 +56,7 @@ class Context {
         if (_meanings.size() >= kMaxCachedErrors) {
             _meanings.clear();
         }
-        const Words response =
+        const CodecArgs response =
             query_python({"error", std::string(code), std::string(message.substr(0, kMaxErrorTextBytes))});
         return _meanings[std::string(code)] = {response.at(0), response.at(1),
                                                static_cast<Outcome>(number(response.at(2))),

@@ -95,7 +95,8 @@ ServerEngine::~ServerEngine() {
     join();
 }
 
-void ServerEngine::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t ticket, Wire& wire, const Words& login) {
+void ServerEngine::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t ticket, Wire& wire,
+                       const CodecArgs& login) {
     _parts->shared.mailboxes.at(thread).put(Arrival{std::exchange(*wire._wire, {}), pool, ticket, login});
 }
 
@@ -119,7 +120,7 @@ void ServerEngine::set_problem(std::uint32_t pool, const std::string& problem) {
     _parts->shared.set_problem(pool, problem);
 }
 
-void ServerEngine::broadcast(const Words& news) {
+void ServerEngine::broadcast(const CodecArgs& news) {
     for (auto& mailbox : _parts->shared.mailboxes) {
         mailbox.put(news);
     }

@@ -71,7 +71,7 @@ class ServerEngine final : public engine::PhaseEngine {
     ~ServerEngine() override;
 
     /// Hand a logged-in connection to a thread. `ticket` identifies the connection in `take_lost`.
-    void add(std::uint32_t thread, std::uint32_t pool, std::uint64_t ticket, Wire& wire, const Words& login);
+    void add(std::uint32_t thread, std::uint32_t pool, std::uint64_t ticket, Wire& wire, const CodecArgs& login);
 
     /// A descriptor that becomes readable when a connection is lost.
     [[nodiscard]] int lost_fd() const noexcept;
@@ -84,7 +84,7 @@ class ServerEngine final : public engine::PhaseEngine {
     void set_problem(std::uint32_t pool, const std::string& problem);
 
     /// Broadcast an update to the codec of each thread.
-    void broadcast(const Words& news);
+    void broadcast(const CodecArgs& news);
 
     /// Return each thread's counters for each scenario statement, since the start of the phase.
     [[nodiscard]] std::vector<StatementCounts> statement_counts();

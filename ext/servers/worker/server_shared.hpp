@@ -53,7 +53,7 @@ struct Arrival {
     loop::Wire wire;
     std::uint32_t pool = 0;
     std::uint64_t ticket = 0;
-    Words login;
+    CodecArgs login;
 };
 
 /// Duplicate a descriptor to keep its socket open. Returns -1 if the process has too many open files.
@@ -80,10 +80,10 @@ class ServerShared final : public engine::SharedPhase {
         return _problems[pool];
     }
 
-    ServerPlan plan;                                               ///< constant while threads run
-    std::vector<Mailbox<std::variant<Arrival, Words>>> mailboxes;  ///< to each thread: connections and updates
-    Mailbox<std::uint64_t> lost;                                   ///< to Python: the IDs of lost connections
-    Mailbox<AbandonedConnection> unanswered;                       ///< to Python: calls to cancel on the server
+    ServerPlan plan;                                                   ///< constant while threads run
+    std::vector<Mailbox<std::variant<Arrival, CodecArgs>>> mailboxes;  ///< to each thread: connections and updates
+    Mailbox<std::uint64_t> lost;                                       ///< to Python: the IDs of lost connections
+    Mailbox<AbandonedConnection> unanswered;                           ///< to Python: calls to cancel on the server
 
   private:
     void wake_threads() noexcept override {

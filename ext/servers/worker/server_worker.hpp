@@ -179,7 +179,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             if (Arrival* const arrival = std::get_if<Arrival>(&letter)) {
                 add(*arrival);
             } else {
-                _codec->on_update(std::get<Words>(letter));
+                _codec->on_update(std::get<CodecArgs>(letter));
                 reroute_waiting_calls();
             }
         }
@@ -330,7 +330,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             return;
         }
         pool.next_query_ns = now + kOutdatedQueryIntervalNs;
-        const Words response = _context.query_python({"outdated", std::to_string(misled.ticket), message});
+        const CodecArgs response = _context.query_python({"outdated", std::to_string(misled.ticket), message});
         const std::set<std::string> tickets(response.begin(), response.end());
         for (const auto& connection : _connections) {
             if (connection != nullptr && tickets.contains(std::to_string(connection->ticket))) {

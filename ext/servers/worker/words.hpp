@@ -8,10 +8,10 @@
 
 namespace ycsbpy::servers {
 
-using Words = std::vector<std::string>;
+using CodecArgs = std::vector<std::string>;
 
 /// A callback into Python, usable from any thread. The first string is the query's topic. Throws if Python raises.
-using QueryCallback = std::function<Words(const Words&)>;
+using QueryCallback = std::function<CodecArgs(const CodecArgs&)>;
 
 /// Parse an integer or boolean that Python has sent as a string.
 [[nodiscard]] inline std::uint64_t number(const std::string& word) {

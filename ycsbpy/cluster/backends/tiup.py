@@ -471,15 +471,15 @@ def _flags(pid: int) -> dict[str, str]:
     """Return the command-line flags of a process, or an empty dict if it has exited."""
     if (reaper.PROC / "self").is_dir():
         try:
-            words = (reaper.PROC / f"{pid}/cmdline").read_bytes().decode(errors="replace").split("\0")
+            args = (reaper.PROC / f"{pid}/cmdline").read_bytes().decode(errors="replace").split("\0")
         except OSError:
             return {}
     else:
         command = ["ps", "-ww", "-o", "args=", "-p", str(pid)]
         shown = subprocess.run(command, capture_output=True, text=True, check=False).stdout.strip()
-        words = re.split(r"\s+(?=--)", shown)
+        args = re.split(r"\s+(?=--)", shown)
     flags = {}
-    for word, following in zip(words, [*words[1:], ""], strict=True):
+    for word, following in zip(args, [*args[1:], ""], strict=True):
         name, equals, value = word.partition("=")
         if name.startswith("--"):
             flags[name] = value if equals else following

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import ServerEngine
     from ycsbpy.databases.common.renewals import Renewals
 
-    Words = Sequence[bytes | str | int]
+    CodecArgs = Sequence[bytes | str | int]
 
 __all__ = ["EngineConnections"]
 
@@ -39,7 +39,7 @@ class _Server(Protocol):
     def needs_all(self) -> bool: ...
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]: ...
     async def prepare(self) -> None: ...
-    async def logged_in(self, wire: Wire, pool: int, number: int) -> Words: ...
+    async def logged_in(self, wire: Wire, pool: int, number: int) -> CodecArgs: ...
     def server_of(self, wire: Wire) -> str: ...
     def lost(self, pool: int) -> None: ...
 
@@ -117,7 +117,7 @@ class EngineConnections(NativeEngine):
 
     # -- on the event loop
 
-    def broadcast(self, news: Words) -> None:
+    def broadcast(self, news: CodecArgs) -> None:
         """Send an update, such as a new slot map, to the codec of each engine thread."""
         self.engine.broadcast(news)
 

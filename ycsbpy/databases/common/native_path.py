@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.drivers.native_path import NativeEngine, NativeWork
 
-    Words = Sequence[bytes | str | int]
+    CodecArgs = Sequence[bytes | str | int]
 
 __all__ = ["ServerAdapter"]
 
@@ -95,7 +95,7 @@ class ServerAdapter(EngineAdapter):
         """Do any setup that is needed before the phase's first connection."""
 
     @abstractmethod
-    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         """Connect and log in, also after a lost connection. Return the arguments for the codec's session.
 
         Raises ``NeedsPythonError`` if the engine does not support this login, and any other exception for a failure.
@@ -109,7 +109,7 @@ class ServerAdapter(EngineAdapter):
         """
 
     @abstractmethod
-    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Handle a query from the codec, for example for its settings or an SQL text."""
 
     def server_of(self, wire: Wire) -> str:
@@ -144,7 +144,7 @@ class ServerAdapter(EngineAdapter):
         self.connections = EngineConnections(engine, self, plan["clients"], threads)
         return self.connections
 
-    async def logged_in(self, wire: Wire, pool: int, number: int) -> Words:
+    async def logged_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         """Call ``log_in`` with the connect timeout. Raises ``ClusterError`` or ``NeedsPythonError``."""
         try:
             async with asyncio.timeout(self.connect_seconds):
@@ -159,16 +159,16 @@ class ServerAdapter(EngineAdapter):
             reason = one_line(error)
         raise ClusterError(f"cannot connect to {self.server_of(wire)}: {reason}")
 
-    def _outdated_tickets(self, ticket: bytes, message: bytes) -> Words:
+    def _outdated_tickets(self, ticket: bytes, message: bytes) -> CodecArgs:
         return self.connections.outdated_tickets(int(ticket), message.decode(errors="replace"))
 
-    def _dispatch_query(self, query: Sequence[bytes]) -> Words:
-        topic, *words = query
+    def _dispatch_query(self, query: Sequence[bytes]) -> CodecArgs:
+        topic, *args = query
         if topic == b"outdated":
-            return self._outdated_tickets(*words)
+            return self._outdated_tickets(*args)
         if topic != b"error":
-            return self.handle_query(topic.decode(), words)
-        code, message = (word.decode(errors="replace") for word in words)
+            return self.handle_query(topic.decode(), args)
+        code, message = (word.decode(errors="replace") for word in args)
         result, after = self.meaning(code, message), _KEEP
         if result is None:
             result, after = (

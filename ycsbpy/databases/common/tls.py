@@ -81,7 +81,7 @@ def tls_context(
         try:
             context.load_cert_chain(files["cert"], files["key"])
         except ssl.SSLError as error:
-            raise config.error(cert, f"{files['cert']}: {_reason_in_words(error)}") from None
+            raise config.error(cert, f"{files['cert']}: {_format_ssl_error(error)}") from None
     return context
 
 
@@ -93,8 +93,10 @@ def tls_problem(error: BaseException | None) -> str:
         return ""
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"its certificate is not accepted: {error.verify_message}"
-    return "it does not use TLS" if error.reason == "WRONG_VERSION_NUMBER" else f"TLS failed: {_reason_in_words(error)}"
+    return (
+        "it does not use TLS" if error.reason == "WRONG_VERSION_NUMBER" else f"TLS failed: {_format_ssl_error(error)}"
+    )
 
 
-def _reason_in_words(error: ssl.SSLError) -> str:
+def _format_ssl_error(error: ssl.SSLError) -> str:
     return (error.reason or str(error)).lower().replace("_", " ")

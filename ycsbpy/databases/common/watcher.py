@@ -20,7 +20,7 @@ Each database supplies a function that returns a ``Reading`` with any of these c
 ``A_s``, ``A_s:S``                    the time that all calls, or statement S, spent in ``Activity`` A
 ====================================  =====================================================================
 
-On TiDB, S is the statement's ``words_of``, or only its verb, and there are also ``executions:S``, ``read_rows:S`` and
+On TiDB, S is the statement's ``normalize_statement``, or only its verb, and there are also ``executions:S``, ``read_rows:S`` and
 ``skipped_rows:S``. ``commits``, ``written_keys``, ``inserts`` and ``timestamps`` count only the benchmark's statements.
 ``plan_misses:S`` counts plan cache misses, including ``uncacheable:S``; a connection may need up to ``plans:S`` plans.
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.native_path import CodecArgs
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.etcd.members import MemberConnections
     from ycsbpy.drivers.native_path import NativeWork
@@ -59,7 +59,7 @@ class EtcdAdapter(ServerAdapter):
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return {0: threads * len(self._members.connectors)}
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         member = self._members.connectors[number % len(self._members.connectors)]
         token = await self._members.valid_token(member)
         try:
@@ -76,6 +76,6 @@ class EtcdAdapter(ServerAdapter):
         """Convert a gRPC error to a result. ``code`` holds the status name and the message, because both matter."""
         return status_result(grpc.StatusCode[code.partition(" ")[0]], message)
 
-    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         prefix, end = table_range(self.table, b"")
         return prefix, end, self._serializable, MAX_TXN_REQUESTS, MAX_TXN_BYTES, NO_SUCH_KEY

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ssl import SSLContext
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.native_path import CodecArgs
     from ycsbpy.databases.common.tls import TlsContext
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.mongodb.databases import Databases
@@ -111,7 +111,7 @@ class MongoAdapter(ServerAdapter):
             context.files = {**context.files, "cert": Path(both), "key": Path(both)}
         return context
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         servers = await self._servers()
         host, port = servers[number % len(servers)]
         await wire.connect(host if host.endswith(".sock") else (host, port))
@@ -166,7 +166,7 @@ class MongoAdapter(ServerAdapter):
         result = failure(error)
         return result._replace(outcome=Outcome.UNKNOWN) if kind == "concern" else result
 
-    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         raise ValueError(f"the codec has no question about {topic}")
 
 

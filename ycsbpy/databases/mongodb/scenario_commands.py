@@ -131,11 +131,11 @@ class Command(NamedTuple):
         return f"{text} by {', '.join(map(str, condition))}" if condition and isinstance(condition, Mapping) else text
 
 
-def command_of(words: Sequence[object]) -> Command:
+def command_of(args: Sequence[object]) -> Command:
     """Parse and validate the arguments of ``db.command``. Raises ``UsageError``."""
-    if len(words) != 1 or not isinstance(words[0], Mapping) or not isinstance(next(iter(words[0]), None), str):
+    if len(args) != 1 or not isinstance(args[0], Mapping) or not isinstance(next(iter(args[0]), None), str):
         raise UsageError('on MongoDB, db.command takes one document, such as {"find": "account", "filter": {"_id": 1}}')
-    document = dict(words[0])
+    document = dict(args[0])
     database = document.pop("$db", "")
     name = next(iter(document), "")
     if not name or not isinstance(database, str):

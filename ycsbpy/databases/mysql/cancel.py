@@ -53,11 +53,11 @@ def session_name(response: str, announced: int) -> SessionName | None:
     server session to other clients.
     """
     own, _, in_cluster = response.partition("\n")
-    words = own.split(" ", 2)
-    if len(words) < 3 or not words[0].isdecimal() or int(words[0]) % 2**32 != announced:
+    parts = own.split(" ", 2)
+    if len(parts) < 3 or not parts[0].isdecimal() or int(parts[0]) % 2**32 != announced:
         return None
     client, _, nodes = in_cluster.partition("\n")
-    return SessionName(int(words[0]), words[1], words[2], client, frozenset(nodes.split(",")))
+    return SessionName(int(parts[0]), parts[1], parts[2], client, frozenset(nodes.split(",")))
 
 
 class MysqlLeftover(Leftover):

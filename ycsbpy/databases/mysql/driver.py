@@ -56,7 +56,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.native_path import CodecArgs
     from ycsbpy.databases.common.watcher import Reading
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.sql.checks import Checks
@@ -470,7 +470,7 @@ class MysqlAdapter(SqlAdapter):
         super().__init__(driver)
         self._failures: Counter[int] = Counter()
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         """Connect and log in for the native engine. After a failure, the next attempt goes to the next server."""
         host, port = self._dialect.address_of(number, self._failures[number])
         self._failures[number] += 1

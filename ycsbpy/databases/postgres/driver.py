@@ -51,7 +51,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.config.property_class import Property
-    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.native_path import CodecArgs
     from ycsbpy.databases.common.watcher import Reading
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.postgres.login import Attempt
@@ -367,19 +367,19 @@ class PostgresAdapter(SqlAdapter):
         super().__init__(driver)
         self._is_check = reads_the_leader()  # the engine's threads and logins run in other contexts
 
-    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Handle a request from the native engine.
 
         Verification reads are routed to the primary as in ``_for_primary``, but in a subquery, because the engine
         requires them to begin with SELECT.
         """
-        response = super().handle_query(topic, words)
+        response = super().handle_query(topic, args)
         if self._is_check and topic in ("read", "read_many"):
             (query,) = response
             return (f"SELECT * FROM ({_NAMES_CATALOG}{query!s}) AS found",)  # noqa: S608  it is our own statement
         return response
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         settings = self._dialect.settings
 
         async def log_in_by(attempt: Attempt) -> None:

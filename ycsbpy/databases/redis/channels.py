@@ -25,7 +25,7 @@ __all__ = ["Lane", "failure_of"]
 
 
 _SCRIPT_ERROR_CODES = ("err", "wrongtype", "noscript", "crossslot", "noperm", "nogroup", "busygroup", "busykey")
-_WRONG_WORDS = re.compile(r"ERR (unknown (sub)?command|wrong number of arguments|syntax error|value is not)")
+_BAD_ARGUMENTS_PATTERN = re.compile(r"ERR (unknown (sub)?command|wrong number of arguments|syntax error|value is not)")
 _OF_PROXY = re.compile(r"connection|timed? ?out|upstream|backend", re.IGNORECASE)
 """Matches the ``ERR`` replies with which a proxy reports that it lost the server's response."""
 _BEFORE_ANY_WRITE = re.compile(
@@ -114,7 +114,7 @@ def failure_of(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> S
     if info.is_script:
         outcome = Outcome.FAILED if _BEFORE_ANY_WRITE.match(text) else Outcome.UNKNOWN
     elif outcome is Outcome.UNKNOWN:
-        is_script_error = bool(_WRONG_WORDS.match(text)) or (is_from_redis and not _OF_PROXY.search(text))
+        is_script_error = bool(_BAD_ARGUMENTS_PATTERN.match(text)) or (is_from_redis and not _OF_PROXY.search(text))
         outcome = Outcome.FAILED if is_script_error else Outcome.UNKNOWN
     hint = f" ({_HINTS[result.error]})" if result.error in _HINTS else ""
     detail = f"{info.name}: {text}{hint}"

@@ -57,9 +57,9 @@ class Connection(asyncio.Protocol):
     def request_all(self, commands: Sequence[bytes]) -> asyncio.Future[list[Any]]:
         return asyncio.gather(*map(self.request, commands))
 
-    async def demand(self, *words: bytes | str | int) -> Any:
+    async def demand(self, *args: bytes | str | int) -> Any:
         """Send one command and return the reply. An error reply is raised."""
-        reply = await self.request(packed(words))
+        reply = await self.request(packed(args))
         if isinstance(reply, hiredis.ReplyError):
             raise reply
         return reply

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.native_path import CodecArgs
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.redis.properties import Address, RedisSettings
     from ycsbpy.databases.redis.router import Router
@@ -90,7 +90,7 @@ class RedisAdapter(ServerAdapter):
     async def prepare(self) -> None:
         self._loop, self._context = asyncio.get_running_loop(), copy_context()
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         connector = RedisConnector(self._settings, self._addresses[pool], self.renewals)
         if pool not in self._used:
             raise ClusterError(f"{connector.server_label} is no longer a master")
@@ -100,12 +100,12 @@ class RedisAdapter(ServerAdapter):
     def meaning(self, code: str, message: str) -> Result | None:
         return classify_error(ReplyError(message))
 
-    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         settings = self._settings
         if topic == "settings":
             flags = (self._is_hash, settings.pool_size == 0, settings.is_cluster)
             return [record_key(self.table, b""), *map(int, flags), settings.redirects, *self._ranges]
-        redirecting_pool, node = words
+        redirecting_pool, node = args
         address = named_address(node.decode(errors="replace"), self._addresses[int(redirecting_pool)])
         if address is None:
             return []

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.channels import command_word
+from ycsbpy._native.channels import encode_argument
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import ScriptRefusedError
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.redis.scenario_commands import CommandInfo, Words
+    from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
     from ycsbpy.drivers.own_tables import Rights
 
 __all__ = ["RenameCheck"]
@@ -25,9 +25,9 @@ class RenameCheck:
         self._prefixes = tuple(name.encode(errors="surrogateescape") for name in rights.names)
         self._written: set[bytes | None] = set()
 
-    def check(self, info: CommandInfo, words: Words) -> None:
-        if info.name in ("COPY", "RENAME", "RENAMENX") and len(words) > 2:
-            source, target = map(command_word, words[1:3])
+    def check(self, info: CommandInfo, args: CommandArgs) -> None:
+        if info.name in ("COPY", "RENAME", "RENAMENX") and len(args) > 2:
+            source, target = map(encode_argument, args[1:3])
             if info.name == "COPY" or source in self._written or source.startswith(self._prefixes):
                 self._written.add(target)
             elif target.startswith(self._prefixes):
@@ -36,4 +36,4 @@ class RenameCheck:
                     "tables=, where a drop would delete it; use COPY instead"
                 )
         elif not info.only_reads:
-            self._written.add(info.key_of(words))
+            self._written.add(info.key_of(args))

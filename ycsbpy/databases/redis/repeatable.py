@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from ycsbpy._native.channels import command_word
-from ycsbpy.databases.redis.scenario_commands import CommandTable, Words, check_words
+from ycsbpy._native.channels import encode_argument
+from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandTable, check_command_args
 
 __all__ = ["is_idempotent"]
 
@@ -18,12 +18,12 @@ _SETTING = frozenset(
 def is_idempotent(commands: CommandTable, arguments: Any) -> bool:
     """Return whether the command or pipeline in the arguments of ``db.command`` is idempotent."""
     pipeline = arguments[0] if len(arguments) == 1 and isinstance(arguments[0], list) else [arguments]
-    return all(_is_idempotent_command(commands, words) for words in pipeline)
+    return all(_is_idempotent_command(commands, args) for args in pipeline)
 
 
-def _is_idempotent_command(commands: CommandTable, words: Words) -> bool:
-    check_words(words)
-    info = commands.find(words)
+def _is_idempotent_command(commands: CommandTable, args: CommandArgs) -> bool:
+    check_command_args(args)
+    info = commands.find(args)
     if info.name == "ZADD":
-        return all(command_word(word).upper() != b"INCR" for word in words[2:-2])
+        return all(encode_argument(arg).upper() != b"INCR" for arg in args[2:-2])
     return info.only_reads or info.name in _SETTING

@@ -146,9 +146,9 @@ class Router:
             first, end = end, end + len(list(slots))
             yield first, end, _address_of(master)
 
-    async def demand(self, server: Server, *words: bytes | str | int) -> Any:
+    async def demand(self, server: Server, *args: bytes | str | int) -> Any:
         """Send a keyless command to one server and return the reply. Raises ``ClusterError``."""
-        return await self._calls.run_admin(server, Connection.demand, *words)
+        return await self._calls.run_admin(server, Connection.demand, *args)
 
     async def send(self, if_lost: Outcome, key: bytes, command: bytes) -> Any:
         server = self.owner(key)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from hiredis import ReplyError
 
-from ycsbpy._native.channels import command_word, packed_command
+from ycsbpy._native.channels import encode_argument, packed_command
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 
@@ -21,9 +21,17 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.redis.router import Server
 
-__all__ = ["ATOMIC_ADVICE", "CommandInfo", "CommandTable", "Words", "check_call", "check_multi", "check_words"]
+__all__ = [
+    "ATOMIC_ADVICE",
+    "CommandArgs",
+    "CommandInfo",
+    "CommandTable",
+    "check_call",
+    "check_command_args",
+    "check_multi",
+]
 
-Words = tuple[object, ...] | list[object]
+CommandArgs = tuple[object, ...] | list[object]
 
 ATOMIC_ADVICE = 'write a script with EVAL, or one pipeline: db.command([("MULTI",), …, ("EXEC",)])'
 
@@ -80,7 +88,7 @@ class CommandInfo:
         return self.name in _SCRIPTS
 
     @property
-    def is_known_by_first_word(self) -> bool:
+    def is_identified_by_name(self) -> bool:
         """Whether the name alone identifies the command, with no subcommand or forbidden option to check."""
         return " " not in self.name and self.name not in (*_WITH_SUBCOMMANDS, *_STREAM_READS)
 
@@ -92,17 +100,17 @@ class CommandInfo:
             return reply.count(None) < len(reply)
         return reply is not None and (reply not in (0, -2) or self.name in _POSITIONS)
 
-    def key_of(self, words: Words) -> bytes | None:
+    def key_of(self, args: CommandArgs) -> bytes | None:
         """Return the command's first key, which selects the cluster node."""
         index = self.key_index
         if self.keyword_before_key:
-            capitals = [command_word(word).upper() for word in words]
+            capitals = [encode_argument(arg).upper() for arg in args]
             index = capitals.index(self.keyword_before_key) + 1 if self.keyword_before_key in capitals else 0
-        if not 0 < index < len(words):
+        if not 0 < index < len(args):
             return None
-        if self.key_count_index and command_word(words[self.key_count_index]) == b"0":
+        if self.key_count_index and encode_argument(args[self.key_count_index]) == b"0":
             return None
-        return command_word(words[index])
+        return encode_argument(args[index])
 
 
 class CommandTable:
@@ -126,15 +134,15 @@ class CommandTable:
                     self._add(await _listed_commands(master))
         self.was_read = True
 
-    def find(self, words: Words) -> CommandInfo:
+    def find(self, args: CommandArgs) -> CommandInfo:
         """Look up a command. Raises ``UsageError`` if it would block or change the connection, which clients share."""
-        name = _name(words[0])
+        name = _name(args[0])
         if " " in name:
             raise UsageError('pass each word of a command as an argument of its own, as in db.command("GET", key)')
-        if name in self._with_subcommands and len(words) > 1:
-            name = f"{name} {_name(words[1])}"
+        if name in self._with_subcommands and len(args) > 1:
+            name = f"{name} {_name(args[1])}"
         info = self._infos.get(name) or _guess_info(name)
-        _check_harmless(info, words)
+        _check_harmless(info, args)
         if name in self._with_subcommands:  # the server will report the missing subcommand
             return replace(info, name=f"{name} …")
         return info
@@ -155,23 +163,23 @@ class CommandTable:
                 self._add(subcommands)
 
 
-def check_call(arguments: Words) -> None:
+def check_call(arguments: CommandArgs) -> None:
     """Validate the arguments of ``db.command`` without a server, for dry runs."""
     pipeline = arguments[0] if len(arguments) == 1 and isinstance(arguments[0], list) else [arguments]
-    for words in pipeline:
-        check_words(words)
-        packed_command(words)
-    check_multi([CommandTable().find(words).name for words in pipeline])
+    for args in pipeline:
+        check_command_args(args)
+        packed_command(args)
+    check_multi([CommandTable().find(args).name for args in pipeline])
 
 
-def check_words(words: object) -> None:
+def check_command_args(args: object) -> None:
     """Raise ``UsageError`` unless the command is a non-empty tuple or list."""
-    if not isinstance(words, (tuple, list)):
+    if not isinstance(args, (tuple, list)):
         raise UsageError(
             'a list is a pipeline of commands, such as [("GET", key), ("TTL", key)]; for one command, write '
             "db.command(*words)"
         )
-    if not words:
+    if not args:
         raise UsageError('db.command needs the words of a command, as in db.command("GET", key)')
 
 
@@ -194,15 +202,15 @@ async def _listed_commands(server: Server) -> Sequence[Any]:
     return []
 
 
-def _check_harmless(info: CommandInfo, words: Words) -> None:
+def _check_harmless(info: CommandInfo, args: CommandArgs) -> None:
     name = info.name
     if name in _CHANGE_THE_CONNECTION:
         advice = _CHANGE_THE_CONNECTION[name]
         raise NotSupportedError(f"{name} would change a connection that clients share; {advice}")
-    if name in ("MULTI", "EXEC") and len(words) > 1:  # the server would refuse it, and go on without a transaction
+    if name in ("MULTI", "EXEC") and len(args) > 1:  # the server would refuse it, and go on without a transaction
         raise UsageError(f"{name} takes no arguments; {ATOMIC_ADVICE}")
     if name in _STREAM_READS:
-        names = [_name(word) for word in words]
+        names = [_name(arg) for arg in args]
         options = names[4:] if name == "XREADGROUP" and names[1:2] == ["GROUP"] else names
         if "STREAMS" in options and "BLOCK" in options[: options.index("STREAMS")]:
             raise NotSupportedError(f"{name} would block a connection that clients share; leave out BLOCK")
@@ -211,8 +219,8 @@ def _check_harmless(info: CommandInfo, words: Words) -> None:
         raise NotSupportedError(f"{name} would block a connection that clients share; {advice}")
 
 
-def _name(word: object) -> str:
-    return printable(command_word(word).upper().decode(errors="replace"))
+def _name(arg: object) -> str:
+    return printable(encode_argument(arg).upper().decode(errors="replace"))
 
 
 def _guess_info(name: str) -> CommandInfo:

@@ -14,13 +14,13 @@ from dataclasses import dataclass
 from time import monotonic_ns
 from typing import TYPE_CHECKING, Any, Self
 
-from ycsbpy._native.channels import command_word, packed_command
+from ycsbpy._native.channels import encode_argument, packed_command
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.redis.channels import Lane, failure_of
 from ycsbpy.databases.redis.renames import RenameCheck
 from ycsbpy.databases.redis.router import classify_error, slot_of
-from ycsbpy.databases.redis.scenario_commands import ATOMIC_ADVICE, CommandTable, check_multi, check_words
+from ycsbpy.databases.redis.scenario_commands import ATOMIC_ADVICE, CommandTable, check_command_args, check_multi
 from ycsbpy.drivers.own_tables import GUARD
 from ycsbpy.drivers.places import PLACED_CALLS
 from ycsbpy.drivers.sessions import CANNOT_WRITE, UNMEASURED_S, Session, Sessions, StatementError, StatementTally
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import Exchange, RedisChannel, Statement
     from ycsbpy.databases.redis.properties import RedisSettings
     from ycsbpy.databases.redis.router import Router, Server
-    from ycsbpy.databases.redis.scenario_commands import CommandInfo, Words
+    from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
 
 __all__ = ["NO_TRANSACTIONS", "RedisSessions"]
 
@@ -136,25 +136,25 @@ class RedisSessions(Sessions):
         for lane in (*self.lanes, self._unmeasured_lane):
             lane.close()
 
-    def find(self, words: Words) -> _Command:
+    def find(self, args: CommandArgs) -> _Command:
         """Look up and validate a command that is not cached. Raises ``UsageError`` if it is not allowed."""
-        info = self.table.find(words)
+        info = self.table.find(args)
         if self.only_reads and not info.only_reads:
             advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to be read-only"
             raise UsageError(f"{CANNOT_WRITE}; {advice}")
         reads_key = info.only_reads and info.key_index > 0 and not info.is_script
         command = _Command(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
         if info.name in ("MULTI", "EXEC"):
-            self.multi_exec_cache[words[0]] = command
+            self.multi_exec_cache[args[0]] = command
         elif self.rename_check is not None:
-            self.rename_check.check(info, words)
+            self.rename_check.check(info, args)
         elif (
             len(self.known) < _MAX_CACHED_COMMANDS
             and command.counts.count >= PLACED_CALLS  # other source lines may send it too
-            and info.is_known_by_first_word
+            and info.is_identified_by_name
             and not (self.is_cluster and info.name in _FOR_ALL_MASTERS)
         ):
-            self.known[words[0]] = command
+            self.known[args[0]] = command
         return command
 
 
@@ -166,20 +166,20 @@ class RedisSession(Session):
         self._writes = 0
         """The number of commands that may have written something."""
 
-    async def command(self, words: Words) -> Any:
+    async def command(self, args: CommandArgs) -> Any:
         """Send a command or a pipeline, and return the reply.
 
         The common case, one cached command that succeeds on an open connection, is handled inline.
         """
         sessions = self._sessions
-        command = sessions.known.get(words[0]) if words and type(words[0]) in (str, bytes) else None
+        command = sessions.known.get(args[0]) if args and type(args[0]) in (str, bytes) else None
         if command is None:
-            return await self._rare_call(words)
-        data = packed_command(words)
-        server = sessions.router.owner((sessions.is_cluster and command.info.key_of(words)) or b"")
+            return await self._rare_call(args)
+        data = packed_command(args)
+        server = sessions.router.owner((sessions.is_cluster and command.info.key_of(args)) or b"")
         channel = self._lane[server].take_idle()
         if channel is None:
-            return await self._rare_call(words)
+            return await self._rare_call(args)
         began_ns = monotonic_ns()
         exchange = channel.send_commands(data, 1)
         self._writes += command.writes
@@ -196,18 +196,18 @@ class RedisSession(Session):
         [reply] = await self._collect([_Part(server, [command], data)], [exchange], began_ns)
         return reply
 
-    async def _rare_call(self, words: Words) -> Any:
+    async def _rare_call(self, args: CommandArgs) -> Any:
         """Send a pipeline, or a command that is not cached, needs a new connection, or goes to all masters."""
         sessions = self._sessions
         if not sessions.table.was_read:
             await sessions.table.read(sessions.router.masters())
-        if len(words) == 1 and isinstance(words[0], list):
-            return await self._send_parts(self._parts_of(words[0]))
-        check_words(words)
-        command = sessions.find(words)
+        if len(args) == 1 and isinstance(args[0], list):
+            return await self._send_parts(self._parts_of(args[0]))
+        check_command_args(args)
+        command = sessions.find(args)
         if sessions.is_cluster and command.info.name in _FOR_ALL_MASTERS:
-            return await self._on_all_masters(command, words)
-        [reply] = await self._send_parts(self._parts_of([words]))
+            return await self._on_all_masters(command, args)
+        [reply] = await self._send_parts(self._parts_of([args]))
         return reply
 
     @property
@@ -227,11 +227,11 @@ class RedisSession(Session):
     def _parts_of(self, pipeline: Sequence[Any]) -> list[_Part]:
         sessions = self._sessions
         commands, packed = [], []
-        for words in pipeline:
-            check_words(words)
-            packed.append(packed_command(words))
-            marker = sessions.multi_exec_cache.get(words[0]) if len(words) == 1 else None
-            commands.append(marker or sessions.known.get(words[0]) or sessions.find(words))
+        for args in pipeline:
+            check_command_args(args)
+            packed.append(packed_command(args))
+            marker = sessions.multi_exec_cache.get(args[0]) if len(args) == 1 else None
+            commands.append(marker or sessions.known.get(args[0]) or sessions.find(args))
         names = [command.info.name for command in commands]
         if "MULTI" in names or "EXEC" in names:
             check_multi(names)
@@ -240,30 +240,30 @@ class RedisSession(Session):
         if not _FOR_ALL_MASTERS.isdisjoint(names):
             name = min(_FOR_ALL_MASTERS.intersection(names))
             raise NotSupportedError(f"{name} goes to all masters of a cluster; send it alone, not in a pipeline")
-        keys = [command.info.key_of(words) for command, words in zip(commands, pipeline, strict=True)]
+        keys = [command.info.key_of(args) for command, args in zip(commands, pipeline, strict=True)]
         parts = []
         for unit in _units(names):
             key = _common_key(keys[unit])
             parts.append(_Part(sessions.router.owner(key), commands[unit], b"".join(packed[unit]), key))
         return parts
 
-    async def _on_all_masters(self, command: _Command, words: Words) -> Any:
+    async def _on_all_masters(self, command: _Command, args: CommandArgs) -> Any:
         """Send a command to each master of a cluster, and merge the replies as if from a single server."""
         masters, name = self._sessions.router.masters(), command.info.name
         if name == "SCAN":
-            return await self._scan(command, words, masters)
-        replies = await self._send_parts([_Part(master, [command], packed_command(words)) for master in masters])
+            return await self._scan(command, args, masters)
+        replies = await self._send_parts([_Part(master, [command], packed_command(args)) for master in masters])
         if name == "DBSIZE":
             return sum(replies)
         return [key for keys in replies for key in keys] if name == "KEYS" else replies[0]
 
-    async def _scan(self, command: _Command, words: Words, masters: Sequence[Server]) -> Any:
+    async def _scan(self, command: _Command, args: CommandArgs, masters: Sequence[Server]) -> Any:
         """Run one step of a cluster-wide ``SCAN``. The user's cursor encodes a master's index and that master's
         cursor."""
-        if len(words) < 2 or not command_word(words[1]).isdigit():
+        if len(args) < 2 or not encode_argument(args[1]).isdigit():
             raise UsageError("SCAN needs a cursor: 0, or the one from its last response")
-        cursor, number = divmod(int(command_word(words[1])), len(masters))
-        data = packed_command([words[0], cursor, *words[2:]])
+        cursor, number = divmod(int(encode_argument(args[1])), len(masters))
+        data = packed_command([args[0], cursor, *args[2:]])
         [(next_cursor, keys)] = await self._send_parts([_Part(masters[number], [command], data)])
         if int(next_cursor) == 0:
             number = (number + 1) % len(masters)

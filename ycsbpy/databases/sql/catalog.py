@@ -296,8 +296,8 @@ class SqlCatalog(Catalog):
         name = await self._name(table)
         return self._dialect.qualified(TableName(NOTES, name.schema)), self._dialect.folded(name.name)
 
-    async def _command_on_table(self, words: str, table: str) -> None:
-        await self.command_on_whole(f"{words} {self._dialect.qualified(await self._name(table))}")
+    async def _command_on_table(self, command: str, table: str) -> None:
+        await self.command_on_whole(f"{command} {self._dialect.qualified(await self._name(table))}")
 
     async def command_on_whole(self, sql: str) -> None:
         """Run a statement that may process a whole table, with a very long timeout."""

@@ -13,7 +13,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.native_path import CodecArgs
     from ycsbpy.databases.sql.driver import SqlDriver
     from ycsbpy.drivers.native_path import SingleStatements
     from ycsbpy.ops import Result
@@ -61,14 +61,14 @@ class SqlAdapter(ServerAdapter):
             return result._replace(outcome=Outcome.NOT_FOUND)
         return result
 
-    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Return the settings or the SQL text that ``ext/servers/sql/statements.hpp`` requests."""
         dialect, statements, table = self._dialect, self._driver.statements, self.table
         if topic == "settings":
             prepared = STATEMENTS if dialect.names_statements else 0
             inserts = self._driver.rows_per_insert
             return self.is_load, self.batch > 1, dialect.max_parameters, inserts, prepared, self.max_message_bytes
-        rows, fields = int(words[0]), tuple(word.decode() for word in words[1:])
+        rows, fields = int(args[0]), tuple(word.decode() for word in args[1:])
         match topic:
             case "read":
                 text, _ = statements.read(table, fields)

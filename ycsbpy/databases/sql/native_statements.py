@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.engine import OperationQueue
     from ycsbpy._native.workload import OperationSource
-    from ycsbpy.databases.common.native_path import Words
+    from ycsbpy.databases.common.native_path import CodecArgs
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.sql.channels import Channels
     from ycsbpy.databases.sql.statements.parsing import Syntax
@@ -64,7 +64,7 @@ class StatementAdapter(ServerAdapter):
         self._channels.check_cache_size(len(self._names))
         await self._records.prepare()
 
-    async def log_in(self, wire: Wire, pool: int, number: int) -> Words:
+    async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         """Log in. Only a slot's first connection prepares statements ahead, because a client waits for a reconnect."""
         login = await self._records.log_in(wire, pool, number)
         prepares_ahead = number not in self._connected and self._channels.statement_cache_size() > 0
@@ -77,7 +77,7 @@ class StatementAdapter(ServerAdapter):
         plan["recorded_as"] = [self._work.kind for _ in plan["recorded_as"]]
         return super().phase_engine(source, table, threads, **plan)
 
-    def handle_query(self, topic: str, words: Sequence[bytes]) -> Words:
+    def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         if topic == "settings":
             failure = self._failure_without_rows
             retry_limits = self._work.max_retries, round(self.seconds * NS_PER_SECOND)
@@ -88,7 +88,7 @@ class StatementAdapter(ServerAdapter):
             return [ms * 1_000_000 for ms in MAX_BACKOFFS_MS]
         if topic == "to_prepare":
             return list(self._names)
-        return (parse(words[0].decode(), self._syntax).text,)
+        return (parse(args[0].decode(), self._syntax).text,)
 
     def meaning(self, code: str, message: str) -> Result | None:
         error = self._channels.error_of(code, message, self._effect, is_reversible=False)

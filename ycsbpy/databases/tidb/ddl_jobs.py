@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.server_facts import DdlJob
-from ycsbpy.measure.statement_words import words_of
+from ycsbpy.measure.statement_words import normalize_statement
 
 if TYPE_CHECKING:
     from ycsbpy.databases.mysql.counters import Query
@@ -40,7 +40,7 @@ class DdlJobs:
         self._ended_before = {number for number, *_, ended_us in await self._query(_JOBS) if ended_us is not None}
 
     async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
-        statements = [words_of(text) for counts in phase.calls.values() for text in counts.statements]
+        statements = [normalize_statement(text) for counts in phase.calls.values() for text in counts.statements]
         ours = {self._table, *" ".join(statements).split()}
         changed_by_us = {NOTES, *" ".join(filter(_DDL.match, statements)).split()}
         now_ns, end_ns = time.time_ns(), phase.started_wall_ns + phase.elapsed_ns

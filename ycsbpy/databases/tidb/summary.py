@@ -17,7 +17,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.settings import KEY
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
-from ycsbpy.measure.statement_words import CUT, words_of
+from ycsbpy.measure.statement_words import CUT, normalize_statement
 from ycsbpy.measure.waits import Activity
 
 if TYPE_CHECKING:
@@ -180,11 +180,11 @@ def why_uncacheable(rows: Sequence[Row], statements: Collection[str], table: str
 def _with_subjects(rows: Sequence[Row], statements: Collection[str], table: str) -> list[tuple[str, Row]]:
     """Select the workload's summary rows, each with the normalised text that identifies it in the diagnosis. Other
     applications' SQL is dropped."""
-    known = set(map(words_of, statements))
-    cut = {words_of(text) for text in statements if text.endswith(CUT)}
+    known = set(map(normalize_statement, statements))
+    cut = {normalize_statement(text) for text in statements if text.endswith(CUT)}
     rows, ours = [row for row in rows if row.is_in_our_database], []
     for row in rows:
-        words = _our_words(row.text, known, cut)
+        words = _match_workload_statement(row.text, known, cut)
         if row.verb in _BEGINNING:
             ours += [("begin", row)] * ("commit" in known or "rollback" in known)
         elif words in known:
@@ -196,13 +196,13 @@ def _with_subjects(rows: Sequence[Row], statements: Collection[str], table: str)
     return ours
 
 
-def _our_words(text: str, known: Collection[str], cut: Collection[str]) -> str:
+def _match_workload_statement(text: str, known: Collection[str], cut: Collection[str]) -> str:
     """Return the normalised workload statement that a summary text matches, or else the normalised text itself.
 
     Either text may be truncated, even within a word. They then match by prefix, if exactly one workload statement has
     that prefix.
     """
-    words = words_of(_CUT_BY_TIDB.sub("", text))
+    words = normalize_statement(_CUT_BY_TIDB.sub("", text))
     fitting = {ours for ours in cut if " " in ours and words.startswith(ours.rpartition(" ")[0])}
     if _CUT_BY_TIDB.search(text):
         fitting |= {ours for ours in known if ours.startswith(words.rpartition(" ")[0])}

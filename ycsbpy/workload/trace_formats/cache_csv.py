@@ -56,14 +56,14 @@ def csv_format(line: str) -> CacheCsv | None:
     """Detect a CSV trace format from a header or first row, and return its parser; ``None`` if it is not recognised."""
     for separator in ",;\t|":
         cells = _cells(line, separator)
-        words = [cell.strip().lower() for cell in cells]
+        tokens = [cell.strip().lower() for cell in cells]
         if {"key", "op", "size"} <= set(map(_meaning, cells)):
             return CacheCsv("CSV with a header", cells, separator, has_header=True)
-        if len(cells) >= len(_TWITTER) and words[-2] in _KINDS:
+        if len(cells) >= len(_TWITTER) and tokens[-2] in _KINDS:
             return CacheCsv("Twitter's CSV", _TWITTER, separator)
-        if len(cells) > len(_TWITTER) and words[-3] in _KINDS and not words[-1]:
+        if len(cells) > len(_TWITTER) and tokens[-3] in _KINDS and not tokens[-1]:
             return CacheCsv("Twitter's CSV", (*_TWITTER, ""), separator)
-        if 3 <= len(cells) <= len(_CACHELIB) and words[1] in _KINDS:
+        if 3 <= len(cells) <= len(_CACHELIB) and tokens[1] in _KINDS:
             return CacheCsv("CacheLib's CSV", _CACHELIB[: len(cells)], separator)
     return None
 

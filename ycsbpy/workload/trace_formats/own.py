@@ -12,7 +12,7 @@ import math
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.json_lines import json_object, typed_field, unexpected, word
+from ycsbpy.config.json_lines import choice_field, json_object, typed_field, unexpected
 from ycsbpy.config.settings import MAX_ROW_BYTES
 from ycsbpy.formats import Format
 from ycsbpy.ops import OpKind
@@ -86,7 +86,7 @@ class JsonLinesFormat(LineFormat):
         if type(version) is not int or not 1 <= version <= _FORMAT.version:
             version = _FORMAT.version_of(members, f"{self._file}:{number}")
         as_bytes = version == 1 and "number" in members and line.isascii()
-        kind = word(members, "kind", _KINDS)
+        kind = choice_field(members, "kind", _KINDS)
         key = checked_key(_encoded(typed_field(members, "key", (str,), "a string"), as_bytes))
         size = _whole(members, "size", MAX_ROW_BYTES) if "size" in members else None
         ttl = _whole(members, "ttl", MAX_TTL) if "ttl" in members else None

@@ -12,7 +12,7 @@ from tidb_cluster import SingleTiDB
 
 import ycsbpy
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.statement_words import words_of
+from ycsbpy.measure.statement_words import normalize_statement
 
 pytestmark = [pytest.mark.real, pytest.mark.release, on(SingleTiDB)]
 
@@ -60,7 +60,9 @@ def test_each_statement_is_found_in_the_summary(server, items):
 
     summary = diagnosed(server, each, 2)
     executions = counters_of(summary.diagnosis).by_name("executions")
-    assert [executions.get(words_of(text)) for text in summary.calls["each"].statements] == [2] * len(statements)
+    assert [executions.get(normalize_statement(text)) for text in summary.calls["each"].statements] == [2] * len(
+        statements
+    )
 
 
 @pytest.mark.parametrize(

@@ -68,7 +68,7 @@ _TAKES_AWAY = frozenset(
 """The keywords that make an ``ALTER`` potentially destructive."""
 _TAKES_ROWS_IN_TIDB = frozenset({("ttl", "="), ("ttl_enable", "="), ("first", "partition")})
 _OPTIONS_OF_DATABASE = frozenset({"default", "character", "charset", "collate"})
-_SECOND_WORDS = {"event": "trigger", "aggregate": "function", "placement": "policy", "resource": "group"}
+_TWO_WORD_OBJECT_KINDS = {"event": "trigger", "aggregate": "function", "placement": "policy", "resource": "group"}
 _NO_OBJECTS = frozenset({"prepare", "stats", "binding", "privileges", "language", ""})
 _NAME_BYTES = 63
 
@@ -195,8 +195,8 @@ class _Reader:
                 self._at += 1
         if is_temporary or word in _NO_OBJECTS:
             return ""
-        if word in _SECOND_WORDS:
-            self._skip(_SECOND_WORDS[word])
+        if word in _TWO_WORD_OBJECT_KINDS:
+            self._skip(_TWO_WORD_OBJECT_KINDS[word])
         return "schema" if self._is_mysql and word == "database" else family_of(word)
 
     def _each_named(self, verb: Verb, family: str) -> Iterator[Action]:

@@ -26,7 +26,7 @@ CREATING = frozenset({Verb.CREATES, Verb.MAY_CREATE, Verb.REPLACES})
 REMOVING = frozenset({Verb.DROPS, Verb.REPLACES, Verb.EMPTIES, Verb.DELETES, Verb.CHANGES})
 _CODE_BLOCK_KEYWORDS = frozenset({"do", "if", "case", "for", "loop", "repeat", "while", "prepare", "execute", "call"})
 _BEFORE_STATEMENT = frozenset({";", "begin", "atomic", "then", "else", "loop", "do", "repeat", "as", ")"})
-_REMOVING_WORDS = re.compile(r"\b(drop|truncate|rename|delete\s+from|or\s+replace)\b|^\s*use\b", re.IGNORECASE)
+_DESTRUCTIVE_KEYWORDS = re.compile(r"\b(drop|truncate|rename|delete\s+from|or\s+replace)\b|^\s*use\b", re.IGNORECASE)
 _ESCAPED_QUOTE = re.compile(r"(?<!\\)(\\\\)*\\['\"]")
 _REPLICATION = re.compile(r"\b(gtid_purged|gtid_slave_pos|master_log_file|source_log_file|sql_log_bin) (: ?)?=")
 """Matches the replication settings that mysqldump writes for restoring a whole server."""
@@ -175,4 +175,4 @@ def _is_text(token: str) -> bool:
 
 
 def _has_removing_text(tokens: Sequence[str]) -> bool:
-    return any(token != unquoted(token) and _REMOVING_WORDS.search(unquoted(token)) for token in tokens)
+    return any(token != unquoted(token) and _DESTRUCTIVE_KEYWORDS.search(unquoted(token)) for token in tokens)
