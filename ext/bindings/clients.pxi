@@ -117,7 +117,7 @@ cdef class ClientLoop:
         cdef _Direct direct = _Direct()
         cdef uint64_t begun
         cdef bint is_cancelled = False
-        cdef bint draws_late = self._shared.workload._ycsbpy_draws_late
+        cdef bint draws_late = self._shared.workload._ycsbpy_generates_on_demand
         phase, workload, clock = self._shared.plan.phase, self._shared.workload, self._shared.clock
         draw, checks, now_ns, record = workload.draw, workload.checks, clock.now_ns, self._shared.recorder.record
         task, result_type, intended = current_task(), type(self._not_started), 0

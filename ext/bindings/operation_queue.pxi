@@ -74,7 +74,7 @@ cdef class OperationQueue:
         """Return a capsule with the C++ source that the engine uses to serialise these operations."""
         return PyCapsule_New(<void*> &dereference(self._queue).source(), "ycsbpy.OperationSource", NULL)
 
-    def draw_block(self, draw, phase, numbers, bint are_batches):
+    def generate_block(self, draw, phase, numbers, bint are_batches):
         cdef OperationHead head
         cdef int64_t until_ns = now_ns() + BLOCK_NS
         for number in numbers:

@@ -138,7 +138,7 @@ cdef int _set_numbers(WorkloadSpec& spec, dict numbers) except -1:
 @cython.final
 cdef class OperationSource:
     cdef unique_ptr[CxxOperationSource] _source
-    cdef CxxOperation _drawn
+    cdef CxxOperation _generated
     cdef tuple _names
     cdef tuple _one_field  # (name,) for each field: `fields` of operations that read one field
     cdef object _all_fields  # `fields` of operations that read all fields
@@ -231,25 +231,25 @@ cdef class OperationSource:
         self.checked().seed_values(seed)
 
     def draw(self, int domain, uint64_t number):
-        self.checked().draw(domain_of(domain), number, self._drawn)
+        self.checked().draw(domain_of(domain), number, self._generated)
         return self._operation(number)
 
     def draw_as(self, int kind, int domain, uint64_t number):
         if kind < 0 or kind >= <int> kOpKinds or kind == <int> OpKind.scan:
             raise ValueError(f"no row of a batch is of kind {kind}")
-        self.checked().draw_as(<OpKind> <unsigned char> kind, domain_of(domain), number, self._drawn)
+        self.checked().draw_as(<OpKind> <unsigned char> kind, domain_of(domain), number, self._generated)
         return self._operation(number)
 
     cdef Operation _operation(self, uint64_t number):
         cdef Operation op = Operation.__new__(Operation)
         op.number = number
-        op.kind = <int> self._drawn.kind
-        op.key_number = self._drawn.record
-        op.scan_length = self._drawn.scan_length
-        op.key = self._key(self._drawn.record)
-        if self._drawn.reads:
-            op.fields = self._all_fields if self._drawn.read_field < 0 else self._one_field[self._drawn.read_field]
-        if self._drawn.values.size() != 0:
+        op.kind = <int> self._generated.kind
+        op.key_number = self._generated.record
+        op.scan_length = self._generated.scan_length
+        op.key = self._key(self._generated.record)
+        if self._generated.reads:
+            op.fields = self._all_fields if self._generated.read_field < 0 else self._one_field[self._generated.read_field]
+        if self._generated.values.size() != 0:
             op.values = self._values(op.key)
         return op
 
@@ -268,16 +268,16 @@ cdef class OperationSource:
         return PyBytes_FromStringAndSize(out, size)
 
     cdef dict _values(self, bytes key):
-        cdef size_t count = self._drawn.values.size()
+        cdef size_t count = self._generated.values.size()
         cdef dict values = PyDict_Copy(self._row) if count > 1 else {}
         cdef bytes value
         cdef size_t i
         for i in range(count):
-            value = PyBytes_FromStringAndSize(NULL, self._drawn.values[i].length)
+            value = PyBytes_FromStringAndSize(NULL, self._generated.values[i].length)
             dereference(self._source).write_value(
-                self._drawn, self._drawn.values[i], view_of(key), PyBytes_AS_STRING(value)
+                self._generated, self._generated.values[i], view_of(key), PyBytes_AS_STRING(value)
             )
-            PyDict_SetItem(values, self._names[self._drawn.values[i].field], value)
+            PyDict_SetItem(values, self._names[self._generated.values[i].field], value)
         return values
 
     def acknowledge(self, uint64_t key_number, cbool ok):

@@ -34,7 +34,7 @@ class Own(Workload):
 
 
 def explained(*properties: str, file: str = "workloada", drawn: int = 5_000) -> Explanation:
-    return explain(CoreWorkload.from_config(load_config((file,), properties), 7), drawn=drawn)
+    return explain(CoreWorkload.from_config(load_config((file,), properties), 7), sample_size=drawn)
 
 
 def test_records_and_sizes() -> None:

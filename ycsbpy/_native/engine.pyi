@@ -52,7 +52,7 @@ class OperationQueue:
     def rejected_operation(self) -> Any:
         """The operation that was not added because the engine cannot run it."""
 
-    def draw_block(self, draw: Callable[[Any, int], Any], phase: int, numbers: range, are_batches: bool) -> None:
+    def generate_block(self, draw: Callable[[Any, int], Any], phase: int, numbers: range, are_batches: bool) -> None:
         """Generate operations with ``draw`` for the leading ``numbers``, for about a millisecond or up to 64 KiB.
 
         A batch is a list of operations. If ``draw`` raises, the exception propagates and earlier operations are kept.

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ceiling"]
 
-DRAWN = 200_000
+OPERATIONS_PER_BATCH = 200_000
 CLIENTS = 128
 """The number of clients per engine thread, enough to fill the request batches."""
 
@@ -81,12 +81,12 @@ def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float,
 def _drawing(config: Config, seconds: float) -> Ceiling:
     """Measure how fast operations and their rows can be generated without being sent."""
     source, domain = CoreWorkload.from_config(config, 1).source, int(Phase.RUN)
-    source.digest(domain, 0, DRAWN // 10, row=True)
-    start, drawn = thread_time_ns(), 0
+    source.digest(domain, 0, OPERATIONS_PER_BATCH // 10, row=True)
+    start, generated = thread_time_ns(), 0
     while thread_time_ns() - start < seconds * 1e9:
-        source.digest(domain, drawn, DRAWN, row=True)
-        drawn += DRAWN
-    cpu_ns = (thread_time_ns() - start) / drawn
+        source.digest(domain, generated, OPERATIONS_PER_BATCH, row=True)
+        generated += OPERATIONS_PER_BATCH
+    cpu_ns = (thread_time_ns() - start) / generated
     return Ceiling("generating operations", 1, 1e9 / cpu_ns, cpu_ns)
 
 

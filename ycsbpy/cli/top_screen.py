@@ -41,10 +41,10 @@ class _Board:
     footer: str = ""
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
-        yield _drawn(self.timeline, self.footer, options.max_width)
+        yield _render_view(self.timeline, self.footer, options.max_width)
 
 
-def _drawn(timeline: Timeline, footer: str, width: int) -> RenderableType:
+def _render_view(timeline: Timeline, footer: str, width: int) -> RenderableType:
     from rich.console import Group
     from rich.table import Table
     from rich.text import Text

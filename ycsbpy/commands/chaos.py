@@ -66,15 +66,15 @@ class Fault(NamedTuple):
 
 def planned_faults(seed: int, seconds: float) -> list[Fault]:
     """Generate the fault schedule for a run of this duration. Every kind of fault occurs before any kind repeats."""
-    draw = random.Random(seed)  # noqa: S311  not for secrets
+    rng = random.Random(seed)  # noqa: S311  not for secrets
     faults: list[Fault] = []
     at_s, kinds = _FIRST_S, list[str]()
     while at_s < seconds - _PAUSE_S:
-        kinds = kinds or draw.sample(_KINDS, len(_KINDS))
+        kinds = kinds or rng.sample(_KINDS, len(_KINDS))
         kind = kinds.pop()
-        away_s = draw.uniform(1, _MAX_DOWNTIME_S) if kind in ("pause", "kill") else 0.0
-        faults.append(Fault(at_s, kind, away_s, draw.randrange(2**32)))
-        at_s += away_s + _PAUSE_S + draw.uniform(0, _PAUSE_S)
+        away_s = rng.uniform(1, _MAX_DOWNTIME_S) if kind in ("pause", "kill") else 0.0
+        faults.append(Fault(at_s, kind, away_s, rng.randrange(2**32)))
+        at_s += away_s + _PAUSE_S + rng.uniform(0, _PAUSE_S)
     return faults
 
 

@@ -64,7 +64,7 @@ class SingleStatements:
 
     name: str
     kind: int
-    draw: Callable[[Phase, int], SqlCall]
+    generate: Callable[[Phase, int], SqlCall]
     source_location: str
     """The source location of the statement, such as ``oltp.py:12``."""
     events_without_rows: Mapping[str, int]

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Phase
 
-__all__ = ["BatchedWorkload", "check_batches", "draw_batch", "whole"]
+__all__ = ["BatchedWorkload", "check_batches", "generate_batch", "whole"]
 
 
 def check_batches(driver: DriverBase | type[DriverBase], workload: Workload) -> None:
@@ -32,7 +32,7 @@ def check_batches(driver: DriverBase | type[DriverBase], workload: Workload) -> 
         raise NotSupportedError(f"batch.size: {driver.name} has no calls for more than one record; write 1")
 
 
-def draw_batch(workload: Workload, phase: Phase, number: int, size: int, count: int | None) -> list[Operation]:
+def generate_batch(workload: Workload, phase: Phase, number: int, size: int, count: int | None) -> list[Operation]:
     """Generate the operations of batch ``number``. ``count`` is the phase's record count, or ``None`` for no limit."""
     first = number * size
     end = first + size if count is None else min(first + size, count)
@@ -63,10 +63,10 @@ class BatchedWorkload(Workload):
         self.table = workload.table
         self.checks = workload.checks
         self.blind_updates = workload.blind_updates
-        self._ycsbpy_draws_late = workload._ycsbpy_draws_late  # noqa: SLF001
+        self._ycsbpy_generates_on_demand = workload._ycsbpy_generates_on_demand  # noqa: SLF001
 
     def draw(self, phase: Phase, number: int) -> Operation:
-        rows = self._rows[number] = draw_batch(self._workload, phase, number, self._size, self._count)
+        rows = self._rows[number] = generate_batch(self._workload, phase, number, self._size, self._count)
         return Operation(number, OpKind(rows[0].kind).batch, rows[0].key)
 
     def rows(self, operation: Operation) -> list[Operation]:

@@ -77,23 +77,23 @@ async def connected_clients(
     sinks: Sinks,
     notify: Callable[[str], None],
     *,
-    draws: bool = True,
+    prefill: bool = True,
 ) -> AsyncIterator[ConnectedClients]:
-    """Keep a phase's clients connected within the ``with`` block. If ``draws`` is false, no operations are generated,
+    """Keep a phase's clients connected within the ``with`` block. If ``prefill`` is false, no operations are generated,
     so the clients cannot run."""
     clients = ConnectedClients(plan, workload, driver, adapter, stop)
     reason = not_native(driver, workload, plan)
     async with AsyncExitStack() as stack:
         with telling_time(notify, f"connecting {counted(plan.all_clients or plan.clients, 'client')}:", _QUIET_S):
             if adapter is not None and not reason:
-                reason = await _connect_engine(clients, adapter, sinks, stack, draws=draws)
+                reason = await _connect_engine(clients, adapter, sinks, stack, prefill=prefill)
             if clients.engine is None:
                 await clients.use_python(reason)
         yield clients
 
 
 async def _connect_engine(
-    clients: ConnectedClients, adapter: EngineAdapter, sinks: Sinks, stack: AsyncExitStack, *, draws: bool
+    clients: ConnectedClients, adapter: EngineAdapter, sinks: Sinks, stack: AsyncExitStack, *, prefill: bool
 ) -> str:
     """Connect the clients in the native engine. Return the reason if the engine cannot run them, or else an empty
     string."""
@@ -107,7 +107,7 @@ async def _connect_engine(
         from ycsbpy.runner.look_ahead import LookAhead
 
         ahead = clients.look_ahead = LookAhead(plan, workload, clients.driver, adapter, statements)
-        if draws and (unsupported_reason := ahead.draw_trial()):
+        if prefill and (unsupported_reason := ahead.check_first_operations()):
             return unsupported_reason
     queue = None if ahead is None else ahead.queue
     try:
@@ -118,8 +118,8 @@ async def _connect_engine(
         if statements:  # no fallback: a scenario in Python uses the same login
             raise
         return str(error)
-    if draws and ahead is not None:
-        ahead.draw_head_start()
+    if prefill and ahead is not None:
+        ahead.prefill_queue()
     return ""
 
 

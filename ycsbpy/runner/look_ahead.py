@@ -24,7 +24,7 @@ from ycsbpy._native.engine import OperationQueue
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.ops import Operation, OpKind
-from ycsbpy.runner.batches import draw_batch
+from ycsbpy.runner.batches import generate_batch
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.python_delays import DrawingWatch
 from ycsbpy.workload.base import Workload
@@ -79,13 +79,13 @@ class LookAhead:
             due_ns=None if plan.recorded is None else plan.recorded.due_ns,
         )
         self._count = self._needed_count()
-        self._draw_once: Callable[[Phase, int], Any] = workload.draw if plan.batch == 1 else self._draw_batch
-        self._draw: Callable[[Phase, int], Any] = self._draw_once
+        self._generate_once: Callable[[Phase, int], Any] = workload.draw if plan.batch == 1 else self._generate_batch
+        self._generate: Callable[[Phase, int], Any] = self._generate_once
         is_trace = workload.key_order is not None  # a trace is read only once, and its keys are given
         if statements is not None:
-            self._draw = statements.draw
+            self._generate = statements.generate
         elif plan.seconds is not None and plan.engine != "native" and not is_trace:
-            self._draw = self._draw_until_first_insert
+            self._generate = self._generate_until_first_insert
         self._numbered_inserts: list[Any] = []
         """The results of generating the first insert twice, if they differ."""
         self._is_over = False
@@ -103,47 +103,47 @@ class LookAhead:
             return count
         return min(count, plan.shard.local_count(self._times.due_before(round(plan.seconds * NS_PER_SECOND))) + 1)
 
-    def _draw_batch(self, phase: Phase, number: int) -> list[Operation]:
-        return draw_batch(self._workload, phase, number, self._plan.batch, self._plan.count)
+    def _generate_batch(self, phase: Phase, number: int) -> list[Operation]:
+        return generate_batch(self._workload, phase, number, self._plan.batch, self._plan.count)
 
     # -- generating
 
-    def _draw_until_first_insert(self, phase: Phase, number: int) -> Any:
+    def _generate_until_first_insert(self, phase: Phase, number: int) -> Any:
         """Generate an operation. The first insert is generated twice, to detect keys that depend on call order."""
-        drawn = self._draw_once(phase, number)
-        if self._draw is self._draw_once or not (keys := _inserted_keys(drawn)):
-            return drawn
-        self._draw = self._draw_once
-        first = _snapshot(drawn)
-        second = self._draw_once(phase, number)
+        generated = self._generate_once(phase, number)
+        if self._generate is self._generate_once or not (keys := _inserted_keys(generated)):
+            return generated
+        self._generate = self._generate_once
+        first = _snapshot(generated)
+        second = self._generate_once(phase, number)
         if _inserted_keys(second) == keys:
             return first
         self._numbered_inserts = [first, second]
         raise _NumberedInsertsError
 
-    def draw_trial(self) -> str:
+    def check_first_operations(self) -> str:
         """Generate the first operations, and return why the engine cannot send them, or an empty string.
 
         The operations are kept in case the phase falls back to Python.
         """
 
-        def draw_and_keep(phase: Phase, number: int) -> Any:
-            drawn = self._draw(phase, number)
-            self._not_sent.append(_snapshot(drawn))
-            return drawn
+        def generate_and_keep(phase: Phase, number: int) -> Any:
+            generated = self._generate(phase, number)
+            self._not_sent.append(_snapshot(generated))
+            return generated
 
-        self._draw_before_start(draw_and_keep, min(_TRIAL, self._count))
+        self._generate_before_start(generate_and_keep, min(_TRIAL, self._count))
         return self._unsupported_reason()
 
-    def draw_head_start(self) -> None:
+    def prefill_queue(self) -> None:
         """Fill the queue, now that the engine is connected."""
         self._not_sent.clear()
-        self._draw_before_start(self._draw, self._count)
+        self._generate_before_start(self._generate, self._count)
 
-    def _draw_before_start(self, draw: Callable[[Phase, int], Any], count: int) -> None:
+    def _generate_before_start(self, generate: Callable[[Phase, int], Any], count: int) -> None:
         until = time.monotonic() + _HEAD_START_S
         while not self._is_over and self.queue.count < count and not self.queue.is_full() and time.monotonic() < until:
-            self._generate_chunk(draw, count)
+            self._generate_chunk(generate, count)
 
     async def drawing_for(self, run_engine: Callable[[], Awaitable[EngineResult]], state: PhaseState) -> EngineResult:
         """Run the native engine, and keep its queue of operations filled until it finishes."""
@@ -168,19 +168,21 @@ class LookAhead:
                     await has_space.wait()
                     continue
                 first = self.queue.count
-                if waiting_since_ns := self._generate_chunk(self._draw, self._count):
+                if waiting_since_ns := self._generate_chunk(self._generate, self._count):
                     self._count_delay(state, first, waiting_since_ns)
                 await asyncio.sleep(0)
         finally:
             self.queue.close()
             loop.remove_reader(self.queue.free_space_fd())
 
-    def _generate_chunk(self, draw: Callable[[Phase, int], Any], count: int) -> int:
+    def _generate_chunk(self, generate: Callable[[Phase, int], Any], count: int) -> int:
         """Generate and enqueue a chunk of operations, up to ``count`` in total. Return when a client began waiting for
         it, or 0."""
         plan, queue = self._plan, self.queue
         try:
-            queue.draw_block(draw, plan.phase, plan.shard.numbers(queue.count, count - queue.count), plan.batch > 1)
+            queue.generate_block(
+                generate, plan.phase, plan.shard.numbers(queue.count, count - queue.count), plan.batch > 1
+            )
         except _NumberedInsertsError:
             pass  # ``_unsupported_reason`` reports it
         except Exception as error:  # noqa: BLE001  ``reason_for_python`` raises it, if the phase gets that far
@@ -216,13 +218,13 @@ class LookAhead:
     def rest_in_python(self) -> Workload:
         """Return the workload for continuing in Python. It starts with the operations that were generated but not
         sent."""
-        drawn = self._not_sent
-        if not drawn and self.queue.unsupported_reason:
-            drawn = [self.queue.rejected_operation]
-        drawn = [*drawn, *self._numbered_inserts]
+        generated = self._not_sent
+        if not generated and self.queue.unsupported_reason:
+            generated = [self.queue.rejected_operation]
+        generated = [*generated, *self._numbered_inserts]
         if self._plan.batch > 1:
-            drawn = [operation for batch in drawn for operation in batch]
-        return _ContinuedWorkload(self._workload, drawn, draws_late=bool(self._numbered_inserts))
+            generated = [operation for batch in generated for operation in batch]
+        return _ContinuedWorkload(self._workload, generated, generates_on_demand=bool(self._numbered_inserts))
 
     def _unsupported_reason(self) -> str:
         if self._numbered_inserts:
@@ -235,17 +237,17 @@ class LookAhead:
 class _ContinuedWorkload(Workload):
     """A workload wrapper that first returns the operations that were already generated."""
 
-    def __init__(self, workload: Workload, drawn: Iterable[Operation], *, draws_late: bool) -> None:
-        self._workload, self._drawn = workload, deque(drawn)
+    def __init__(self, workload: Workload, generated: Iterable[Operation], *, generates_on_demand: bool) -> None:
+        self._workload, self._generated = workload, deque(generated)
         self.table, self.kind_names, self.key_order = workload.table, workload.kind_names, workload.key_order
         self.batches, self.blind_updates = workload.batches, workload.blind_updates
-        self._ycsbpy_draws_late = draws_late
+        self._ycsbpy_generates_on_demand = generates_on_demand
 
     def draw(self, phase: Phase, number: int) -> Operation:
-        return self._drawn.popleft() if self._drawn else self._workload.draw(phase, number)
+        return self._generated.popleft() if self._generated else self._workload.draw(phase, number)
 
     def draw_as(self, kind: OpKind, phase: Phase, number: int) -> Operation:
-        return self._drawn.popleft() if self._drawn else self._workload.draw_as(kind, phase, number)
+        return self._generated.popleft() if self._generated else self._workload.draw_as(kind, phase, number)
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         return self._workload.own_calls(driver, phase)
@@ -256,24 +258,24 @@ def _has_ended(state: PhaseState) -> bool:
     return bool(state.stop.reason) or (deadline_ns is not None and state.clock.now_ns() >= deadline_ns)
 
 
-def _inserted_keys(drawn: Any) -> list[bytes]:
+def _inserted_keys(generated: Any) -> list[bytes]:
     """Return the keys that an operation or a batch inserts."""
-    rows = drawn if type(drawn) is list else [drawn]
+    rows = generated if type(generated) is list else [generated]
     return [row.key for row in rows if isinstance(row, Operation) and row.kind == OpKind.INSERT]
 
 
-def _snapshot(drawn: Any) -> Any:
+def _snapshot(generated: Any) -> Any:
     """Copy an operation or a batch, because the workload may reuse its objects for the next operation."""
-    if type(drawn) is list:
-        return [_snapshot(row) for row in drawn]
-    if type(drawn) is not Operation or drawn.key is None:
-        return drawn
+    if type(generated) is list:
+        return [_snapshot(row) for row in generated]
+    if type(generated) is not Operation or generated.key is None:
+        return generated
     return Operation(
-        drawn.number,
-        drawn.kind,
-        drawn.key,
-        key_number=drawn.key_number,
-        fields=copy(drawn.fields) if isinstance(drawn.fields, list) else drawn.fields,
-        values=copy(drawn.values) if isinstance(drawn.values, dict) else drawn.values,
-        scan_length=drawn.scan_length,
+        generated.number,
+        generated.kind,
+        generated.key,
+        key_number=generated.key_number,
+        fields=copy(generated.fields) if isinstance(generated.fields, list) else generated.fields,
+        values=copy(generated.values) if isinstance(generated.values, dict) else generated.values,
+        scan_length=generated.scan_length,
     )

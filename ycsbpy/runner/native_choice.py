@@ -22,8 +22,10 @@ def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
     if plan.engine == "python":
         return "engine=python is set"
     statements = workload._ycsbpy_single_statements(driver, plan.phase)  # noqa: SLF001  ours
-    is_drawn_in_python = workload.native_source is None and statements is None
-    if is_drawn_in_python and (reason := _why_results_are_needed(workload) or _why_not_drawn_ahead(workload, plan)):
+    is_generated_in_python = workload.native_source is None and statements is None
+    if is_generated_in_python and (
+        reason := _why_results_are_needed(workload) or _look_ahead_unsupported_reason(workload, plan)
+    ):
         return reason
     if plan.insert_retries.limit:
         return "the engine leaves retries of inserts to Python"
@@ -51,7 +53,7 @@ def _why_results_are_needed(workload: Workload) -> str:
     return ""
 
 
-def _why_not_drawn_ahead(workload: Workload, plan: PhasePlan) -> str:
+def _look_ahead_unsupported_reason(workload: Workload, plan: PhasePlan) -> str:
     """Return why the operations cannot be generated in advance for the native engine, or an empty string."""
     if len(workload.kind_names) < len(KIND_NAMES):
         return "the workload names only some kinds of operations (kind_names)"

@@ -73,7 +73,7 @@ class PhaseState:
         self.workload = workload
         self.driver = driver
         if not in_engine:
-            self.draw_in_python(workload)
+            self.set_python_workload(workload)
         self.clock = clock
         self.stop = stop
         now_ns = clock.now_ns()
@@ -99,7 +99,7 @@ class PhaseState:
         if plan.insert_retries.limit or plan.insert_retries.backoff:
             self.retries = InsertRetries(plan, workload, clock, deadline)
 
-    def draw_in_python(self, workload: Workload) -> None:
+    def set_python_workload(self, workload: Workload) -> None:
         """Set the workload for clients in Python, wrapping it in batches if necessary."""
         if self.plan.batch > 1 and workload._ycsbpy_steps is None:  # noqa: SLF001  steps form their own blocks
             check_batches(self.driver, workload)

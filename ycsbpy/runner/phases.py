@@ -110,7 +110,7 @@ async def try_clients(
 ) -> None:
     """Connect the clients of a phase without running it. Raises what the phase would raise before it begins."""
     adapter = engine_adapter_of(unwrapped(driver))
-    async with connected_clients(plan, workload, driver, adapter, stop, Sinks(), notify, draws=False) as clients:
+    async with connected_clients(plan, workload, driver, adapter, stop, Sinks(), notify, prefill=False) as clients:
         if clients.engine is not None:
             await clients.engine.close()
 
@@ -210,7 +210,7 @@ class _PhaseRun:
         self._dispenser.taken = self._dispenser.begun + self._dispenser.given_up
         await self._connected.use_python(reason)
         self._counting = await self._connected.serving_engine()
-        self._state.draw_in_python(self._connected.workload)
+        self._state.set_python_workload(self._connected.workload)
         begun_in_engine = self._dispenser.begun
         rest = await self._run_in_python()
         attempts = rest.attempts or Attempts(self._dispenser.begun - begun_in_engine)

@@ -48,7 +48,7 @@ def single_statements(
     return SingleStatements(
         name=step.name,
         kind=kind,
-        draw=_RecordingDb(function, source).draw,
+        generate=_RecordingDb(function, source).generate_statement,
         source_location=empty.locations.pop(),
         events_without_rows=empty.events,
         failure_without_rows=failure,
@@ -87,6 +87,6 @@ class _RecordingDb:
         self._call = call
         return self._one_row
 
-    def draw(self, _phase: Phase, number: int) -> SqlCall:
+    def generate_statement(self, _phase: Phase, number: int) -> SqlCall:
         next(self._function(self, self._draw_of(number)).__await__(), None)  # it never has to wait
         return self._call

@@ -159,19 +159,22 @@ class _DeleteTracker:
 
     def __init__(self, table: Table, workload: CoreWorkload, before: Deleted, in_flight: int) -> None:
         self._table, self._workload, self._before, self._in_flight = table, workload, before, in_flight
-        self._drawn = records_of(workload).start
+        self._next_to_delete = records_of(workload).start
         self._max_per_interval = 0
         """The maximum number of records that the run has deleted between two metadata updates."""
 
     def _advance(self) -> None:
-        drawn = max(self._drawn, next_to_delete(self._workload))
-        if drawn == self._workload.settings.recordcount:  # without inserts, the records end here at the latest
-            drawn = max(self._drawn, records_of(self._workload).stop)
-        self._drawn, self._max_per_interval = drawn, max(self._max_per_interval, drawn - self._drawn)
+        position = max(self._next_to_delete, next_to_delete(self._workload))
+        if position == self._workload.settings.recordcount:  # without inserts, the records end here at the latest
+            position = max(self._next_to_delete, records_of(self._workload).stop)
+        self._next_to_delete, self._max_per_interval = (
+            position,
+            max(self._max_per_interval, position - self._next_to_delete),
+        )
 
     async def renew(self) -> None:
         self._advance()
-        done = max(records_of(self._workload).start, self._drawn - self._in_flight)
+        done = max(records_of(self._workload).start, self._next_to_delete - self._in_flight)
         likely = min(MAX_COUNT, 2 * self._in_flight + _MAX_UNRECORDED_INTERVALS * self._max_per_interval)
         await self._write(done, _UnfinishedRun(done, self._in_flight, likely))
 
@@ -179,7 +182,7 @@ class _DeleteTracker:
         """Store the final deleted range. The last records are read first, as their deletes may have failed or not
         run."""
         self._advance()
-        first, done = records_of(self._workload).start, self._drawn
+        first, done = records_of(self._workload).start, self._next_to_delete
         with suppress(ClusterError, TimeoutError):
             async with asyncio.timeout(_LAST_S):
                 while last := range(done - 1, max(first, done - GAP) - 1, -1):

@@ -130,9 +130,9 @@ def _first_key(session: Session) -> bytes:
     return b"\0" if capabilities_of(session.driver).data_limits.any_bytes else b"!"
 
 
-def _drawn_value(draw: random.Random, limits: DataLimits) -> bytes:
-    length = draw.randrange(30)
-    return draw.randbytes(length) if limits.any_bytes else bytes(draw.choices(_LETTERS, k=length))
+def _random_value(rng: random.Random, limits: DataLimits) -> bytes:
+    length = rng.randrange(30)
+    return rng.randbytes(length) if limits.any_bytes else bytes(rng.choices(_LETTERS, k=length))
 
 
 def _check_form(kind: OpKind, result: Result) -> None:
@@ -373,9 +373,9 @@ class DriverContract:
 
     def test_it_agrees_with_the_reference(self, session: Session, table: str) -> None:
         """150 random calls return the same results as ``MemoryTables``."""
-        reference, draw = MemoryTables(self.fields), random.Random(20)  # noqa: S311  the same calls each time
+        reference, rng = MemoryTables(self.fields), random.Random(20)  # noqa: S311  the same calls each time
         for _ in range(150):
-            call = self._drawn_call(draw, table, capabilities_of(session.driver).data_limits)
+            call = self._random_call(rng, table, capabilities_of(session.driver).data_limits)
             kind, arguments = call[0], call[1:]
             if kind is OpKind.SCAN and not capabilities_of(session.driver).data_limits.scans:
                 continue
@@ -391,17 +391,17 @@ class DriverContract:
             rows = None if actual.rows is None else list(actual.rows)
             assert actual._replace(rows=rows) == expected, f"{kind.name} {arguments}"
 
-    def _drawn_call(self, draw: random.Random, table: str, limits: DataLimits) -> tuple[Any, ...]:
-        key = b"k%d" % draw.randrange(20)
-        some = draw.sample(self.fields, draw.randint(1, len(self.fields)))
-        read_fields = draw.choice([None, some])
-        values = {name: _drawn_value(draw, limits) for name in sorted(some, key=list(self.fields).index)}
-        kind = OpKind(draw.randrange(OpKind.DELETE + 1))
+    def _random_call(self, rng: random.Random, table: str, limits: DataLimits) -> tuple[Any, ...]:
+        key = b"k%d" % rng.randrange(20)
+        some = rng.sample(self.fields, rng.randint(1, len(self.fields)))
+        read_fields = rng.choice([None, some])
+        values = {name: _random_value(rng, limits) for name in sorted(some, key=list(self.fields).index)}
+        kind = OpKind(rng.randrange(OpKind.DELETE + 1))
         return {
             OpKind.READ: (kind, table, key, read_fields),
             OpKind.UPDATE: (kind, table, key, values),
             OpKind.INSERT: (kind, table, key, values),
-            OpKind.SCAN: (kind, table, key, draw.randint(1, 25), read_fields),
+            OpKind.SCAN: (kind, table, key, rng.randint(1, 25), read_fields),
             OpKind.READ_MODIFY_WRITE: (kind, table, key, read_fields, values),
             OpKind.DELETE: (kind, table, key),
         }[kind]
@@ -411,12 +411,12 @@ class DriverContract:
         batch."""
         if not session.driver.batches:
             pytest.skip("this driver has no batches")
-        reference, draw = MemoryTables(self.fields), random.Random(21)  # noqa: S311  the same calls each time
+        reference, rng = MemoryTables(self.fields), random.Random(21)  # noqa: S311  the same calls each time
         for _ in range(60):
-            kind = draw.choice([OpKind.READ, OpKind.UPDATE, OpKind.INSERT, OpKind.DELETE, OpKind.READ_MODIFY_WRITE])
+            kind = rng.choice([OpKind.READ, OpKind.UPDATE, OpKind.INSERT, OpKind.DELETE, OpKind.READ_MODIFY_WRITE])
             rows = [
-                self._drawn_row(draw, kind, capabilities_of(session.driver).data_limits)
-                for _ in range(draw.randint(1, 12))
+                self._random_row(rng, kind, capabilities_of(session.driver).data_limits)
+                for _ in range(rng.randint(1, 12))
             ]
             if kind is OpKind.READ_MODIFY_WRITE:  # all records are read before any is written
                 rows = list({row.key: row for row in rows}.values())
@@ -430,10 +430,10 @@ class DriverContract:
                     expected = actual
                 assert actual == expected, f"{kind.name} {row.key!r}"
 
-    def _drawn_row(self, draw: random.Random, kind: OpKind, limits: DataLimits) -> Operation:
-        some = sorted(draw.sample(self.fields, draw.randint(1, len(self.fields))), key=list(self.fields).index)
-        values = {name: _drawn_value(draw, limits) for name in some}
-        return Operation(0, kind, b"k%d" % draw.randrange(15), fields=draw.choice([None, some]), values=values)
+    def _random_row(self, rng: random.Random, kind: OpKind, limits: DataLimits) -> Operation:
+        some = sorted(rng.sample(self.fields, rng.randint(1, len(self.fields))), key=list(self.fields).index)
+        values = {name: _random_value(rng, limits) for name in some}
+        return Operation(0, kind, b"k%d" % rng.randrange(15), fields=rng.choice([None, some]), values=values)
 
     @staticmethod
     def _expected(reference: MemoryTables, kind: OpKind, table: str, row: Operation) -> Result:

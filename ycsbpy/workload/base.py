@@ -85,7 +85,7 @@ class Workload(ABC):
     """The scenario's name if this workload is a scenario on an SQL server; otherwise empty."""
     _ycsbpy_tpmc_operation: str = ""
     """The operation whose rate per minute is reported as tpmC."""
-    _ycsbpy_draws_late: bool = False
+    _ycsbpy_generates_on_demand: bool = False
     """Whether clients in Python generate each operation just as it starts, rather than before waiting for its due time.
     Incompatible with ``key_order``."""
 

@@ -50,11 +50,13 @@ class ClosedEconomy(CoreWorkload):
         super().__init__(settings, seed, _source=_source)
 
     def draw(self, phase: Phase, number: int) -> Operation:
-        drawn = super().draw(phase, number)
+        operation = super().draw(phase, number)
         if phase != Phase.LOAD:
-            return drawn
+            return operation
         values = {self.settings.fieldnames[0]: b"%d" % BALANCE}
-        return Operation(drawn.number, drawn.kind, drawn.key, key_number=drawn.key_number, values=values)
+        return Operation(
+            operation.number, operation.kind, operation.key, key_number=operation.key_number, values=values
+        )
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
         return self._names_in_mix(phase)
@@ -73,9 +75,9 @@ class ClosedEconomy(CoreWorkload):
 
         The first account pays, up to its balance.
         """
-        draw = random.Random(self.seed + operation.number)  # noqa: S311  not for secrets
-        other = draw.randrange(self.settings.recordcount - 1)
-        amount = draw.randint(1, _MAX_TRANSFER)
+        rng = random.Random(self.seed + operation.number)  # noqa: S311  not for secrets
+        other = rng.randrange(self.settings.recordcount - 1)
+        amount = rng.randint(1, _MAX_TRANSFER)
         field = self.settings.fieldnames[0]
 
         def changed(rows: Sequence[Row]) -> Sequence[Row]:

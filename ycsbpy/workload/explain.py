@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Explanation", "explain"]
 
-DRAWN = 10_000
+SAMPLE_OPERATIONS = 10_000
 HOT = 10
 MIB = 1 << 20
 _MAX_SAMPLE_BYTES, _PER_FIELD = 2048 * MIB, 500
@@ -64,31 +64,33 @@ class Explanation:
         }
 
 
-class _Drawn(Protocol):
+class _ExplainableWorkload(Protocol):
     settings: WorkloadSettings
 
     @property
     def source(self) -> OperationSource: ...
 
 
-def explain(workload: _Drawn, *, drawn: int = DRAWN) -> Explanation:
+def explain(workload: _ExplainableWorkload, *, sample_size: int = SAMPLE_OPERATIONS) -> Explanation:
     """Sample the first operations of a load and of a run, and summarize their sizes, mix and key skew."""
     settings = workload.settings
-    drawn = min(drawn, max(10, _MAX_SAMPLE_BYTES // (settings.largest_record + _PER_FIELD * len(settings.fieldnames))))
+    sample_size = min(
+        sample_size, max(10, _MAX_SAMPLE_BYTES // (settings.largest_record + _PER_FIELD * len(settings.fieldnames)))
+    )
     source = workload.source.clone()
     columns = {name: index for index, name in enumerate(settings.fieldnames)}
     records = settings.insertcount or settings.recordcount
     keys: list[bytes] = []
     row_bytes = 0
-    for number in range(min(records, drawn // 10)):
+    for number in range(min(records, sample_size // 10)):
         operation = source.draw(DOMAIN_LOAD, number)
         keys.append(operation.key)
         row_bytes += len(encode_row(operation.values or {}, columns))
     kinds: Counter[str] = Counter()
     requests_by_key: Counter[bytes] = Counter()
     scanned: list[int] = []
-    drawn = drawn if records and settings.has_mix else 0
-    for number in range(drawn):
+    sample_size = sample_size if records and settings.has_mix else 0
+    for number in range(sample_size):
         operation = source.draw(DOMAIN_RUN, number)
         kinds[OpKind(operation.kind).name] += 1
         if operation.kind == OpKind.INSERT:
@@ -104,8 +106,8 @@ def explain(workload: _Drawn, *, drawn: int = DRAWN) -> Explanation:
         key_example=f"{settings.table}:{keys[0].decode(errors='backslashreplace')}" if keys else "",
         key_bytes=prefix + sum(map(len, keys)) / max(1, len(keys)),
         row_bytes=row_bytes / max(1, len(keys)),
-        drawn=drawn,
-        mix={kind: count / drawn for kind, count in kinds.most_common()},
+        drawn=sample_size,
+        mix={kind: count / sample_size for kind, count in kinds.most_common()},
         keys_drawn=len(requests_by_key),
         hottest_key_share=requests_by_key.most_common(1)[0][1] / chosen if chosen else 0.0,
         hottest_keys_share=sum(count for _, count in requests_by_key.most_common(HOT)) / chosen if chosen else 0.0,

@@ -264,7 +264,7 @@ class ClientLoop : public LoopThread {
     }
 
     /// Claim and generate the next operation. If none is left, end the client and return false.
-    [[nodiscard]] bool draw_next(Client& client, OperationHead& head) {
+    [[nodiscard]] bool generate_next(Client& client, OperationHead& head) {
         head.number = _is_stopping ? kNoCount : _shared.take();
         if (head.number == kNoCount) {
             end_client(client);
@@ -335,7 +335,7 @@ class ClientLoop : public LoopThread {
         Client& client = _clients[index];
         OperationHead head;
         for (std::uint64_t dropped = 0;; ++dropped) {
-            if (!(_queue == nullptr ? draw_next(client, head) : take_given(client, index, head))) {
+            if (!(_queue == nullptr ? generate_next(client, head) : take_given(client, index, head))) {
                 return;
             }
             const std::int64_t now = loop::now_ns();

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = ["StatementAdapter"]
 
-_DRAWS_PER_STATEMENT = 20
+_SAMPLES_PER_STATEMENT = 20
 """Enough samples to find the statement of each table. A statement that is missed is prepared at its first use."""
 
 
@@ -141,7 +141,7 @@ def _find_statements(work: SingleStatements) -> list[str]:
     """Return the distinct SQL texts, by sampling operations until a new text is unlikely."""
     texts: dict[str, None] = {}
     number = 0
-    while number <= _DRAWS_PER_STATEMENT * len(texts):
-        texts[str(work.draw(Phase.RUN, number)[0])] = None
+    while number <= _SAMPLES_PER_STATEMENT * len(texts):
+        texts[str(work.generate(Phase.RUN, number)[0])] = None
         number += 1
     return list(texts)
