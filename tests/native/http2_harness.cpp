@@ -417,7 +417,7 @@ class Harness {
                 data.view(), [&](Bytes message) { messages += (messages.empty() ? "" : ",") + hex(message); });
             return record({{"good", json(good)},
                            {"error", json(static_cast<std::uint32_t>(_reader.error()))},
-                           {"within", json(_reader.is_within())},
+                           {"within", json(_reader.has_partial_message())},
                            {"messages", "[" + messages + "]"}});
         }
         if (verb == "percent-encode") {

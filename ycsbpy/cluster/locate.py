@@ -36,7 +36,7 @@ __all__ = [
 DEFAULT_PORT = 2379
 """The port where go-ycsb and TiKV's tools expect PD."""
 
-LISTENS_WITHIN_S = 0.2
+CONNECT_TIMEOUT_S = 0.2
 RESPONSE_TIMEOUT_S = 5.0
 
 
@@ -129,7 +129,7 @@ async def locate(
         return located
     default = default or f"127.0.0.1:{usual_port(DEFAULT_PORT)}"
     why = f"no --pd given and nothing at {default}"
-    if await asyncio.to_thread(_is_listening, default, LISTENS_WITHIN_S):
+    if await asyncio.to_thread(_is_listening, default, CONNECT_TIMEOUT_S):
         try:
             info = await asyncio.to_thread(probe_pd, [default], RESPONSE_TIMEOUT_S)
         except _NotReadyError:

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Chaos", "DisturbedRun"]
 
-_REPLICATED_WITHIN_S = 120.0
+_REPLICATION_TIMEOUT_S = 120.0
 _HISTORY_TABLE = {"table": "history", "recordcount": "10"}
 _ECONOMY_TABLE = {"table": "economy", "recordcount": "100"}
 _TRANSACTIONS = {"tikv.type": "txn", "txn.retries": "1000"}
@@ -145,7 +145,7 @@ def _with(config: Config, **properties: str) -> Config:
 
 
 def _check_replication(playground: Playground) -> str:
-    result = verify_replication(PdHttp(playground.endpoints), timeout_s=_REPLICATED_WITHIN_S)
+    result = verify_replication(PdHttp(playground.endpoints), timeout_s=_REPLICATION_TIMEOUT_S)
     if not result.good:
         raise ClusterError(f"the cluster has not recovered: {result.why}")
     return REPLICATED

@@ -60,7 +60,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Plan", "Proof", "Step", "walk"]
 
-REPLICATED_WITHIN_S = 120.0
+REPLICATION_TIMEOUT_S = 120.0
 STOP_GRACE_S = 30.0
 GIVE_UP_S = 60.0
 PART_OF_A_SECOND = 0.5
@@ -254,7 +254,7 @@ class _Walker:
         step.saw = f"{phase.accounting.ok:,} records, {phase.throughput:,.0f} per second"
 
     def _replication(self, step: Step) -> None:
-        result = verify_replication(self._pd, timeout_s=REPLICATED_WITHIN_S, progress=self._looked)
+        result = verify_replication(self._pd, timeout_s=REPLICATION_TIMEOUT_S, progress=self._looked)
         self._judge(step, result)
         step.saw = f"{_regions(result.snapshot)}, {result.snapshot.max_replicas} voters each"
 

@@ -95,9 +95,9 @@ def _breakdown(
 ) -> Breakdown:
     count, service = sum(one.count for one in series), sum(one.service.sum_ns for one in series)
     response = count * sum(one.latencies().sum_ns for one in series) / sum(one.latencies().total for one in series)
-    outside = _within(outside, service)
+    outside = _shrink_to_fit(outside, service)
     waits = {part: sums.get(f"{part}_ns", 0) for part in ("timestamps", "locks", "retries")}
-    waits = added([outside, _within(waits, service - sum(outside.values()))])
+    waits = added([outside, _shrink_to_fit(waits, service - sum(outside.values()))])
     left = service - sum(waits.values())
     requests = []
     for kind, from_metrics in stages.items():
@@ -204,12 +204,12 @@ def _scaled(parts: Mapping[str, float], factor: float) -> Parts:
     return {name: ns * factor for name, ns in parts.items() if ns > 0}
 
 
-def _within(parts: Mapping[str, float], whole: float) -> Parts:
+def _shrink_to_fit(parts: Mapping[str, float], whole: float) -> Parts:
     """Scale the parts down so that their sum does not exceed ``whole``."""
     return _scaled(parts, min(1.0, whole / (sum(ns for ns in parts.values() if ns > 0) or 1)))
 
 
 def _filled(parts: Mapping[str, float], whole: float, rest: str) -> Parts:
     """Make the parts add up to ``whole``: scale them down, or add the remainder to the part named ``rest``."""
-    fitted = _within(parts, whole)
+    fitted = _shrink_to_fit(parts, whole)
     return fitted | {rest: fitted.get(rest, 0.0) + max(0.0, whole - sum(fitted.values()))}

@@ -49,7 +49,7 @@ class MemoryPairs:
 
     def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool) -> list[Pair]:
         keys = self._order.before(end) if reverse else self._order.starting_at(start)
-        inside = takewhile(lambda key: _within(key, start, end), keys)
+        inside = takewhile(lambda key: _is_in_range(key, start, end), keys)
         pairs = ((key, value) for key in inside if (value := self.get(key)) is not None)
         return list(islice(pairs, min(count, len(self._values))))
 
@@ -161,7 +161,7 @@ class _Transaction(Transaction):
         self._pairs.open.discard(self)
 
 
-def _within(key: bytes, start: bytes, end: bytes) -> bool:
+def _is_in_range(key: bytes, start: bytes, end: bytes) -> bool:
     return start <= key and (not end or key < end)
 
 

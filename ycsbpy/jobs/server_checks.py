@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Ready", "check_server", "connect", "found", "user_of"]
 
-_WITHIN_S = 5.0
+_READ_TIMEOUT_S = 5.0
 
 
 class Ready(NamedTuple):
@@ -99,7 +99,7 @@ async def connect(running: RunningJob, database: Database, stack: AsyncExitStack
 async def _check_exists(table: Table) -> None:
     """Raise ``RunError`` if the table is missing or empty, which helps more than an error about missing properties."""
     with suppress(ClusterError, TimeoutError):
-        async with asyncio.timeout(_WITHIN_S):
+        async with asyncio.timeout(_READ_TIMEOUT_S):
             if not table.metadata and await table.is_empty():
                 advice = "load it first, or name another with --table"
                 raise RunError(f"no such table, or an empty one: {printable(table.name)}; {advice}")
@@ -157,7 +157,7 @@ async def _check_clients(running: RunningJob, driver: Driver | SyncDriver) -> No
 async def _read_metadata(table: Table, *, is_needed: bool) -> None:
     """Read the table's metadata. Unless it ``is_needed``, ignore failures: the run will report them itself."""
     try:
-        async with asyncio.timeout(None if is_needed else _WITHIN_S):
+        async with asyncio.timeout(None if is_needed else _READ_TIMEOUT_S):
             await table.refresh()
     except (ClusterError, TimeoutError):
         if is_needed:

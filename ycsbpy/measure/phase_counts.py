@@ -45,7 +45,7 @@ def _common_engine(left: str, theirs: str) -> str:
     return "mixed" if left and theirs and left != theirs else left or theirs
 
 
-def _within(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
+def _cap_call_maxima(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
     """Cap each call's maximum latency at its operation's maximum in ``series``.
 
     This corrects the counts for a part of a phase, whose call maxima still cover the whole phase.
@@ -120,7 +120,7 @@ class PhaseCounts:
             scheduled_ns=max(0, self.scheduled_ns - start_ns),
             by_kind={kind: ended for kind, ended in part.by_kind.items() if ended.done},
             errors=tuple(error for error in errors if error.count),
-            calls={kind: _within(calls, series, kind) for kind, calls in part.calls.items()},
+            calls={kind: _cap_call_maxima(calls, series, kind) for kind, calls in part.calls.items()},
             series=series,
             inner=inner,
             windows=[

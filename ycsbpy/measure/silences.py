@@ -29,7 +29,7 @@ _PAUSED_NS = 1.5 * NS_PER_SECOND
 _USUAL_TIMES = 10
 """A stall must last this many times as long as the fastest operation of its kind. Shorter gaps are normal latency."""
 _NO_RESPONSE_ERRORS = ("timeout", "no_connection")
-_PATIENCE_NS = 0.9 * NS_PER_SECOND
+_PROBE_TIMEOUT_NS = 0.9 * NS_PER_SECOND
 """A probe still pending at the end of a stall proves an unresponsive server only if it has waited this long."""
 
 
@@ -121,7 +121,7 @@ def _state_of_server(summary: Summary, stall: _Stall) -> _State:
         is_within = probe.ended_wall_ns <= end_ns
         if probe.is_answered and is_within:
             state = _State.ALIVE
-        elif is_within or end_ns - probe.asked_wall_ns >= _PATIENCE_NS:
+        elif is_within or end_ns - probe.asked_wall_ns >= _PROBE_TIMEOUT_NS:
             return _State.STOPPED
     return state
 

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 
 __all__ = ["read_regions"]
 
-WITHIN_S = 20.0
+READ_TIMEOUT_S = 20.0
 """The timeout for reading one group of Regions."""
 GROUP = 20_000
 """The number of adjacent Regions that are read as a group. This bounds the memory and the cost of a retry."""
@@ -59,7 +59,7 @@ def read_regions(
     fetch_snapshot: Callable[[bytes, bytes], Snapshot],
     tls: TlsFiles | None = None,
     *,
-    within_s: float = WITHIN_S,
+    timeout_s: float = READ_TIMEOUT_S,
     retry_s: float = RETRY_S,
     notify: Callable[[str], None] = lambda _line: None,
 ) -> LeaderReads:
@@ -74,7 +74,7 @@ def read_regions(
         if read:
             notify(f"read a key from {read:,} of {len(snapshot.regions):,} Regions")
         refetch = partial(fetch_snapshot, group[0].start, group[-1].end)
-        seconds += reader.read_with_retries(replace(snapshot, regions=group), refetch, within_s, retry_s)
+        seconds += reader.read_with_retries(replace(snapshot, regions=group), refetch, timeout_s, retry_s)
         read += len(reader.read_region_ids)
         without_key += reader.without_key
         refused |= reader.region_errors
@@ -93,16 +93,16 @@ class _Reader:
         self.region_errors: dict[int, str] = {}
 
     def read_with_retries(
-        self, snapshot: Snapshot, fetch_snapshot: Callable[[], Snapshot], within_s: float, retry_s: float
+        self, snapshot: Snapshot, fetch_snapshot: Callable[[], Snapshot], timeout_s: float, retry_s: float
     ) -> float:
         """Read a group of Regions, retrying rejected reads. Return the elapsed seconds, excluding PD requests."""
         self.read_region_ids, seconds, deadline = set(), 0.0, math.inf
         while True:
             began = time.monotonic()
-            self.read(snapshot, within_s - seconds)
+            self.read(snapshot, timeout_s - seconds)
             now = time.monotonic()
             seconds, deadline = seconds + now - began, min(deadline, now + retry_s)
-            if self.store_errors or not self.region_errors or now >= deadline or seconds >= within_s:
+            if self.store_errors or not self.region_errors or now >= deadline or seconds >= timeout_s:
                 return seconds
             time.sleep(PAUSE_S)
             snapshot = fetch_snapshot()

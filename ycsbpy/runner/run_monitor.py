@@ -46,7 +46,7 @@ STUCK_NS = 2 * NS_PER_SECOND
 FEW_FAILURES, FEW_MISSES, FEW_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
 """The lower failure and miss counts that stop a low-rate phase, and the time after which they apply."""
 
-PATIENCE_NS = 5 * NS_PER_SECOND
+INTERRUPT_TIMEOUT_NS = 5 * NS_PER_SECOND
 """After Ctrl-C, operations in flight are abandoned if none succeeds for this long. Docker kills a container 10 s after
 SIGTERM."""
 
@@ -116,7 +116,7 @@ class Watch:
             until = f"it gives up after {limit_ns / NS_PER_SECOND:g} s" if limit_ns else "it does not give up"
             self._report_once(make_problem(Kind.NO_ANSWERS, f"the load makes no progress, and retries{why}; {until}"))
         if self._stop.reason == INTERRUPT:
-            limit_ns = min(limit_ns or PATIENCE_NS, PATIENCE_NS)
+            limit_ns = min(limit_ns or INTERRUPT_TIMEOUT_NS, INTERRUPT_TIMEOUT_NS)
         if limit_ns and self._in_vain_ns >= limit_ns:
             self._stop.request(NO_PROGRESS)  # the next call repeats this, which interrupts operations in flight
 

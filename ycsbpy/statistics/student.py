@@ -14,11 +14,11 @@ def critical_value(level: float, freedom: int) -> float:
     low, high = 0.0, math.pi / 2
     for _ in range(60):
         angle = (low + high) / 2
-        low, high = (angle, high) if 1 - _within(angle, freedom) > level else (low, angle)
+        low, high = (angle, high) if 1 - _central_probability(angle, freedom) > level else (low, angle)
     return math.sqrt(freedom) * math.tan(low)
 
 
-def _within(angle: float, freedom: int) -> float:
+def _central_probability(angle: float, freedom: int) -> float:
     """Return the probability that ``|t| < sqrt(freedom) * tan(angle)``, for integer degrees of freedom."""
     cosine, odd = math.cos(angle), freedom % 2
     term = total = cosine if odd else 1.0

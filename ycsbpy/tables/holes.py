@@ -35,7 +35,7 @@ _MIN_SEARCH_MARGIN = 4096
 _AT_ONCE = 256
 _MAX_EXHAUSTIVE_READS = 1_000_000
 """The size up to which a range of lost records is read in full. Beyond it, the search skips ahead to find the end."""
-_BEFORE_A_SIGN, _WITHIN_A_STALL, _MAX_PROBED_GAPS = 64, 192, 64
+_BEFORE_A_SIGN, _PROBES_PER_STALL, _MAX_PROBED_GAPS = 64, 192, 64
 """The sample sizes before a stall or failed insert and within a stall, and the maximum failed ranges to sample."""
 _FURTHER_BACK = [round(2 ** (step / 4)) for step in range(4, 64)]
 """How far before a suspected failover single records are probed, in multiples of ``stretch_of``."""
@@ -165,7 +165,7 @@ class HoleSearch:
         for span in map(records.ranks, suspects.interruptions):
             ranks.update(span.start - distance * self._stretch for distance in _FURTHER_BACK)
         for stall in map(records.ranks, suspects.stalls):
-            ranks.update(range(stall.start - _BEFORE_A_SIGN, stall.start), _spread(stall, _WITHIN_A_STALL))
+            ranks.update(range(stall.start - _BEFORE_A_SIGN, stall.start), _spread(stall, _PROBES_PER_STALL))
         for after_gap in records.first_ranks[1:-1][:_MAX_PROBED_GAPS]:
             ranks.update(range(after_gap - _BEFORE_A_SIGN, after_gap))
         return sorted(ranks)

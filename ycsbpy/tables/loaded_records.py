@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 __all__ = ["check_finished", "check_records", "lacks_all_records", "may_miss"]
 
 
-_WITHIN_S = 5.0
+_CHECK_TIMEOUT_S = 5.0
 _FIRST_OF_REST = 256
 _SMALL_SAMPLE = 5
 
@@ -50,7 +50,7 @@ async def check_records(
     data.
     """
     with suppress(ClusterError, TimeoutError):  # the run itself reports what is wrong with the cluster
-        async with asyncio.timeout(_WITHIN_S):
+        async with asyncio.timeout(_CHECK_TIMEOUT_S):
             if table is not None:
                 await _check_state(job, report, driver, table, records)
                 if is_cache(job.config) and table.uses_metadata and table.manifest is None:
@@ -72,7 +72,7 @@ async def lacks_all_records(job: Work, driver: Driver | SyncDriver, records: ran
     """
     if job.finds_all and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):
-            async with asyncio.timeout(_WITHIN_S):
+            async with asyncio.timeout(_CHECK_TIMEOUT_S):
                 return await sample_missing_fraction(driver, job.workload, records, _SMALL_SAMPLE) == 1
     return False
 

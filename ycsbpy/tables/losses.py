@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 __all__ = ["loss_after"]
 
-_WITHIN_S = 10.0
+_CHECK_TIMEOUT_S = 10.0
 _LARGE_SAMPLE = 1000
 _WITHOUT_TABLE = ("no_such_table", "wrong_data")
 """The errors that a dropped table causes."""
@@ -35,7 +35,7 @@ async def loss_after(
 ) -> Problem | None:
     """Return a problem if records are missing that no run has deleted, or if deletes ran out of records."""
     with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
-        async with asyncio.timeout(_WITHIN_S):
+        async with asyncio.timeout(_CHECK_TIMEOUT_S):
             if table is not None and await _was_emptied(job, table, workload, summary):
                 text = f"{table} was dropped or emptied during this {job.command}; load it again"
                 return make_problem(Kind.TABLE_LOST, text, RunError.exit_code)

@@ -185,7 +185,7 @@ class Call {
         if (_status.code != StatusCode::ok) {
             return _progress;
         }
-        if (_reader.is_within()) {
+        if (_reader.has_partial_message()) {
             return fail_locally(StatusCode::internal, "the response ends within a message");
         }
         if (_kind == CallKind::unary && _messages != 1) {

@@ -74,7 +74,7 @@ class MessageReader {
     [[nodiscard]] ReadError error() const noexcept { return _error; }
 
     /// Whether a message is incomplete.
-    [[nodiscard]] bool is_within() const noexcept { return _in_body || _have != 0; }
+    [[nodiscard]] bool has_partial_message() const noexcept { return _in_body || _have != 0; }
 
   private:
     static constexpr std::size_t kReserve = std::size_t{1} << 20;  // maximum allocated because of a prefix alone

@@ -305,7 +305,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             if (Client& client = _clients[index]; client.wait == Wait::response && client.connection == &connection) {
                 --connection.calls;
                 if (client.deadline_ns <= now) {
-                    client.call.give_up("timeout", within("no response"));
+                    client.call.give_up("timeout", timeout_message("no response"));
                 } else {
                     client.call.give_up(error, detail);
                 }
@@ -447,7 +447,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             close(*client.connection, "connection_lost", "it was closed, because another call got no response");
         } else {
             const std::string problem = _shared.problem(client.pool);
-            stop_waiting(index, "no_connection", problem.empty() ? within("no connection") : problem, now);
+            stop_waiting(index, "no_connection", problem.empty() ? timeout_message("no connection") : problem, now);
         }
     }
 
@@ -469,7 +469,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         call_ended(index, now);
     }
 
-    [[nodiscard]] std::string within(const char* what) const {
+    [[nodiscard]] std::string timeout_message(const char* what) const {
         std::array<char, 80> text{};
         std::snprintf(text.data(), text.size(), "%s within %g s", what, static_cast<double>(_plan.timeout_ns) / 1e9);
         return text.data();

@@ -229,7 +229,7 @@ class ServerStream {
     static constexpr std::int64_t kLateNs = 1 * kSecond;
     static constexpr std::int64_t kStallNs = 3 * kSecond / 2;  ///< `kLateNs` plus time for the response to the PING
     static constexpr std::int64_t kIdleNs = 10 * kSecond;      ///< idle time before a PING, without requests in flight
-    static constexpr std::int64_t kPatienceNs = 3 * kSecond;   ///< timeout for the response to a PING
+    static constexpr std::int64_t kPingTimeoutNs = 3 * kSecond;  ///< timeout for the response to a PING
 
     /// Called when the server has sent its first HTTP/2 settings.
     virtual void ready() = 0;
@@ -352,7 +352,7 @@ class ServerStream {
         if (_leaving && is_idle()) {
             lose("connection_lost", "it is no longer used");
         } else if (_pinged_ns > _received_ns) {
-            if (now - _pinged_ns >= kPatienceNs) {
+            if (now - _pinged_ns >= kPingTimeoutNs) {
                 _is_stalled = true;
                 lose("connection_lost", "the server no longer responds");
             }

@@ -79,7 +79,7 @@ class Timestamps {
         const auto pd = _shared.pd_leader();
         _links.check_responses(now, [&](auto& connection) {
             const bool is_replaced = connection.address() != pd->address;
-            if (connection.in_flight() != 0 && (is_replaced || waited_ns >= kPatienceNs)) {
+            if (connection.in_flight() != 0 && (is_replaced || waited_ns >= kRequestTimeoutNs)) {
                 connection.lose("no_timestamp", is_replaced ? "PD has another leader" : "no response in time");
             }
         });
@@ -113,8 +113,8 @@ class Timestamps {
   private:
     static constexpr std::uint64_t kPd = 0;  ///< placeholder for a store id in the connection pool
     static constexpr std::size_t kMaxPerRequest = 10'000;
-    static constexpr std::int64_t kLateNs = 1'000'000'000;      ///< wait before PD's leader is looked up again
-    static constexpr std::int64_t kPatienceNs = 3'000'000'000;  ///< wait before the request is retried
+    static constexpr std::int64_t kLateNs = 1'000'000'000;            ///< wait before PD's leader is looked up again
+    static constexpr std::int64_t kRequestTimeoutNs = 3'000'000'000;  ///< wait before the request is retried
 
     struct Waiting {
         std::uint32_t client;

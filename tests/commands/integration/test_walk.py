@@ -203,7 +203,7 @@ def test_the_first_step_that_fails_is_named_and_ends_it(monkeypatch: pytest.Monk
             with Playground.attach() as playground:
                 pd_post(playground.endpoints[0], "/config", **{"max-replicas": 5})
 
-    monkeypatch.setattr(walk_module, "REPLICATED_WITHIN_S", 1.0)
+    monkeypatch.setattr(walk_module, "REPLICATION_TIMEOUT_S", 1.0)
     proof = walk(Plan(spec=Spec(backend="minicluster"), records=100, more_records=100), done=done)
     assert seen == [("start", True), ("load", True), ("replication", False)]
     assert not proof.good
@@ -252,7 +252,7 @@ def test_pd_dies(monkeypatch: pytest.MonkeyPatch, after: str, fails: str) -> Non
                 rows = playground.display().rows
                 pids.update({row.pid: start_time(row.pid) for row in rows})
                 os.kill(next(row.pid for row in rows if row.role == "pd"), signal.SIGKILL)
-            monkeypatch.setattr(walk_module, "REPLICATED_WITHIN_S", 1.0)
+            monkeypatch.setattr(walk_module, "REPLICATION_TIMEOUT_S", 1.0)
 
     plan = Plan(spec=Spec(backend="minicluster"), records=50, more_records=50, before_s=0.0, timeout_s=2.0)
     proof = walk(plan, done=done)

@@ -141,7 +141,7 @@ def test_a_store_dies(after: str, fails: str, monkeypatch: pytest.MonkeyPatch) -
                 os.kill(store.pid, signal.SIGKILL)
                 pd = PdHttp(playground.endpoints)
                 assert until(lambda: not fails or seen_by_pd(pd), 60.0)
-            monkeypatch.setattr(walk_module, "REPLICATED_WITHIN_S", 5.0)
+            monkeypatch.setattr(walk_module, "REPLICATION_TIMEOUT_S", 5.0)
 
     proof = walk(plan(timeout_s=120.0), done=done)
     assert proof.good == (not fails), proof.error

@@ -31,7 +31,7 @@ Read read(fuzz::Bytes data, std::size_t step, std::uint32_t limit) {
             out.messages.emplace_back(ycsbpy::http2::as_text(message));
         });
     }
-    out.within = out.good && reader.is_within();
+    out.within = out.good && reader.has_partial_message();
     CHECK(out.good == (reader.error() == ReadError::none));
     return out;
 }

@@ -119,7 +119,7 @@ def test_a_store_that_hangs() -> None:
     async def test() -> None:
         async with ScriptedCluster() as cluster:
             cluster.inject("RawGet", silence=True)
-            assert (await read(cluster, within_s=0.5)).silent == {1: "no response within 0.5 s"}
+            assert (await read(cluster, timeout_s=0.5)).silent == {1: "no response within 0.5 s"}
 
     run(test())
 

@@ -31,7 +31,7 @@ balancer, some attempts reach the wrong server."""
 _ATTEMPT_S = 5.0
 _FIRST_PAUSE_S, _MAX_BACKOFF_S = 0.05, 0.5
 _HURRY_S = 0.005
-_PATIENCE_S = 3.0
+_FINISH_TIMEOUT_S = 3.0
 """How long ``finish`` waits for the next abandoned call to end."""
 
 
@@ -88,7 +88,7 @@ class Cancellations:
         try:
             while self._pending:
                 ended, _ = await asyncio.wait(
-                    self._pending.values(), timeout=_PATIENCE_S, return_when=asyncio.FIRST_COMPLETED
+                    self._pending.values(), timeout=_FINISH_TIMEOUT_S, return_when=asyncio.FIRST_COMPLETED
                 )
                 if not ended:
                     break

@@ -242,15 +242,15 @@ class _TransactionalKeys(Keys):
         This must precede any deletion, because resolving reads the primary keys and may write a rollback there. Locks
         that are still alive after the timeout remain.
         """
-        loop, patience, has_notified = asyncio.get_running_loop(), self._deadline(), False
-        now = await self._client.timestamps.next(patience)
+        loop, deadline, has_notified = asyncio.get_running_loop(), self._deadline(), False
+        now = await self._client.timestamps.next(deadline)
 
         async def resolve_part(start: bytes, end: bytes) -> None:
             nonlocal has_notified
             while start < end:
                 response, region = await self._scan_locks(start, end, now)
                 for lock in response.locks:
-                    while (pause_ms := await self._resolve(lock, now)) and loop.time() + _PAUSE_S <= patience:
+                    while (pause_ms := await self._resolve(lock, now)) and loop.time() + _PAUSE_S <= deadline:
                         if pause_ms > _QUIET_MS and not has_notified:
                             has_notified = True
                             notify(f"waiting for a transaction's lock, which expires in {pause_ms / 1000:.0f} s …")

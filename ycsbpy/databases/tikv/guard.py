@@ -29,7 +29,7 @@ __all__ = ["OWN_CLUSTERS", "Guard"]
 OWN_CLUSTERS = "YCSBPY_OWN_CLUSTERS"
 """The environment variable that lists the PD addresses of clusters to treat as the user's playgrounds."""
 
-_PATIENCE_S, _WARN_ONLY_TIMEOUT_S = 10.0, 1.0
+_CHECK_TIMEOUT_S, _WARN_ONLY_TIMEOUT_S = 10.0, 1.0
 """The minimum timeout for a safety check's requests, and the timeout when the check would only warn."""
 _QUIET_S = 3.0
 
@@ -86,7 +86,7 @@ class Guard:
             return
         may_mix = self.is_users_playground() and not splits
         seconds = (
-            _WARN_ONLY_TIMEOUT_S if may_mix or self.is_forced else max(_PATIENCE_S, tikv.timeout_seconds)
+            _WARN_ONLY_TIMEOUT_S if may_mix or self.is_forced else max(_CHECK_TIMEOUT_S, tikv.timeout_seconds)
         )  # for elections
         # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
         is_sign = not (self.cluster.is_embedded and self.is_users_playground())
@@ -115,7 +115,7 @@ class Guard:
             return
         calls = new_calls(tikv, KeyCodec(), directory=self.directory())
         try:
-            if await refuses_ttl(calls, f"{table}:".encode(errors="replace"), _PATIENCE_S):
+            if await refuses_ttl(calls, f"{table}:".encode(errors="replace"), _CHECK_TIMEOUT_S):
                 writer = "this workload writes" if by_workload else f"tikv.ttl={tikv.ttl} writes"
                 raise UsageError(
                     f"{writer} with a time to live, which this cluster does not have; it needs a new cluster with "

@@ -26,7 +26,7 @@ def test_asyncpg(server, table, member, cancels, monkeypatch):
         return Without(await connect(**options), member)
 
     monkeypatch.setattr("asyncpg.connect", changed_connect)
-    monkeypatch.setattr(cancellations, "_PATIENCE_S", 60)
+    monkeypatch.setattr(cancellations, "_FINISH_TIMEOUT_S", 60)
     assert load(server, "workloada", table=table, recordcount=1).accounting.ok == 1
     server.sql(f"CREATE RULE slow AS ON UPDATE TO {table} DO ALSO SELECT pg_sleep(300)")
     updates = {"readproportion": 0, "updateproportion": 1, **server.impatient}
