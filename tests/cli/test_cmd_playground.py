@@ -6,7 +6,7 @@ import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
-from ycsbpy.cli.cmd_playground import display_lines
+from ycsbpy.cli.cmd_playground import format_process_table
 from ycsbpy.cluster.topology import Display, Role, Row, Topology
 
 
@@ -18,13 +18,13 @@ def test_display() -> None:
         ),
     )
     shown = Display(Topology("t", "tiup"), rows)
-    assert display_lines(shown, verbose=False) == [
+    assert format_process_table(shown, verbose=False) == [
         "Pid    Role  Uptime",
         "---    ----  ------",
         "84518  pd    1m3.5s",
         "9      tikv  signal 9",
     ]
-    assert display_lines(shown, verbose=True)[-1].split() == [
+    assert format_process_table(shown, verbose=True)[-1].split() == [
         "9", "tikv", "signal", "9", "tikv-0", "4", "h:2", "Down", "3", "0",
     ]  # fmt: skip
 

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import pytest
 
-from ycsbpy.cli.columns import columns
+from ycsbpy.cli.columns import format_columns
 from ycsbpy.wording import counted
 
 
 def test_numbers_are_set_to_the_right_and_words_to_the_left() -> None:
     rows = [("1", "h:1", "9"), ("55", "host:26360", "1000")]
-    assert columns(("Store", "Address", "Regions"), rows, numbers={"Store", "Regions"}) == [
+    assert format_columns(("Store", "Address", "Regions"), rows, numeric_columns={"Store", "Regions"}) == [
         "Store  Address     Regions",
         "-----  -------     -------",
         "    1  h:1               9",
         "   55  host:26360     1000",
     ]
-    assert columns(("Store", "Address"), [("1", "h:1")], underlined=False) == ["Store  Address", "1      h:1"]
+    assert format_columns(("Store", "Address"), [("1", "h:1")], underlined=False) == ["Store  Address", "1      h:1"]
 
 
 @pytest.mark.parametrize(

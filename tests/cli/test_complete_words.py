@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import COMMANDS, app
-from ycsbpy.cli.completion_scripts import SHELLS, Bash
+from ycsbpy.cli.completion_scripts import SHELLS, BashCompletion
 from ycsbpy.config import PROPERTY_TABLE
 
 if TYPE_CHECKING:
@@ -21,7 +21,7 @@ def offered(line: str, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """The words without their types, as bash gets them."""
     monkeypatch.setenv("COMP_LINE", line)
     monkeypatch.setenv("COMP_WORDBREAKS", BREAKS)
-    answer = Bash(app, {}, "ycsbpy", "_YCSBPY_COMPLETE").complete()
+    answer = BashCompletion(app, {}, "ycsbpy", "_YCSBPY_COMPLETE").complete()
     return [one.partition(",")[2] for one in answer.splitlines()]
 
 

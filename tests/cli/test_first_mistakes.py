@@ -11,7 +11,7 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.cli.cmd_playground import _notify
-from ycsbpy.cli.echo import fitted
+from ycsbpy.cli.echo import wrap_for_terminal
 
 
 @pytest.fixture(autouse=True)
@@ -128,8 +128,8 @@ def test_a_terminal_gets_whole_words_below_the_labels():
     reader, writer = pty.openpty()
     with os.fdopen(reader) as _, os.fdopen(writer, "w") as terminal, Path("file").open("w") as file:
         termios.tcsetwinsize(terminal, (24, 26))
-        assert fitted(text, file) == text
-        assert fitted(text, terminal).splitlines() == [
+        assert wrap_for_terminal(text, file) == text
+        assert wrap_for_terminal(text, terminal).splitlines() == [
             *("ok    pd   one two-three", "           four five six", "           seven"),
             *("ycsbpy: one two three four", "  five six"),
         ]

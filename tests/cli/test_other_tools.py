@@ -12,7 +12,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.cli.cmd_verify import balance
 from ycsbpy.cli.cmd_walk import walk
-from ycsbpy.cli.system_info import NATIVE
+from ycsbpy.cli.system_info import NATIVE_MODULE_NAMES
 
 SMALL = "-P workloada -p recordcount=10 -p operationcount=40 --seed 1"
 
@@ -78,7 +78,7 @@ def test_a_tolerance_is_a_share(command):
 
 
 def test_version_and_doctor_know_every_native_module():
-    assert set(NATIVE) == {stub.stem for stub in Path(ycsbpy.__file__).parent.glob("_native/*.pyi")}
+    assert set(NATIVE_MODULE_NAMES) == {stub.stem for stub in Path(ycsbpy.__file__).parent.glob("_native/*.pyi")}
 
 
 @pytest.mark.parametrize("name", ["verbose", "basicdb.verbose"])

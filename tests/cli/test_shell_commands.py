@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from ycsbpy.cli.shell.prompt import History, candidates, tables_in_history
+from ycsbpy.cli.shell.prompt import ShellHistory, completion_candidates, tables_in_history
 from ycsbpy.cli.shell.shell import Shell
 from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.errors import DriverError, PropertyError, RunError, UsageError
@@ -45,7 +45,7 @@ class Answering:
 def shell(*lines: str, as_json: bool = False, width: int | None = None) -> Shell:
     made = Shell(Memory(), "usertable", FIELDS, as_json=as_json, width=width)
     for line in lines:
-        assert made.do(line)
+        assert made.execute(line)
     return made
 
 
@@ -118,7 +118,7 @@ def test_tables_are_kept_apart(capsys: pytest.CaptureFixture[str]) -> None:
     assert lines[1:4] == ["table other", "no record user1 in other", "table usertable"]
     assert lines[-1] == "table usertable"
     with pytest.raises(PropertyError):
-        made.do("table a:b")
+        made.execute("table a:b")
     assert made.table == "usertable"
 
 
@@ -133,7 +133,7 @@ def test_tables_are_kept_apart(capsys: pytest.CaptureFixture[str]) -> None:
 )  # fmt: skip
 def test_fields_have_to_be_known(line: str, message: str) -> None:
     with pytest.raises(UsageError) as caught:
-        shell().do(line)
+        shell().execute(line)
     assert message in str(caught.value)
 
 
@@ -154,7 +154,7 @@ def test_failures_are_one_line(
 ) -> None:
     made = Shell(Answering(answer), "usertable", FIELDS, as_json=as_json)
     with pytest.raises(RunError) as caught:
-        made.do(line)
+        made.execute(line)
     assert str(caught.value) == message
     printed = capsys.readouterr().out
     assert bool(printed) == (as_json and isinstance(answer, Result))
@@ -164,19 +164,19 @@ def test_failures_are_one_line(
 
 def test_an_invalid_answer_of_a_driver_is_reported() -> None:
     with pytest.raises(DriverError, match="returned 9"):
-        Shell(Answering(Result(9)), "usertable", FIELDS).do("read a")  # type: ignore[arg-type]
+        Shell(Answering(Result(9)), "usertable", FIELDS).execute("read a")  # type: ignore[arg-type]
 
 
 def test_a_driver_that_says_no_keys_gets_numbers(capsys: pytest.CaptureFixture[str]) -> None:
     rows = [{"field0": b"a"}, {"field0": b"b"}]
-    Shell(Answering(Result(Outcome.OK, rows=rows)), "usertable", FIELDS).do("scan a 2")
+    Shell(Answering(Result(Outcome.OK, rows=rows)), "usertable", FIELDS).execute("scan a 2")
     assert capsys.readouterr().out.splitlines()[2:] == ["1       a", "2       b", "2 records"]
 
 
 def test_quit_is_the_last_line() -> None:
     made = shell()
-    assert not made.do("quit")
-    assert not made.do("EXIT")
+    assert not made.execute("quit")
+    assert not made.execute("EXIT")
 
 
 @pytest.mark.parametrize(
@@ -202,25 +202,25 @@ def test_quit_is_the_last_line() -> None:
 )  # fmt: skip
 def test_completion(before: str, text: str, offered: list[str]) -> None:
     made = shell("insert user1 field0=a", "insert 'a b' field0=a", "insert user2 field0=b", "table other")
-    assert candidates(made, before, text) == offered
+    assert completion_candidates(made, before, text) == offered
 
 
 def test_keys_of_a_scan_are_offered_too() -> None:
     made = shell("insert user1 field0=a", "insert user2 field0=b")
     made.keys.clear()
-    made.do("scan user 1")
-    assert candidates(made, "read ", "") == ["user1 "]
+    made.execute("scan user 1")
+    assert completion_candidates(made, "read ", "") == ["user1 "]
 
 
 def test_history_goes_on_where_the_last_shell_ended(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     readline = pytest.importorskip("readline")
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     file = tmp_path / "ycsbpy" / "shell_history"
-    first = History(readline, file)
+    first = ShellHistory(readline, file)
     first.load()
     for line in ("read user1", "read user1", "", "  ", "table second", "table first", "table too many words"):
         first.add(line)
-    second = History(readline, file)
+    second = ShellHistory(readline, file)
     second.load()
     assert readline.get_history_item(1) == "read user1"
     second.add("scan user1 5")
@@ -235,12 +235,12 @@ def test_history_goes_on_where_the_last_shell_ended(tmp_path: Path, monkeypatch:
 def test_a_history_that_cannot_be_written_is_ignored(tmp_path: Path) -> None:
     readline = pytest.importorskip("readline")
     (tmp_path / "file").write_text("")
-    history = History(readline, tmp_path / "file" / "history")
+    history = ShellHistory(readline, tmp_path / "file" / "history")
     history.load()
     history.add("read user1")
     assert readline.get_history_item(1) == "read user1"
     readline.clear_history()
-    without = History(None, tmp_path / "history")
+    without = ShellHistory(None, tmp_path / "history")
     without.load()
     without.add("read user1")
     assert not (tmp_path / "history").exists()

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from ycsbpy.cli.shell import database as module
-from ycsbpy.cli.shell.database import Database
+from ycsbpy.cli.shell.database import ShellDatabase
 from ycsbpy.config import make_config
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
@@ -82,7 +82,7 @@ class Blocking(SyncDriver):
         raise NotImplementedError
 
 
-def opened(driver: Driver | SyncDriver, monkeypatch: pytest.MonkeyPatch) -> Database:
+def opened(driver: Driver | SyncDriver, monkeypatch: pytest.MonkeyPatch) -> ShellDatabase:
     @asynccontextmanager
     async def connected(
         name: str, config: Config, say: Notify, **_options: object
@@ -90,7 +90,7 @@ def opened(driver: Driver | SyncDriver, monkeypatch: pytest.MonkeyPatch) -> Data
         yield driver
 
     monkeypatch.setattr(module, "connected", connected)
-    return Database("any", make_config(), print)
+    return ShellDatabase("any", make_config(), print)
 
 
 def interrupt_once(asked: threading.Event) -> threading.Thread:
@@ -107,7 +107,7 @@ def interrupt_once(asked: threading.Event) -> threading.Thread:
     return thread
 
 
-def read_for_ever(database: Database) -> None:
+def read_for_ever(database: ShellDatabase) -> None:
     while True:
         database.call("read", "t", b"k", None)
 
@@ -147,7 +147,7 @@ def interrupted_at(moment: int) -> Iterator[None]:
 
 
 def test_memory() -> None:
-    with Database("memory", make_config(), print) as database:
+    with ShellDatabase("memory", make_config(), print) as database:
         assert database.driver_name == "memory"
         assert database.call("insert", "t", b"k", {"field0": b"v"}).outcome is Outcome.OK
         assert database.call("read", "t", b"k", None).row == {"field0": b"v"}
@@ -189,7 +189,7 @@ def test_an_interrupt_at_any_moment_ends_the_opening(moment: int, monkeypatch: p
         yield Hanging()
 
     monkeypatch.setattr(module, "connected", connected)
-    database = Database("any", make_config(), print)
+    database = ShellDatabase("any", make_config(), print)
     threads = threading.active_count()
     with pytest.raises(KeyboardInterrupt), interrupted_at(moment):
         database.__enter__()
@@ -210,8 +210,8 @@ def test_a_driver_that_blocks_has_one_thread(monkeypatch: pytest.MonkeyPatch) ->
 
 
 def test_errors_of_opening_are_raised_where_it_was_opened() -> None:
-    with pytest.raises(UsageError, match="unknown database"), Database("none", make_config(), print):
+    with pytest.raises(UsageError, match="unknown database"), ShellDatabase("none", make_config(), print):
         raise AssertionError
     config = make_config({"tikv.pd": "127.0.0.1:1"})
-    with pytest.raises(ClusterError, match="refused"), Database("tikv", config, print):
+    with pytest.raises(ClusterError, match="refused"), ShellDatabase("tikv", config, print):
         raise AssertionError

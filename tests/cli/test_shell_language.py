@@ -6,31 +6,41 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ycsbpy.cli.shell.language import COMMANDS, Call, Help, Quit, Table, parse, quoted, shown, words
+from ycsbpy.cli.shell.language import (
+    COMMANDS,
+    DriverCommand,
+    HelpCommand,
+    QuitCommand,
+    TableCommand,
+    escape_bytes,
+    parse,
+    quote_bytes,
+    split_words,
+)
 from ycsbpy.errors import UsageError
 
 
 @pytest.mark.parametrize(
     ("line", "command"),
     [
-        ("read user1", Call("read", b"user1", (None,))),
-        ("READ user1 field0 field3", Call("read", b"user1", (("field0", "field3"),))),
-        ("scan user1 10", Call("scan", b"user1", (10, None))),
-        ("scan '' 1 field0", Call("scan", b"", (1, ("field0",)))),
-        ("insert user1 field0=a field1=b=c", Call("insert", b"user1", ({"field0": b"a", "field1": b"b=c"},))),
+        ("read user1", DriverCommand("read", b"user1", (None,))),
+        ("READ user1 field0 field3", DriverCommand("read", b"user1", (("field0", "field3"),))),
+        ("scan user1 10", DriverCommand("scan", b"user1", (10, None))),
+        ("scan '' 1 field0", DriverCommand("scan", b"", (1, ("field0",)))),
+        ("insert user1 field0=a field1=b=c", DriverCommand("insert", b"user1", ({"field0": b"a", "field1": b"b=c"},))),
         (
             'update user1 field0="two words" field1=',
-            Call("update", b"user1", ({"field0": b"two words", "field1": b""},)),
+            DriverCommand("update", b"user1", ({"field0": b"two words", "field1": b""},)),
         ),
-        ("delete 'it''s'", Call("delete", b"its")),
-        ("  delete\tuser1  \r\n", Call("delete", b"user1")),
-        ("table", Table()),
-        ("table usertable2", Table("usertable2")),
-        ("help", Help()),
-        ("? scan", Help("scan")),
-        ("help exit", Help("quit")),
-        ("exit", Quit()),
-        ("quit", Quit()),
+        ("delete 'it''s'", DriverCommand("delete", b"its")),
+        ("  delete\tuser1  \r\n", DriverCommand("delete", b"user1")),
+        ("table", TableCommand()),
+        ("table usertable2", TableCommand("usertable2")),
+        ("help", HelpCommand()),
+        ("? scan", HelpCommand("scan")),
+        ("help exit", HelpCommand("quit")),
+        ("exit", QuitCommand()),
+        ("quit", QuitCommand()),
         ("", None),
         ("   \n", None),
         ("# read user1 'and no more", None),
@@ -53,7 +63,7 @@ def test_commands(line: str, command: object) -> None:
     ],
 )
 def test_words(line: str, found: list[bytes]) -> None:
-    assert words(line) == found
+    assert split_words(line) == found
 
 
 @pytest.mark.parametrize(
@@ -95,14 +105,14 @@ def test_mistakes(line: str, message: str) -> None:
     st.lists(st.binary(max_size=40) | st.text(st.characters(exclude_categories=["Cs"]), max_size=20).map(str.encode))
 )
 def test_what_is_quoted_is_read_back(data: list[bytes]) -> None:
-    line = " ".join(quoted(one) for one in data)
+    line = " ".join(quote_bytes(one) for one in data)
     assert "\n" not in line
-    assert words(line) == data
+    assert split_words(line) == data
 
 
 @given(st.binary(max_size=60))
 def test_what_is_shown_fits_on_a_line(data: bytes) -> None:
-    assert shown(data).isprintable()
+    assert escape_bytes(data).isprintable()
 
 
 def test_every_command_says_how_it_is_written() -> None:

@@ -16,7 +16,7 @@ import pytest
 from blocking import BlockingMemoryDriver
 
 import ycsbpy
-from ycsbpy.cli.signals import saving_first, stopped_by_sigterm
+from ycsbpy.cli.signals import ignore_first_interrupt, sigterm_as_interrupt
 from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.jobs.bench import run_job, run_job_async
@@ -74,7 +74,7 @@ def test_a_signal_before_the_event_loop_runs_stops_the_job() -> None:
         signal.raise_signal(signal.SIGTERM)
         return run_job_async(job, **options)
 
-    with stopped_by_sigterm():
+    with sigterm_as_interrupt():
         document = run_job(Job.of("load", "memory", make_config({"recordcount": 10})), executor=signalled)
     assert document.headlines[0].title == "Interrupted"
 
@@ -124,7 +124,7 @@ def test_the_last_resort_shows_the_cursor_again() -> None:
 
 @pytest.mark.parametrize("number", HANDLED)
 def test_a_report_is_saved_first(number: signal.Signals, capsys: pytest.CaptureFixture[str]) -> None:
-    with saving_first():
+    with ignore_first_interrupt():
         signal.raise_signal(signal.SIGHUP)
         signal.raise_signal(number)
         with pytest.raises(KeyboardInterrupt):

@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from ycsbpy.cli.app import COMMANDS, app
-from ycsbpy.cli.variables import variables
+from ycsbpy.cli.variables import list_env_vars
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -148,7 +148,7 @@ def test_each_flag_says_its_variable() -> None:
         for path, one in [([name], command), *(([name, sub], found) for sub, found in below)]:
             shown = one.get_help(click.Context(one, info_name=" ".join(path)))
             shown = re.sub(r"\s+", " ", shown)
-            own = variables(
+            own = list_env_vars(
                 click.Command("", params=[flag for flag in one.params if not getattr(flag, "hidden", False)])
             )
             assert len(set(own)) == len(own)

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.cli.shell.output import format_result_json, record_lines, records_lines
+from ycsbpy.cli.shell.output import format_record, format_records, format_result_json
 from ycsbpy.config import load_config
 from ycsbpy.config.masking import is_secret, masked, masked_arguments, remember, safe_text
 from ycsbpy.config.properties import PROPERTIES
@@ -315,7 +315,7 @@ def test_no_escape_sequence_reaches_the_terminal(scenario, line):
 def test_the_shell_shows_the_names_of_fields_as_text():
     row = {"a\x1b[2J\x9b\u202e\n": "\x9b".encode()}
     as_json = format_result_json("read", "t", b"k", ycsbpy.Result(ycsbpy.Outcome.OK, row=row))
-    lines = [*record_lines(row), *records_lines([row], None, None), *records_lines([row], None, 5), as_json]
+    lines = [*format_record(row), *format_records([row], None, None), *format_records([row], None, 5), as_json]
     assert all(line.isprintable() for line in lines)
     assert json.loads(as_json)["row"] == {name: value.decode() for name, value in row.items()}
 

@@ -8,7 +8,7 @@ from phasekit import MS, go, taking
 from recordings import recorded
 
 import ycsbpy
-from ycsbpy.cli.printers import ForPrograms
+from ycsbpy.cli.printers import MachineReadablePrinter
 from ycsbpy.config import make_config
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.jobs.job import Job
@@ -85,7 +85,7 @@ def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
     ],
 )
 def test_the_result_neither_repeats_nor_contradicts_the_early_warning(cause, reason, last, capsys):
-    printer = ForPrograms(
+    printer = MachineReadablePrinter(
         Job.of("run", "memory", make_config({"recordcount": 1, "operationcount": 1})), None, verbose=False
     )
     printer.problem(Problem("Too few clients", "need 8"))
@@ -93,7 +93,7 @@ def test_the_result_neither_repeats_nor_contradicts_the_early_warning(cause, rea
     document = recorded("light")
     phase = replace(document.phases[-1], target=2, accounting=Accounting(ok=1), elapsed_ns=10**9, client_load=None)
     missed = target_missed(phase, cause, reason)
-    printer.warnings(
+    printer.print_warnings(
         replace(document, phases=(replace(phase, problems=(missed,)),), problems=(), warnings=(str(missed),))
     )
     assert capsys.readouterr().err.splitlines() == [

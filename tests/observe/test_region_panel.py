@@ -7,7 +7,7 @@ from io import StringIO
 
 import pytest
 
-from ycsbpy.cli.top_screen import SPARK_WIDTH, board, sparkline
+from ycsbpy.cli.top_screen import SPARKLINE_WIDTH, live_cluster_view, sparkline
 from ycsbpy.observe.region_panel import region_panel
 from ycsbpy.observe.snapshot import StoreFacts
 from ycsbpy.observe.timeline import Sample, Timeline
@@ -63,12 +63,12 @@ def test_sparklines_are_as_wide_as_asked_and_as_high_as_the_highest() -> None:
     assert sparkline([], 0, end_s=0, width=3) == "   "
 
 
-@pytest.mark.parametrize(("width", "sparks"), [(200, SPARK_WIDTH), (80, 80 - 61), (68, 0), (61, 0)])
+@pytest.mark.parametrize(("width", "sparks"), [(200, SPARKLINE_WIDTH), (80, 80 - 61), (68, 0), (61, 0)])
 def test_the_board_is_as_wide_as_the_terminal_and_cuts_no_number(width: int, sparks: int) -> None:
     from rich.console import Console
 
     console = Console(width=width, record=True, file=StringIO())
-    console.print(board(timeline((30, 30, 30), (90, 80, 70), address="127.0.0.1:20160")))
+    console.print(live_cluster_view(timeline((30, 30, 30), (90, 80, 70), address="127.0.0.1:20160")))
     lines = console.export_text().splitlines()
     assert max(map(len, lines)) <= width
     assert "…" not in "".join(lines)
@@ -81,7 +81,7 @@ def test_the_board_on_a_terminal() -> None:
     from rich.console import Console
 
     console = Console(width=120, record=True, file=StringIO())
-    console.print(board(timeline((3, 3, 3), (9, 8, 7)), "PD does not respond"))
+    console.print(live_cluster_view(timeline((3, 3, 3), (9, 8, 7)), "PD does not respond"))
     lines = console.export_text().splitlines()
     assert lines[0].startswith("8 Regions  24 replicas  3 stores Up  2 operators")
     assert lines[2].split()[:4] == ["1", "h:1", "Up", "9"]

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.recording import CoarseCounts, LatencyCounts
-from ycsbpy.cli.progress import loading
+from ycsbpy.cli.progress import progress_observer
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.objectives import Objective, PeriodMetrics
 from ycsbpy.measure.problems import Problem
@@ -92,7 +92,7 @@ def test_the_line_is_drawn_and_gone_at_the_end() -> None:
 def test_a_warning_is_above_the_line(monkeypatch: pytest.MonkeyPatch) -> None:
     terminal = Terminal()
     monkeypatch.setattr(sys, "stderr", terminal)
-    with loading() as observer:
+    with progress_observer() as observer:
         observer.progress(progress())
         observer.problem(Problem("Records not found", "5 of 9"))
         observer.progress(progress())

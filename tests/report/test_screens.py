@@ -18,7 +18,7 @@ import pytest
 import reportkit
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.cli.printers import ForPeople, ForPrograms, Printer, printer_for
+from ycsbpy.cli.printers import HumanReadablePrinter, MachineReadablePrinter, ResultPrinter, printer_for
 from ycsbpy.config import make_config
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import Problem
@@ -121,11 +121,13 @@ def shown(name: str) -> str:
     out, err = io.StringIO(), io.StringIO()
     environment = mock.patch.dict(os.environ, {"COLUMNS": where if where.isdigit() else "80"})
     with environment, contextlib.redirect_stdout(out), contextlib.redirect_stderr(err):
-        printer: Printer = (ForPrograms if where == "pipe" else ForPeople)(job, None, verbose=False)
+        printer: ResultPrinter = (MachineReadablePrinter if where == "pipe" else HumanReadablePrinter)(
+            job, None, verbose=False
+        )
         printer.interval(Interval(0, 30 * SECOND, phase.series, phase.series))
-        printer.result(document)
+        printer.print_result(document)
         if not printer.shows_problems:
-            printer.warnings(document)
+            printer.print_warnings(document)
     text = f"{out.getvalue()}--- standard error\n{err.getvalue()}" if where == "pipe" else out.getvalue()
     return "".join(f"{line.rstrip()}\n" for line in text.splitlines())
 
@@ -139,7 +141,7 @@ def test_a_search_for_the_capacity_shows_each_warning_once(capsys: pytest.Captur
     job = Job.of("run", "tikv", make_config({"recordcount": 1, "operationcount": 1}))
     found = replace(reportkit.document(), capacity=reportkit.capacity(), warnings=(str(UNREACHABLE),))
     document = replace(found, phases=(replace(found.phases[0], problems=(UNREACHABLE,)),))
-    ForPeople(job, None, verbose=False).result(document)
+    HumanReadablePrinter(job, None, verbose=False).print_result(document)
     assert capsys.readouterr().out.count("Store unreachable") == 1
 
 
@@ -151,13 +153,13 @@ def test_screens_fit(width: str) -> None:
 @pytest.mark.parametrize(
     ("terminal", "properties", "kind"),
     [
-        (True, {}, ForPeople),
-        (False, {}, ForPrograms),
-        (True, {"outputstyle": "plain"}, ForPrograms),
-        (True, {"exporter": "json"}, ForPrograms),
+        (True, {}, HumanReadablePrinter),
+        (False, {}, MachineReadablePrinter),
+        (True, {"outputstyle": "plain"}, MachineReadablePrinter),
+        (True, {"exporter": "json"}, MachineReadablePrinter),
     ],
 )
-def test_people_read_terminals(terminal: bool, properties: dict[str, str], kind: type[Printer]) -> None:
+def test_people_read_terminals(terminal: bool, properties: dict[str, str], kind: type[ResultPrinter]) -> None:
     job = Job.of("run", "tikv", make_config({"recordcount": 1, "operationcount": 1, **properties}))
     with mock.patch("sys.stdout") as stdout:
         stdout.isatty.return_value = terminal

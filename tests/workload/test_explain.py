@@ -135,11 +135,11 @@ def test_properties_are_all_there() -> None:
 
 
 def test_properties_fit_a_terminal_and_are_whole_in_a_pipe() -> None:
-    from ycsbpy.cli.cmd_properties import listed
+    from ycsbpy.cli.cmd_properties import format_property_list
     from ycsbpy.config.properties import PROPERTIES
 
     assert "…" not in command("properties")[1]
-    lines = listed(PROPERTIES, 80)
+    lines = format_property_list(PROPERTIES, 80)
     assert max(map(len, lines)) <= 80
     assert "threadcount=1" in lines
 

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
-from ycsbpy.cli.echo import ShownError, ShownUsageError
-from ycsbpy.cli.help_pages import SHORT, group_flags
-from ycsbpy.cli.variables import name_variables
+from ycsbpy.cli.echo import CliError, CliUsageError
+from ycsbpy.cli.help_pages import SHORT_HELP_KEY, group_flags
+from ycsbpy.cli.variables import assign_env_vars
 from ycsbpy.errors import DriverError, Interrupted, UsageError, YcsbpyError
 
 if TYPE_CHECKING:
@@ -23,42 +23,46 @@ if TYPE_CHECKING:
 
 __all__ = ["COMMANDS", "app"]
 
-COMPLETE_VARIABLE = "_YCSBPY_COMPLETE"
+COMPLETION_ENV_VAR = "_YCSBPY_COMPLETE"
 """The environment variable that click's completion scripts set."""
 
 
-class _Command(NamedTuple):
-    where: str  # module:attribute
+class _LazyCommand(NamedTuple):
+    import_path: str  # module:attribute
     summary: str
 
 
 COMMANDS = {
-    "load": _Command("ycsbpy.cli.cmd_load_run:load", "Load a workload's records into the database."),
-    "run": _Command("ycsbpy.cli.cmd_load_run:run", "Run a workload's operations and measure them."),
-    "drop": _Command("ycsbpy.cli.cmd_drop:drop", "Delete one table from the database."),
-    "merge": _Command("ycsbpy.cli.cmd_merge:merge", "Merge the reports of several machines that shared a run."),
-    "report": _Command("ycsbpy.cli.cmd_report:report", "Make an HTML report from the JSON report of a run."),
-    "capacity": _Command("ycsbpy.cli.cmd_capacity:capacity", "Find the highest throughput that meets your SLOs."),
-    "sweep": _Command("ycsbpy.cli.cmd_sweep:sweep", "Run each combination of settings, and compare the results."),
-    "compare": _Command("ycsbpy.cli.cmd_compare:compare", "Compare new runs with old ones to detect regressions."),
-    "shell": _Command("ycsbpy.cli.cmd_shell:shell", "Read and write single records interactively or from a pipe."),
-    "playground": _Command("ycsbpy.cli.cmd_playground:playground", "Start and manage a TiKV cluster on this machine."),
-    "top": _Command("ycsbpy.cli.cmd_top:top", "Show Regions and leaders per store, live."),
-    "walk": _Command("ycsbpy.cli.cmd_walk:walk", "Run TiKV's scale-out tutorial and verify each step."),
-    "verify": _Command("ycsbpy.cli.cmd_verify:verify", "Verify that a cluster is replicated, balanced and complete."),
-    "chaos": _Command("ycsbpy.cli.cmd_chaos:chaos", "Inject faults during a workload and check consistency."),
-    "ceiling": _Command("ycsbpy.cli.cmd_ceiling:ceiling", "Measure how much load this machine can generate."),
-    "explain": _Command("ycsbpy.cli.cmd_explain:explain_command", "Show what a load and a run would do."),
-    "trace": _Command("ycsbpy.cli.cmd_trace:trace", "Print the operations of a workload as JSON lines."),
-    "replay": _Command("ycsbpy.cli.cmd_trace:replay", "Run the operations of a trace and measure them."),
-    "properties": _Command("ycsbpy.cli.cmd_properties:properties", "List and describe properties."),
-    "doctor": _Command("ycsbpy.cli.cmd_doctor:doctor", "Check the installation and the machine."),
-    "completion": _Command(
+    "load": _LazyCommand("ycsbpy.cli.cmd_load_run:load", "Load a workload's records into the database."),
+    "run": _LazyCommand("ycsbpy.cli.cmd_load_run:run", "Run a workload's operations and measure them."),
+    "drop": _LazyCommand("ycsbpy.cli.cmd_drop:drop", "Delete one table from the database."),
+    "merge": _LazyCommand("ycsbpy.cli.cmd_merge:merge", "Merge the reports of several machines that shared a run."),
+    "report": _LazyCommand("ycsbpy.cli.cmd_report:report", "Make an HTML report from the JSON report of a run."),
+    "capacity": _LazyCommand("ycsbpy.cli.cmd_capacity:capacity", "Find the highest throughput that meets your SLOs."),
+    "sweep": _LazyCommand("ycsbpy.cli.cmd_sweep:sweep", "Run each combination of settings, and compare the results."),
+    "compare": _LazyCommand("ycsbpy.cli.cmd_compare:compare", "Compare new runs with old ones to detect regressions."),
+    "shell": _LazyCommand("ycsbpy.cli.cmd_shell:shell", "Read and write single records interactively or from a pipe."),
+    "playground": _LazyCommand(
+        "ycsbpy.cli.cmd_playground:playground", "Start and manage a TiKV cluster on this machine."
+    ),
+    "top": _LazyCommand("ycsbpy.cli.cmd_top:top", "Show Regions and leaders per store, live."),
+    "walk": _LazyCommand("ycsbpy.cli.cmd_walk:walk", "Run TiKV's scale-out tutorial and verify each step."),
+    "verify": _LazyCommand(
+        "ycsbpy.cli.cmd_verify:verify", "Verify that a cluster is replicated, balanced and complete."
+    ),
+    "chaos": _LazyCommand("ycsbpy.cli.cmd_chaos:chaos", "Inject faults during a workload and check consistency."),
+    "ceiling": _LazyCommand("ycsbpy.cli.cmd_ceiling:ceiling", "Measure how much load this machine can generate."),
+    "explain": _LazyCommand("ycsbpy.cli.cmd_explain:explain_command", "Show what a load and a run would do."),
+    "trace": _LazyCommand("ycsbpy.cli.cmd_trace:trace", "Print the operations of a workload as JSON lines."),
+    "replay": _LazyCommand("ycsbpy.cli.cmd_trace:replay", "Run the operations of a trace and measure them."),
+    "properties": _LazyCommand("ycsbpy.cli.cmd_properties:properties", "List and describe properties."),
+    "doctor": _LazyCommand("ycsbpy.cli.cmd_doctor:doctor", "Check the installation and the machine."),
+    "completion": _LazyCommand(
         "ycsbpy.cli.cmd_completion:completion", "Print the completion script for bash, zsh or fish."
     ),
-    "clean": _Command("ycsbpy.cli.cmd_playground:clean", "Stop playgrounds and remove their data."),
+    "clean": _LazyCommand("ycsbpy.cli.cmd_playground:clean", "Stop playgrounds and remove their data."),
 }
-_GROUPS = {
+_COMMAND_GROUPS = {
     "Run a benchmark": ("load", "run", "drop", "replay"),
     "Answer a question": ("capacity", "sweep", "compare", "report", "merge"),
     "Start and check a TiKV cluster": ("playground", "top", "verify", "chaos", "walk", "clean"),
@@ -71,7 +75,7 @@ class LazyGroup(click.Group):
     """A command group that imports a command only when it is called."""
 
     def main(self, *args: Any, **kwargs: Any) -> Any:
-        if COMPLETE_VARIABLE in os.environ:
+        if COMPLETION_ENV_VAR in os.environ:
             import_module("ycsbpy.cli.completion_scripts")  # registers our completion scripts
         return super().main(*args, **kwargs)
 
@@ -91,16 +95,16 @@ class LazyGroup(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in COMMANDS:
             return None
-        module, _, attribute = COMMANDS[cmd_name].where.partition(":")
-        with _missing_build_in_one_line():
+        module, _, attribute = COMMANDS[cmd_name].import_path.partition(":")
+        with _translate_missing_native_module():
             command: click.Command = getattr(import_module(module), attribute)
-        name_variables(command, [cmd_name])
+        assign_env_vars(command, [cmd_name])
         group_flags(command)
         return command
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         width = max(map(len, COMMANDS))
-        for title, names in _GROUPS.items():
+        for title, names in _COMMAND_GROUPS.items():
             with formatter.section(title):
                 formatter.write_dl([(name.ljust(width), COMMANDS[name].summary) for name in names])
 
@@ -126,8 +130,8 @@ class LazyGroup(click.Group):
             if word.startswith("-") and f"-{word}" in flags:  # Java YCSB's flags have one dash
                 ctx.fail(f'unknown flag "{word}"; did you mean "-{word}"?')
         if "--prop" in flags and {"-p", "--prop"} & set(rest) and not ctx.resilient_parsing:
-            _check_for_loose_secrets(rest)
-        ctx.meta[SHORT] = "-h" in rest
+            _reject_detached_secrets(rest)
+        ctx.meta[SHORT_HELP_KEY] = "-h" in rest
         return name, command, rest
 
     def invoke(self, ctx: click.Context) -> Any:
@@ -135,32 +139,32 @@ class LazyGroup(click.Group):
 
         arguments = tuple(ctx.args)  # click empties the list
         try:
-            with memory_errors_in_one_line(), _missing_build_in_one_line():
+            with memory_errors_in_one_line(), _translate_missing_native_module():
                 return super().invoke(ctx)
         except YcsbpyError as error:
-            raise ShownError(error) from error
+            raise CliError(error) from error
         except click.UsageError as error:  # the message may quote an argument
             from ycsbpy.cli.other_words import with_hint
 
             if type(error).show is not click.UsageError.show:  # click uses this subclass to show a group's help
                 raise
-            raise ShownUsageError(with_hint(error, arguments)) from None
+            raise CliUsageError(with_hint(error, arguments)) from None
         except KeyboardInterrupt:  # load and run handle Ctrl-C themselves
-            raise ShownError(Interrupted("interrupted")) from None
+            raise CliError(Interrupted("interrupted")) from None
 
 
 @contextmanager
-def _missing_build_in_one_line() -> Iterator[None]:
+def _translate_missing_native_module() -> Iterator[None]:
     try:
         yield
     except ImportError as error:
         # the class is defined in the module that failed to import
         if type(error).__name__ != "NativeModuleMissingError":
             raise
-        raise ShownError(DriverError(str(error))) from error
+        raise CliError(DriverError(str(error))) from error
 
 
-def _check_for_loose_secrets(args: list[str]) -> None:
+def _reject_detached_secrets(args: list[str]) -> None:
     """Reject ``-p db.password SECRET`` before click can print the secret as an unexpected argument."""
     from ycsbpy.config.masking import masked_unless_name, resembles_secret
     from ycsbpy.drivers.registry import driver_names
@@ -175,7 +179,7 @@ def _check_for_loose_secrets(args: list[str]) -> None:
             raise UsageError(f"{flag} {masked_unless_name(name)}: write name=value, without spaces around =")
 
 
-def _version(ctx: click.Context, _parameter: click.Parameter, requested: bool) -> None:
+def _show_version(ctx: click.Context, _parameter: click.Parameter, requested: bool) -> None:
     if requested and not ctx.resilient_parsing:
         from ycsbpy.cli.system_info import version_lines
 
@@ -197,7 +201,7 @@ def _version(ctx: click.Context, _parameter: click.Parameter, requested: bool) -
     is_flag=True,
     is_eager=True,
     expose_value=False,
-    callback=_version,
+    callback=_show_version,
     help="Show the version and build information.",
 )
 def app(config_file: str | None) -> None:

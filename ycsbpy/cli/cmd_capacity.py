@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.cmd_load_run import gate_options
-from ycsbpy.cli.job_report import report
-from ycsbpy.cli.options import bench_options, set_help, without_options, workers_option
-from ycsbpy.cli.time_flags import TimeRange
+from ycsbpy.cli.cmd_load_run import ci_options
+from ycsbpy.cli.job_report import run_and_report
+from ycsbpy.cli.options import bench_options, remove_options, set_help, workers_option
+from ycsbpy.cli.time_flags import DurationRange
 from ycsbpy.commands.find_capacity import capacity_job, capacity_search
 from ycsbpy.fleet.workers import on_workers
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.cli.options import BenchArguments
     from ycsbpy.jobs.baseline import Baseline
 
-_ONLY_FOR_RUNS = {"target", "stages", "catchup", "interval", "slo_abort", "shard", "start_at", "exporter", "hlog",
+_RUN_ONLY_FLAGS = {"target", "stages", "catchup", "interval", "slo_abort", "shard", "start_at", "exporter", "hlog",
                   "hgrm", "duration"}  # fmt: skip
 """The flags of ``run`` that do not apply to a capacity search."""
 
@@ -25,10 +25,10 @@ _ONLY_FOR_RUNS = {"target", "stages", "catchup", "interval", "slo_abort", "shard
 @click.command()
 @bench_options
 @workers_option
-@click.option("--minutes", type=TimeRange(0.5, 600, unit=60), default=3.0, show_default=True, metavar="N",
+@click.option("--minutes", type=DurationRange(0.5, 600, unit=60), default=3.0, show_default=True, metavar="N",
               help="How long the search may take. Clusters that are slow or stall need more time.")  # fmt: skip
 @click.option("--max-rate", type=float, metavar="OPS", help="Highest target rate to try. [default: no limit]")
-@gate_options
+@ci_options
 def capacity(
     arguments: BenchArguments,
     minutes: float,
@@ -47,10 +47,10 @@ def capacity(
     """
     search = capacity_search(minutes, on_workers(workers), max_rate)
     job = capacity_job(arguments.database, arguments.config(), minutes)
-    report(job, arguments, search, baseline, junit_file=junit_file)
+    run_and_report(job, arguments, search, baseline, junit_file=junit_file)
 
 
-without_options(capacity, *_ONLY_FOR_RUNS)
+remove_options(capacity, *_RUN_ONLY_FLAGS)
 set_help(
     capacity,
     threads="Concurrent clients at the start, if more than 64. Higher rates get more.",

@@ -11,7 +11,7 @@ import click
 
 from ycsbpy import api
 from ycsbpy.cli import complete_words
-from ycsbpy.cli.time_flags import TimeRange
+from ycsbpy.cli.time_flags import DurationRange
 from ycsbpy.config import load_config
 from ycsbpy.ops import Phase
 from ycsbpy.processes.cpus import usable_cores
@@ -24,12 +24,12 @@ if TYPE_CHECKING:
 __all__ = ["ceiling"]
 
 OPERATIONS_PER_BATCH = 200_000
-CLIENTS = 128
+CLIENTS_PER_THREAD = 128
 """The number of clients per engine thread, enough to fill the request batches."""
 
 
 @dataclass(frozen=True)
-class Ceiling:
+class PeakThroughput:
     """One measurement of the client's peak rate, CPU time per operation and median service time (0 if not measured)."""
 
     name: str
@@ -39,7 +39,7 @@ class Ceiling:
     p50_ns: int = 0
 
     @property
-    def line(self) -> str:
+    def summary_line(self) -> str:
         median = f", median {self.p50_ns / 1000:.0f} us" if self.p50_ns else ""
         threads = "1 thread" if self.threads == 1 else f"{self.threads} threads"
         return f"{self.name}, {threads}: {self.rate:,.0f} operations/s, {self.cpu_ns / 1000:.2f} us of CPU each{median}"
@@ -47,12 +47,12 @@ class Ceiling:
 
 @click.command()
 @click.option("-P", "--property-file", "files", multiple=True, default=("workloada",), metavar="FILE",
-              shell_complete=complete_words.property_files,
+              shell_complete=complete_words.complete_property_files,
               help="The workload, as for run. [default: workloada]")  # fmt: skip
 @click.option("-p", "--prop", "properties", multiple=True, metavar="NAME=VALUE", help="Set a property of the "
                                                                                       "workload.",
-              shell_complete=complete_words.properties)  # fmt: skip
-@click.option("--seconds", type=TimeRange(0.1, 3600), default=2.0, show_default=True,
+              shell_complete=complete_words.complete_properties)  # fmt: skip
+@click.option("--seconds", type=DurationRange(0.1, 3600), default=2.0, show_default=True,
               help="Duration of each measurement.")  # fmt: skip
 @click.option("--json", "as_json", is_flag=True, help="Print the results as JSON.")
 def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float, as_json: bool) -> None:
@@ -69,16 +69,18 @@ def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float,
     from ycsbpy.minicluster import NullCluster
 
     config = load_config(files, properties, {})
-    results = [_drawing(config, seconds)]
+    results = [_measure_generation(config, seconds)]
     cores = usable_cores()
     row = config.integer("fieldcount"), config.integer("fieldlength")
     for threads in sorted({1, max(1, cores - 1)}):
         with NullCluster(fieldcount=row[0], fieldlength=row[1]) as cluster:
-            results.append(_against(cluster, files, properties, threads, seconds))
-    click.echo(json.dumps([asdict(item) for item in results]) if as_json else "\n".join(item.line for item in results))
+            results.append(_measure_null_cluster(cluster, files, properties, threads, seconds))
+    click.echo(
+        json.dumps([asdict(item) for item in results]) if as_json else "\n".join(item.summary_line for item in results)
+    )
 
 
-def _drawing(config: Config, seconds: float) -> Ceiling:
+def _measure_generation(config: Config, seconds: float) -> PeakThroughput:
     """Measure how fast operations and their rows can be generated without being sent."""
     source, domain = CoreWorkload.from_config(config, 1).source, int(Phase.RUN)
     source.digest(domain, 0, OPERATIONS_PER_BATCH // 10, row=True)
@@ -87,12 +89,12 @@ def _drawing(config: Config, seconds: float) -> Ceiling:
         source.digest(domain, generated, OPERATIONS_PER_BATCH, row=True)
         generated += OPERATIONS_PER_BATCH
     cpu_ns = (thread_time_ns() - start) / generated
-    return Ceiling("generating operations", 1, 1e9 / cpu_ns, cpu_ns)
+    return PeakThroughput("generating operations", 1, 1e9 / cpu_ns, cpu_ns)
 
 
-def _against(
+def _measure_null_cluster(
     cluster: NullCluster, files: tuple[str, ...], properties: tuple[str, ...], threads: int, seconds: float
-) -> Ceiling:
+) -> PeakThroughput:
     """Measure the workload's peak throughput against a stub server that stores nothing."""
     given: dict[str, object] = {name: value for name, _, value in (item.partition("=") for item in properties)}
     overrides = {
@@ -100,13 +102,13 @@ def _against(
         "tikv.driver": "native",
         "native.threads": threads,
         "tikv.conncount": threads,
-        "threadcount": CLIENTS * threads,
+        "threadcount": CLIENTS_PER_THREAD * threads,
         "operationcount": 0,
         "maxexecutiontime": seconds,
     }
     summary = api.run(files, properties={**given, **overrides})
     total = summary.series["TOTAL"].service
-    return Ceiling(
+    return PeakThroughput(
         "against a server that keeps nothing",
         threads,
         summary.throughput,

@@ -9,10 +9,10 @@ from typing import Any
 import click
 
 from ycsbpy.cli import echo
-from ycsbpy.cli.cmd_verify import check_logs
-from ycsbpy.cli.job_report import report
-from ycsbpy.cli.options import FILE, BenchArguments, playground_options, report_option
-from ycsbpy.cli.time_flags import TimeRange
+from ycsbpy.cli.cmd_verify import verify_logged_writes
+from ycsbpy.cli.job_report import run_and_report
+from ycsbpy.cli.options import FILE_TYPE, BenchArguments, playground_options, report_option
+from ycsbpy.cli.time_flags import DurationRange
 from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.chaos_plan import Chaos
 from ycsbpy.errors import UsageError
@@ -21,22 +21,26 @@ from ycsbpy.report.distinct_files import check_files, named, report_files
 
 __all__ = ["chaos"]
 
-POSITIVE = click.IntRange(1)
+POSITIVE_INT = click.IntRange(1)
 
 
 @click.command()
-@click.argument("scenario", type=FILE, required=False)
+@click.argument("scenario", type=FILE_TYPE, required=False)
 @click.option("-p", "--prop", "given", multiple=True, metavar="NAME=VALUE", help="Set a property of the scenario.")
 @playground_options
-@click.option("--seconds", type=TimeRange(5), default=60.0, show_default=True, help="Duration of the run.")
-@click.option("--records", type=POSITIVE, metavar="N", help="Records of the table. [default: 1000, or the scenario's]")
-@click.option("--threads", type=POSITIVE, default=16, show_default=True, metavar="N", help="Clients of each workload.")
+@click.option("--seconds", type=DurationRange(5), default=60.0, show_default=True, help="Duration of the run.")
+@click.option(
+    "--records", type=POSITIVE_INT, metavar="N", help="Records of the table. [default: 1000, or the scenario's]"
+)
+@click.option(
+    "--threads", type=POSITIVE_INT, default=16, show_default=True, metavar="N", help="Clients of each workload."
+)
 @click.option(
     "--seed", type=click.IntRange(min=0), metavar="N", help="Seed for faults and operations. [default: random]"
 )
 @click.option("--transactions", is_flag=True, help="Use transactions, and also transfer money.")
 @click.option("--history", type=click.Path(path_type=Path), metavar="FILE", help="Keep the history of all calls.")
-@click.option("--json", "json_file", type=FILE, metavar="FILE", help="Write the full report as JSON.")
+@click.option("--json", "json_file", type=FILE_TYPE, metavar="FILE", help="Write the full report as JSON.")
 @report_option
 def chaos(
     seconds: float, records: int | None, threads: int, seed: int | None, transactions: bool, history: Path | None,
@@ -73,7 +77,7 @@ def chaos(
         raise UsageError("-p: only a scenario takes properties here")
     else:
         prepared = plan.of_built_in(
-            lambda config, logs: check_logs(config, BenchArguments(), logs), echo.notify, echo.show
+            lambda config, logs: verify_logged_writes(config, BenchArguments(), logs), echo.notify, echo.print_result
         )
     with prepared as run:
-        report(run.job, outputs, executor=run.executor, checked=run.checked)
+        run_and_report(run.job, outputs, executor=run.executor, checked=run.checked)

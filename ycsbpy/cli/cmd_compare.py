@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ycsbpy.cli import echo
-from ycsbpy.cli.options import FILE, fail_on_option, report_option
+from ycsbpy.cli.options import FILE_TYPE, fail_on_option, report_option
 from ycsbpy.commands import compare_reports
 from ycsbpy.errors import UsageError
 from ycsbpy.report.file_names import written_line
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 __all__ = ["compare"]
 
 
-class _SeveralFiles(click.Command):
+class _MultiFileCommand(click.Command):
     """A click command that accepts several files after ``--old`` and ``--new``."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -38,18 +38,22 @@ def _with_repeated_flags(arguments: Sequence[str]) -> Iterator[str]:
         yield argument
 
 
-@click.command(cls=_SeveralFiles)
-@click.argument("files", nargs=-1, metavar="[OLD.json NEW.json]", type=FILE)
-@click.option("--old", multiple=True, metavar="FILE…", help="Reports of the old build, or their folder.", type=FILE)
-@click.option("--new", multiple=True, metavar="FILE…", help="Reports of the new build, or their folder.", type=FILE)
+@click.command(cls=_MultiFileCommand)
+@click.argument("files", nargs=-1, metavar="[OLD.json NEW.json]", type=FILE_TYPE)
+@click.option(
+    "--old", multiple=True, metavar="FILE…", help="Reports of the old build, or their folder.", type=FILE_TYPE
+)
+@click.option(
+    "--new", multiple=True, metavar="FILE…", help="Reports of the new build, or their folder.", type=FILE_TYPE
+)
 @click.option("--last", type=click.IntRange(1), metavar="N", help="Use only the N latest old reports. [default: all]")
 @fail_on_option
 @click.option(
     "--fail-inconclusive", is_flag=True, help="Also exit with code 5 if such a regression cannot be ruled out."
 )
 @click.option("--markdown", is_flag=True, help="Print Markdown, for a pull request.")
-@click.option("--json", "json_file", metavar="FILE", type=FILE, help="Write the result as JSON.")
-@click.option("--junit", "junit_file", metavar="FILE", type=FILE, help="Write the result as JUnit XML, for CI.")
+@click.option("--json", "json_file", metavar="FILE", type=FILE_TYPE, help="Write the result as JSON.")
+@click.option("--junit", "junit_file", metavar="FILE", type=FILE_TYPE, help="Write the result as JUnit XML, for CI.")
 @report_option
 def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], markdown: bool, **rest: Any) -> None:
     """Compare new runs with old ones to detect regressions and improvements.

@@ -15,7 +15,7 @@ __all__ = ["completion"]
 
 
 @click.command()
-@click.argument("shell", required=False, metavar="[bash|zsh|fish]", shell_complete=complete_words.shells)
+@click.argument("shell", required=False, metavar="[bash|zsh|fish]", shell_complete=complete_words.complete_shells)
 @click.pass_context
 def completion(ctx: click.Context, shell: str | None) -> None:
     """Print the shell script that completes commands, flags, properties and their values.
@@ -28,10 +28,12 @@ def completion(ctx: click.Context, shell: str | None) -> None:
     Without an argument, the script is for your login shell ($SHELL).
     """
     name = shell or PurePath(os.environ.get("SHELL", "")).name
-    made = SHELLS.get(name)
-    if made is None:
+    completion_class = SHELLS.get(name)
+    if completion_class is None:
         raise UsageError(
             f'completion: unknown shell "{name}"; choose from {", ".join(SHELLS)}{did_you_mean(name, SHELLS)}'
         )
     program = ctx.find_root().info_name or "ycsbpy"
-    click.echo(made(ctx.find_root().command, {}, program, f"_{program.upper()}_COMPLETE").source(), nl=False)
+    click.echo(
+        completion_class(ctx.find_root().command, {}, program, f"_{program.upper()}_COMPLETE").source(), nl=False
+    )

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 import click
 
 from ycsbpy.cli import checkup, echo
-from ycsbpy.cli.checkup import Check, State
-from ycsbpy.cli.options import given_endpoints, pd_option
+from ycsbpy.cli.checkup import CheckStatus, DoctorCheck
+from ycsbpy.cli.options import configured_pd_endpoints, pd_option
 from ycsbpy.cli.tls import tls_options
-from ycsbpy.cli.userfile import user_file
-from ycsbpy.cli.variables import variables
+from ycsbpy.cli.userfile import find_user_properties
+from ycsbpy.cli.variables import list_env_vars
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.errors import DriverError, of_exit_code
 from ycsbpy.version import __version__
@@ -42,38 +42,38 @@ def doctor(ctx: click.Context, pd: str | None, as_json: bool, tls: TlsFiles | No
     and the cluster that load and run would use, if there is one. Otherwise it is that of the first problem, for example
     4 if PD does not respond.
     """
-    endpoints = given_endpoints(pd) if pd is not None else ()
-    checks = _all_checks(ctx, endpoints, tls)
-    broken = [check for check in checks if check.needed and check.state is State.FAIL]
+    endpoints = configured_pd_endpoints(pd) if pd is not None else ()
+    checks = _run_all_checks(ctx, endpoints, tls)
+    broken = [check for check in checks if check.needed and check.state is CheckStatus.FAIL]
     if as_json:
         report = {"version": __version__, "ok": not broken, "checks": [check.to_json() for check in checks]}
         click.echo(json.dumps(report, indent=2))
     else:
-        echo.show("\n".join(_lines(checks)))
+        echo.print_result("\n".join(_format_checks(checks)))
     if broken:
         first = broken[0]
         error = type(of_exit_code(first.exit_code, "", DriverError))
         raise error(f"doctor: {first.name}: {first.text}")
 
 
-def _all_checks(ctx: click.Context, endpoints: tuple[str, ...], tls: TlsFiles | None) -> list[Check]:
-    user_file_check, config = checkup.settings(user_file())
-    names = _variables(ctx)
+def _run_all_checks(ctx: click.Context, endpoints: tuple[str, ...], tls: TlsFiles | None) -> list[DoctorCheck]:
+    user_file_check, config = checkup.check_user_properties(find_user_properties())
+    names = _flag_env_vars(ctx)
     return [
-        *checkup.installed(),
+        *checkup.check_installation(),
         user_file_check,
-        *([] if names is None else checkup.environment(names)),
-        *checkup.drivers(config),
-        checkup.open_files(),
-        checkup.cores(),
-        checkup.clock(),
-        *checkup.folders(state_folder()),
-        *checkup.programs(),
-        *asyncio.run(checkup.pd(endpoints, config, tls)),
+        *([] if names is None else checkup.check_environment(names)),
+        *checkup.check_drivers(config),
+        checkup.check_open_files(),
+        checkup.check_cores(),
+        checkup.check_clock(),
+        *checkup.check_folders(state_folder()),
+        *checkup.check_programs(),
+        *asyncio.run(checkup.check_pd(endpoints, config, tls)),
     ]
 
 
-def _variables(ctx: click.Context) -> list[str] | None:
+def _flag_env_vars(ctx: click.Context) -> list[str] | None:
     """Return the environment variable names of all flags, or None if a command cannot be imported."""
     root = ctx.find_root().command
     assert isinstance(root, click.Group)
@@ -82,11 +82,11 @@ def _variables(ctx: click.Context) -> list[str] | None:
     except click.ClickException:
         return None
     return [
-        *variables(click.Command("", params=root.params)),
-        *(v for command in commands if command for v in variables(command)),
+        *list_env_vars(click.Command("", params=root.params)),
+        *(v for command in commands if command for v in list_env_vars(command)),
     ]
 
 
-def _lines(checks: Sequence[Check]) -> list[str]:
+def _format_checks(checks: Sequence[DoctorCheck]) -> list[str]:
     widest = max(len(check.name) for check in checks)
     return [f"{check.state:<4}  {check.name:<{widest}}  {check.text}" for check in checks]

@@ -7,15 +7,15 @@ import sys
 import click
 
 from ycsbpy.cli import echo
-from ycsbpy.cli.options import BenchArguments, record_options
-from ycsbpy.cli.signals import stopped_by_sigterm
+from ycsbpy.cli.options import BenchArguments, database_options
+from ycsbpy.cli.signals import sigterm_as_interrupt
 from ycsbpy.errors import RunError, UsageError
 
 __all__ = ["drop"]
 
 
 @click.command()
-@record_options
+@database_options
 @click.option("-y", "--yes", is_flag=True, help="Do not ask. Needed without a terminal.")
 @click.option("--all-keys", is_flag=True, help="Delete every key that begins with the table's name and a colon.")
 def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
@@ -41,6 +41,6 @@ def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
     config = arguments.config()
     if not yes and not (sys.stdin and sys.stdin.isatty()):
         raise UsageError("drop cannot ask without a terminal; add --yes to delete the table")
-    with stopped_by_sigterm():
+    with sigterm_as_interrupt():
         ask = None if yes else confirm
-        echo.show(str(dropping.drop(arguments.database, config, all_keys=all_keys, notify=say, confirm=ask)))
+        echo.print_result(str(dropping.drop(arguments.database, config, all_keys=all_keys, notify=say, confirm=ask)))

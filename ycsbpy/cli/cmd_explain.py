@@ -10,13 +10,13 @@ import click
 
 from ycsbpy.cli import echo
 from ycsbpy.cli.options import (
-    MEASURING,
+    MEASUREMENT_FLAGS,
     BenchArguments,
     bench_options,
     pre_split_option,
+    remove_options,
     set_help,
     warmup_option,
-    without_options,
 )
 from ycsbpy.config.stages import mean_rate
 from ycsbpy.drivers.capabilities import capabilities_of
@@ -40,10 +40,10 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.workload.base import Workload
 
-__all__ = ["dry_run", "explain_command", "show"]
+__all__ = ["dry_run", "explain_command", "print_explanation"]
 
 MIB = 1 << 20
-_SHOWN_SPLITS = 3
+_MAX_SPLIT_KEYS_SHOWN = 3
 
 
 @click.command("explain")
@@ -59,10 +59,10 @@ def explain_command(arguments: BenchArguments) -> None:
     ycsbpy explain -P workloada
     ycsbpy explain -P workloade -p recordcount=10000000 -p fieldlength=50
     """
-    show({command: _job(command, arguments) for command in ("load", "run")}, arguments)
+    print_explanation({command: _job_or_error(command, arguments) for command in ("load", "run")}, arguments)
 
 
-without_options(explain_command, *MEASURING, "arrivals")
+remove_options(explain_command, *MEASUREMENT_FLAGS, "arrivals")
 set_help(explain_command, json_file="Write these estimates and all split keys as JSON.")
 
 
@@ -76,7 +76,7 @@ def dry_run(
     resume: bool = False,
 ) -> None:
     """Implement ``--dry-run``: validate a load or run without connecting, then print its plan and driver."""
-    job = _job(command, arguments)
+    job = _job_or_error(command, arguments)
     if isinstance(job, UsageError):
         raise job
     if resume:
@@ -86,12 +86,12 @@ def dry_run(
         check_distinct(baseline.files, report_files(arguments.json_file))
     is_local = not workers_for(job, workers).are_remote
     database = check_job(job, lambda line: echo.notify(f"warning: {line}"), is_local=is_local, is_dry_run=True)
-    show({command: job}, arguments)
+    print_explanation({command: job}, arguments)
     driver = ", ".join(filter(None, (database.choice.name, database.address())))
-    echo.show(f"driver   {driver}\nNothing was sent: this is a dry run.")
+    echo.print_result(f"driver   {driver}\nNothing was sent: this is a dry run.")
 
 
-def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> None:
+def print_explanation(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> None:
     """Print what the valid jobs would do, and write it as JSON if requested.
 
     If no job is valid, raises the first job's ``UsageError``.
@@ -107,28 +107,28 @@ def show(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> No
     if not isinstance(plan, Explanation):
         if arguments.json_file:
             raise NotSupportedError("--json: this workload is explained only as text")
-        echo.show("\n".join(_command(name, job) for name, job in jobs.items()))
+        echo.print_result("\n".join(_format_job(name, job) for name, job in jobs.items()))
         for line in workload.dry_run([job.command for job in usable]):
-            echo.show(line)
+            echo.print_result(line)
         return
-    operations = _operations(plan) if "run" in jobs else []
-    splits = [key.decode(errors="backslashreplace") for key in _boundaries(jobs, workload)]
+    operations = _format_operation_mix(plan) if "run" in jobs else []
+    splits = [key.decode(errors="backslashreplace") for key in _split_keys(jobs, workload)]
     lines = [
-        *_records(plan, has_regions=_is_tikv(usable[0])),
-        *_splits(splits),
-        *(_command(name, job) for name, job in jobs.items()),
+        *_format_record_sizes(plan, has_regions=_is_tikv(usable[0])),
+        *_format_split_keys(splits),
+        *(_format_job(name, job) for name, job in jobs.items()),
         *operations,
     ]
     run = jobs.get("run")
     if isinstance(run, Job) and run.config.is_example("recordcount"):
         lines.append("note     a run uses all loaded records; -p recordcount=N shows the estimates for N")
-    echo.show("\n".join(lines))
+    echo.print_result("\n".join(lines))
     if arguments.json_file:
         text = json.dumps({**plan.to_json(), "boundaries": splits}, indent=1)
         write_whole(arguments.json_file, [text, "\n"], private=False)
 
 
-def _job(command: Command, arguments: BenchArguments) -> Job | UsageError:
+def _job_or_error(command: Command, arguments: BenchArguments) -> Job | UsageError:
     """Build the load or run job. If the arguments are invalid, return the error instead of raising it."""
     try:
         if "seed" not in arguments.flags:
@@ -148,7 +148,7 @@ def _is_tikv(job: Job) -> bool:
     return job.database == DATABASE_TIKV or capabilities_of(driver_class(job.database)).needs_tikv
 
 
-def _records(plan: Explanation, *, has_regions: bool) -> list[str]:
+def _format_record_sizes(plan: Explanation, *, has_regions: bool) -> list[str]:
     lines = [f"records  {plan.records:,}, first key {plan.key_example or 'none'}"]
     if plan.records:
         record_bytes = plan.key_bytes + plan.row_bytes
@@ -165,7 +165,7 @@ def _records(plan: Explanation, *, has_regions: bool) -> list[str]:
     return lines
 
 
-def _boundaries(jobs: dict[Command, Job | UsageError], workload: Workload) -> list[bytes]:
+def _split_keys(jobs: dict[Command, Job | UsageError], workload: Workload) -> list[bytes]:
     """Return the keys at which the load would pre-split the table.
 
     The cluster is not contacted, so ``--pre-split auto`` assumes a typical number of stores.
@@ -176,15 +176,19 @@ def _boundaries(jobs: dict[Command, Job | UsageError], workload: Workload) -> li
     return region_boundaries(workload, load.settings.pre_split or suggested_regions(workload, stores=USUAL_STORES))
 
 
-def _splits(boundaries: list[str]) -> list[str]:
+def _format_split_keys(boundaries: list[str]) -> list[str]:
     if not boundaries:
         return []
-    shown = ", ".join(boundaries[:_SHOWN_SPLITS])
-    more = f" and {len(boundaries) - _SHOWN_SPLITS:,} more (all with --json)" if len(boundaries) > _SHOWN_SPLITS else ""
+    shown = ", ".join(boundaries[:_MAX_SPLIT_KEYS_SHOWN])
+    more = (
+        f" and {len(boundaries) - _MAX_SPLIT_KEYS_SHOWN:,} more (all with --json)"
+        if len(boundaries) > _MAX_SPLIT_KEYS_SHOWN
+        else ""
+    )
     return [f"splits   {len(boundaries) + 1:,} Regions, split at {shown}{more}"]
 
 
-def _command(name: str, job: Job | UsageError) -> str:
+def _format_job(name: str, job: Job | UsageError) -> str:
     if isinstance(job, UsageError):
         return f"{name:<8} not possible: {job}"
     settings = job.settings
@@ -202,7 +206,7 @@ def _command(name: str, job: Job | UsageError) -> str:
     return f"{name:<8} {count} by {clients}, {pace}{limit}"
 
 
-def _operations(plan: Explanation) -> list[str]:
+def _format_operation_mix(plan: Explanation) -> list[str]:
     if not plan.drawn:
         return []
     mix = ", ".join(f"{kind.lower().replace('_', '-')} {fraction:.1%}" for kind, fraction in plan.mix.items())

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ycsbpy.cli.options import (
-    FILE,
+    FILE_TYPE,
     BenchArguments,
     bench_options,
     fail_on_option,
@@ -28,14 +28,14 @@ if TYPE_CHECKING:
 dry_run_option = click.option("--dry-run", is_flag=True, help="Only show what would be done, like explain.")
 
 
-def gate_options(command: Callable[..., None]) -> Callable[..., None]:
+def ci_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flags for CI regression checks. The command receives ``baseline`` and ``junit_file``."""
 
-    @click.option("--baseline", multiple=True, metavar="FILE", type=FILE,
+    @click.option("--baseline", multiple=True, metavar="FILE", type=FILE_TYPE,
                   help="Compare the result with this earlier report, as compare does. Can be repeated.")  # fmt: skip
     @fail_on_option
     @click.option("--fail-inconclusive", is_flag=True, help="Also fail if a --fail-on regression cannot be ruled out.")
-    @click.option("--junit", metavar="FILE", type=FILE, help="Write SLO results and problems as JUnit XML.")
+    @click.option("--junit", metavar="FILE", type=FILE_TYPE, help="Write SLO results and problems as JUnit XML.")
     @wraps(command)
     def wrapped(
         *arguments: Any,
@@ -72,9 +72,9 @@ def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: 
     if dry_run:
         _dry_run("load", arguments, workers=workers, resume=resume)
     else:
-        from ycsbpy.cli.job_report import report_load
+        from ycsbpy.cli.job_report import execute_load
 
-        report_load(arguments, workers, resume=resume)
+        execute_load(arguments, workers, resume=resume)
 
 
 @click.command()
@@ -83,7 +83,7 @@ def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: 
 @click.option("--check", flag_value="true", default=None, help="Run the checks of a scenario afterwards.")
 @log_option
 @workers_option
-@gate_options
+@ci_options
 @dry_run_option
 def run(
     arguments: BenchArguments, dry_run: bool, workers: str | None, baseline: Baseline | None, junit_file: str
@@ -99,9 +99,9 @@ def run(
     if dry_run:
         _dry_run("run", arguments, workers=workers, baseline=baseline, junit_file=junit_file)
     else:
-        from ycsbpy.cli.job_report import report_run
+        from ycsbpy.cli.job_report import execute_run
 
-        report_run(arguments, workers, baseline, junit_file)
+        execute_run(arguments, workers, baseline, junit_file)
 
 
 def _dry_run(command: Command, arguments: BenchArguments, **options: Any) -> None:

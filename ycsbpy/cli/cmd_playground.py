@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ycsbpy.cli import complete_words
-from ycsbpy.cli.columns import columns
-from ycsbpy.cli.echo import fitted, notify
+from ycsbpy.cli.columns import format_columns
+from ycsbpy.cli.echo import notify, wrap_for_terminal
 from ycsbpy.cli.options import playground_options
-from ycsbpy.cli.time_flags import TimeRange
+from ycsbpy.cli.time_flags import DurationRange
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Display, Phase, Row, Spec
@@ -27,14 +27,14 @@ if TYPE_CHECKING:
 
 __all__ = ["clean", "playground"]
 
-VERSION = re.compile(r"(v\d|\^|latest$|nightly)")
+VERSION_PATTERN = re.compile(r"(v\d|\^|latest$|nightly)")
 
 
 class PlaygroundGroup(click.Group):
     """A command group that accepts a leading version argument, as TiUP does: ``playground v7.1.0 --kv 3``."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        if args and VERSION.match(args[0]):
+        if args and VERSION_PATTERN.match(args[0]):
             args = ["--version", *args]
         return super().parse_args(ctx, args)
 
@@ -73,26 +73,28 @@ def playground(ctx: click.Context, /, background: bool, without_monitor: bool, *
         flags.pop(only_one_choice)
     spec = Spec(monitor=not without_monitor, **flags)
     if background:
-        _background(spec)
+        _start_in_background(spec)
     else:
-        _foreground(spec)
+        _run_in_foreground(spec)
 
 
-def _foreground(spec: Spec) -> None:
+def _run_in_foreground(spec: Spec) -> None:
     from ycsbpy.cluster import host
 
     host.run(spec, _notify)
 
 
-def _background(spec: Spec) -> None:
-    made = Playground(spec, notify=_notify).start()
-    made.keep()
-    _notify(f"Playground {made.tag} runs in the background. Stop it with:\n  ycsbpy playground stop --tag {made.tag}")
+def _start_in_background(spec: Spec) -> None:
+    started = Playground(spec, notify=_notify).start()
+    started.keep()
+    _notify(
+        f"Playground {started.tag} runs in the background. Stop it with:\n  ycsbpy playground stop --tag {started.tag}"
+    )
 
 
 def _notify(line: str) -> None:
     with contextlib.suppress(OSError, ValueError):  # continue even if nobody reads the output any more
-        click.echo(fitted(line, sys.stdout))
+        click.echo(wrap_for_terminal(line, sys.stdout))
 
 
 tag_option = click.option(
@@ -100,12 +102,12 @@ tag_option = click.option(
     "--tag",
     default="",
     metavar="TAG",
-    shell_complete=complete_words.tags,
+    shell_complete=complete_words.complete_tags,
     help="The playground's name, if several are running.",
 )
 
 
-def _attached(ctx: click.Context, tag: str) -> Playground:
+def _attach_playground(ctx: click.Context, tag: str) -> Playground:
     return Playground.attach(tag or ctx.obj or "", notify=_notify)
 
 
@@ -115,7 +117,7 @@ def _attached(ctx: click.Context, tag: str) -> Playground:
 @click.pass_context
 def scale_out(ctx: click.Context, kv: int, tag: str) -> None:
     """Add stores and wait until they are Up. PD then moves Regions to them."""
-    for instance in _attached(ctx, tag).scale_out(kv):
+    for instance in _attach_playground(ctx, tag).scale_out(kv):
         _notify(f"{instance.name}: store {instance.store_id} at {instance.address}, pid: {instance.pid}")
 
 
@@ -125,7 +127,7 @@ def scale_out(ctx: click.Context, kv: int, tag: str) -> None:
 @click.option(
     "--wait",
     "wait_s",
-    type=TimeRange(0),
+    type=DurationRange(0),
     default=0.0,
     metavar="S",
     help="Wait up to S seconds until the store has left.",
@@ -136,7 +138,7 @@ def scale_in(ctx: click.Context, pid: tuple[int, ...], store: tuple[int, ...], w
     """Remove a store. PD moves its Regions to other stores, then its process is stopped."""
     if not pid and not store:
         raise UsageError("choose a store with --pid or --store (see ycsbpy playground display -v)")
-    attached = _attached(ctx, tag)
+    attached = _attach_playground(ctx, tag)
     for name, number in (*(("pid", number) for number in pid), *(("store", number) for number in store)):
         reply = attached.scale_in(**{name: number}, wait_s=wait_s)
         _notify(reply if wait_s else f"{name} {number}: stops when PD has moved its Regions to other stores")
@@ -149,11 +151,11 @@ def scale_in(ctx: click.Context, pid: tuple[int, ...], store: tuple[int, ...], w
 @click.pass_context
 def display(ctx: click.Context, verbose: bool, as_json: bool, tag: str) -> None:
     """Show the processes of a playground."""
-    shown = _attached(ctx, tag).display()
+    shown = _attach_playground(ctx, tag).display()
     if as_json:
         click.echo(json.dumps(shown.to_json(), indent=2))
     else:
-        click.echo("\n".join(display_lines(shown, verbose=verbose)))
+        click.echo("\n".join(format_process_table(shown, verbose=verbose)))
         if shown.problem and verbose:
             notify(f"ycsbpy: {shown.problem}")
 
@@ -163,7 +165,7 @@ def display(ctx: click.Context, verbose: bool, as_json: bool, tag: str) -> None:
 @click.pass_context
 def stop(ctx: click.Context, tag: str) -> None:
     """Stop a playground. Its data are kept if it has a tag or a data folder."""
-    attached = _attached(ctx, tag)
+    attached = _attach_playground(ctx, tag)
     name = attached.tag
     _notify(f"Stop playground {name}, pid: {attached.topology.pid}")  # stopping a real TiKV can take a while
     attached.stop()
@@ -174,16 +176,16 @@ def stop(ctx: click.Context, tag: str) -> None:
 @click.option("--json", "as_json", is_flag=True, help="Print as JSON.")
 def ps(as_json: bool) -> None:
     """List your playgrounds, including stopped ones that have data."""
-    rows = [_entry(home) for home in statedir.homes()]
+    rows = [_playground_info(home) for home in statedir.homes()]
     if as_json:
         click.echo(json.dumps(rows, indent=2))
     else:
         cells = [[str(row[name]) for name in ("tag", "pid", "state", "backend", "pd", "data")] for row in rows]
-        click.echo("\n".join(columns(["Tag", "Pid", "State", "Backend", "PD", "Data"], cells)))
+        click.echo("\n".join(format_columns(["Tag", "Pid", "State", "Backend", "PD", "Data"], cells)))
 
 
 @click.command()
-@click.argument("tags", metavar="[TAG]...", nargs=-1, shell_complete=complete_words.tags)
+@click.argument("tags", metavar="[TAG]...", nargs=-1, shell_complete=complete_words.complete_tags)
 @click.option("--all", "everything", is_flag=True, help="All your playgrounds, including running ones.")
 def clean(tags: Sequence[str], everything: bool) -> None:
     """Stop playgrounds and remove all their files, including the data."""
@@ -202,15 +204,17 @@ def clean(tags: Sequence[str], everything: bool) -> None:
 # ---- formatting ----
 
 
-def display_lines(shown: Display, *, verbose: bool) -> list[str]:
+def format_process_table(status: Display, *, verbose: bool) -> list[str]:
     """Format the process table of ``playground display``. The first three columns match TiUP's."""
     head = ["Pid", "Role", "Uptime"]
     if verbose:
         head += ["Name", "Store", "Address", "State", "Regions", "Leaders"]
-    return columns(head, [_cells(row)[: len(head)] for row in shown.rows], numbers={"Store", "Regions", "Leaders"})
+    return format_columns(
+        head, [_process_cells(row)[: len(head)] for row in status.rows], numeric_columns={"Store", "Regions", "Leaders"}
+    )
 
 
-def _cells(row: Row) -> list[str]:
+def _process_cells(row: Row) -> list[str]:
     counts = ["-" if count is None else str(count) for count in (row.regions, row.leaders)]
     store = str(row.store_id) if row.store_id else "-"
     return [
@@ -219,7 +223,7 @@ def _cells(row: Row) -> list[str]:
     ]
 
 
-def _entry(home: statedir.Home) -> dict[str, Any]:
+def _playground_info(home: statedir.Home) -> dict[str, Any]:
     topology = home.read()
     alive = home.alive()
     if topology is None:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ycsbpy.cli import complete_words
-from ycsbpy.cli.columns import columns
+from ycsbpy.cli.columns import format_columns
 from ycsbpy.config.describe import kind_text, missing, tools_text
 from ycsbpy.config.properties import PROPERTIES, find_property
 from ycsbpy.errors import UsageError, did_you_mean
@@ -21,13 +21,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.property_class import Property
 
-__all__ = ["listed", "properties"]
+__all__ = ["format_property_list", "properties"]
 
-WIDTH = 100
+MAX_LINE_WIDTH = 100
 
 
 @click.command()
-@click.argument("name", required=False, shell_complete=complete_words.property_names)
+@click.argument("name", required=False, shell_complete=complete_words.complete_property_names)
 @click.option("--search", metavar="TEXT", help="Show properties with this text in their name or meaning.")
 @click.option("--json", "as_json", is_flag=True, help="Print as JSON.")
 def properties(name: str | None, search: str | None, as_json: bool) -> None:
@@ -43,27 +43,29 @@ def properties(name: str | None, search: str | None, as_json: bool) -> None:
     """
     if name and search:
         raise UsageError("properties: use either a name or --search, not both")
-    driver_entries = _of_driver(name.partition(".")[0]) if name and find_property(name) is None else {}
+    driver_entries = _driver_properties(name.partition(".")[0]) if name and find_property(name) is None else {}
     if name and (not driver_entries or "." in name):
         entry = find_property(name) or driver_entries.get(name)
         if entry is None:
             known = [*driver_entries, *(entry.name for entry in PROPERTIES)]
             raise UsageError(f'unknown property "{name}"{did_you_mean(name, known)}')
-        click.echo(json.dumps(_shape(entry), indent=2) if as_json else "\n".join(_whole(entry)))
+        click.echo(json.dumps(_property_to_json(entry), indent=2) if as_json else "\n".join(_format_details(entry)))
         return
-    entries = [entry for entry in driver_entries.values() or PROPERTIES if search is None or _has(entry, search)]
+    entries = [
+        entry for entry in driver_entries.values() or PROPERTIES if search is None or _matches_search(entry, search)
+    ]
     if not entries:
         raise UsageError(f'no property has "{search}" in its name or meaning')
     if as_json:
-        click.echo(json.dumps([_shape(entry) for entry in entries], indent=2))
+        click.echo(json.dumps([_property_to_json(entry) for entry in entries], indent=2))
     elif sys.stdout.isatty():
-        click.echo("\n".join(listed(entries, min(WIDTH, shutil.get_terminal_size().columns))))
+        click.echo("\n".join(format_property_list(entries, min(MAX_LINE_WIDTH, shutil.get_terminal_size().columns))))
     else:
-        rows = [(entry.name, _default(entry), tools_text(entry), _first_sentence(entry)) for entry in entries]
-        click.echo("\n".join(columns(("Property", "Default", "Known to", "Meaning"), rows)))
+        rows = [(entry.name, _format_default(entry), tools_text(entry), _first_sentence(entry)) for entry in entries]
+        click.echo("\n".join(format_columns(("Property", "Default", "Known to", "Meaning"), rows)))
 
 
-def _of_driver(name: str) -> dict[str, Property]:
+def _driver_properties(name: str) -> dict[str, Property]:
     from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class, driver_names
 
     if name == DATABASE_TIKV or name not in driver_names():
@@ -71,7 +73,7 @@ def _of_driver(name: str) -> dict[str, Property]:
     return {entry.name: entry for entry in driver_class(name).properties}
 
 
-def listed(entries: Iterable[Property], width: int) -> list[str]:
+def format_property_list(entries: Iterable[Property], width: int) -> list[str]:
     """Format the properties for a terminal: name and default on one line, the meaning below."""
     lines = []
     for entry in entries:
@@ -80,11 +82,11 @@ def listed(entries: Iterable[Property], width: int) -> list[str]:
     return lines
 
 
-def _has(entry: Property, text: str) -> bool:
+def _matches_search(entry: Property, text: str) -> bool:
     return text.lower() in f"{entry.name} {entry.meaning} {entry.ignored}".lower()
 
 
-def _default(entry: Property) -> str:
+def _format_default(entry: Property) -> str:
     return "(unset)" if entry.default is None else entry.default or '""'
 
 
@@ -93,10 +95,10 @@ def _first_sentence(entry: Property) -> str:
     return text.partition(". ")[0].rstrip(".")
 
 
-def _whole(entry: Property) -> list[str]:
+def _format_details(entry: Property) -> list[str]:
     details = [
         ("values", kind_text(entry)),
-        ("default", f"unset: {entry.unset}" if entry.default is None else _default(entry)),
+        ("default", f"unset: {entry.unset}" if entry.default is None else _format_default(entry)),
         ("why", entry.differs),
         ("flag", entry.flag),
         ("known to", tools_text(entry)),
@@ -105,7 +107,7 @@ def _whole(entry: Property) -> list[str]:
         ("no effect", entry.ignored),
         ("example", f"{entry.name}={entry.example}" if entry.example else ""),
     ]
-    width = min(WIDTH, shutil.get_terminal_size().columns) if sys.stdout.isatty() else WIDTH
+    width = min(MAX_LINE_WIDTH, shutil.get_terminal_size().columns) if sys.stdout.isatty() else MAX_LINE_WIDTH
     lines = [entry.name, *textwrap.wrap(entry.meaning, width)]
     for title, text in details:
         if text:
@@ -113,7 +115,7 @@ def _whole(entry: Property) -> list[str]:
     return lines
 
 
-def _shape(entry: Property) -> dict[str, Any]:
+def _property_to_json(entry: Property) -> dict[str, Any]:
     return {
         "name": entry.name,
         "section": entry.section.value,

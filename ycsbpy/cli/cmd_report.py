@@ -7,22 +7,22 @@ from functools import partial
 import click
 
 from ycsbpy.cli import echo
-from ycsbpy.cli.options import FILE, warn_of_ending
+from ycsbpy.cli.options import FILE_TYPE, warn_of_wrong_extension
 
 __all__ = ["report"]
 
 
 @click.command()
-@click.argument("names", nargs=-1, metavar="[RUN.json | FOLDER]…", type=FILE)
+@click.argument("names", nargs=-1, metavar="[RUN.json | FOLDER]…", type=FILE_TYPE)
 @click.option(
     "-o",
     "--output",
     metavar="FILE",
-    type=FILE,
-    callback=partial(warn_of_ending, "an HTML report"),
+    type=FILE_TYPE,
+    callback=partial(warn_of_wrong_extension, "an HTML report"),
     help="The HTML file. [default: the name of the JSON report, with .html; for several, report.html]",
 )
-@click.option("--csv", "csv_file", metavar="FILE", type=FILE, help="Also write the results as CSV.")
+@click.option("--csv", "csv_file", metavar="FILE", type=FILE_TYPE, help="Also write the results as CSV.")
 def report(names: tuple[str, ...], output: str | None, csv_file: str | None) -> None:
     """Make an HTML report from the JSON reports of --json. The result is a single file that works offline.
 
@@ -36,4 +36,4 @@ def report(names: tuple[str, ...], output: str | None, csv_file: str | None) -> 
     """
     from ycsbpy.commands.make_page import make_page
 
-    echo.show(make_page(names, output or "", csv_file or "", echo.notify))
+    echo.print_result(make_page(names, output or "", csv_file or "", echo.notify))

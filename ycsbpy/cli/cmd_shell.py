@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.options import BenchArguments, record_options
-from ycsbpy.cli.shell.database import Database
+from ycsbpy.cli.options import BenchArguments, database_options
+from ycsbpy.cli.shell.database import ShellDatabase
 from ycsbpy.cli.shell.prompt import prompt_lines
 from ycsbpy.cli.shell.shell import Shell
 from ycsbpy.config.input_files import MIB, numbered_lines
@@ -28,7 +28,7 @@ _MAX_LINE_LENGTH = 64 * MIB
 
 
 @click.command()
-@record_options
+@database_options
 @click.option(
     "-c", "--command", "commands", multiple=True, metavar="LINE", help="Run this command and exit. Can be repeated."
 )
@@ -52,28 +52,28 @@ def shell(arguments: BenchArguments, commands: tuple[str, ...], as_json: bool) -
         _notify(f"warning: {warning}")
     terminal = not commands and sys.stdin.isatty()
     width = shutil.get_terminal_size().columns if sys.stdout.isatty() else None
-    with Database(arguments.database, config, _notify) as database:
+    with ShellDatabase(arguments.database, config, _notify) as database:
         session = Shell(database, config.text("table"), field_names(config), as_json=as_json, width=width)
         if terminal:
             _notify(f"{arguments.database} by {database.driver_name}; type help for all commands, Ctrl-D to leave")
-            _converse(session, prompt_lines(session))
+            _run_interactive(session, prompt_lines(session))
             return
-        code = _work_off(session, _numbered(commands))
+        code = _run_batch(session, _input_lines(commands))
     if code:
         click.get_current_context().exit(code)
 
 
-def _converse(session: Shell, lines: Iterable[str]) -> None:
+def _run_interactive(session: Shell, lines: Iterable[str]) -> None:
     """Run interactively entered lines. Errors are printed and do not end the shell."""
     for line in lines:
         try:
-            if not session.do(line):
+            if not session.execute(line):
                 return
         except YcsbpyError as error:
             _notify(f"ycsbpy: {error}")
 
 
-def _numbered(commands: tuple[str, ...]) -> Iterator[tuple[str, str]]:
+def _input_lines(commands: tuple[str, ...]) -> Iterator[tuple[str, str]]:
     """Yield ``(location, line)`` for each ``-c`` command, or else for each line of standard input."""
     if commands:
         yield from (("-c", line) for line in commands)
@@ -82,13 +82,13 @@ def _numbered(commands: tuple[str, ...]) -> Iterator[tuple[str, str]]:
         yield f"line {number}", line
 
 
-def _work_off(session: Shell, lines: Iterable[tuple[str, str]]) -> int:
+def _run_batch(session: Shell, lines: Iterable[tuple[str, str]]) -> int:
     """Run all lines, print errors, and return the exit code of the first error."""
     code = 0
     try:
         for where, line in lines:
             try:
-                if not session.do(line):
+                if not session.execute(line):
                     break
             except YcsbpyError as error:
                 _notify(f"ycsbpy: {where}: {error}")

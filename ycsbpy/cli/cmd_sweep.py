@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ycsbpy.cli import echo
-from ycsbpy.cli.options import FILE, bench_options, pre_split_option, warmup_option, without_options, workers_option
-from ycsbpy.cli.signals import end_at_once
-from ycsbpy.cli.time_flags import TimeRange
+from ycsbpy.cli.options import FILE_TYPE, bench_options, pre_split_option, remove_options, warmup_option, workers_option
+from ycsbpy.cli.signals import exit_immediately
+from ycsbpy.cli.time_flags import DurationRange
 from ycsbpy.config.masking import safe_text
 from ycsbpy.experiment.data_plan import DataPlan
 from ycsbpy.experiment.folder import Folder
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 __all__ = ["sweep"]
 
 
-class _Printer(NullObserver):
+class _SweepProgressPrinter(NullObserver):
     """Prints a sweep's progress to standard error."""
 
     def __init__(self) -> None:
@@ -47,7 +47,7 @@ class _Printer(NullObserver):
         self._printed_warnings: set[str] = set()
 
     def notify(self, text: str) -> None:
-        text = echo.fitted(safe_text(text), sys.stderr)
+        text = echo.wrap_for_terminal(safe_text(text), sys.stderr)
         with suppress(OSError):  # a closed terminal must not abort the sweep
             if self.line is None:
                 click.echo(text, err=True)
@@ -78,12 +78,12 @@ class _Printer(NullObserver):
 )
 @click.option("--suite", is_flag=True, help="Vary the workload over YCSB's A to F.")
 @click.option("--repeat", type=click.IntRange(1), default=1, metavar="N", help="Runs of each variant. [default: 1]")
-@click.option("--out", metavar="FOLDER", type=FILE, help="Folder for the results. [default: sweep-CHECKSUM]")
+@click.option("--out", metavar="FOLDER", type=FILE_TYPE, help="Folder for the results. [default: sweep-CHECKSUM]")
 @click.option("--dry-run", is_flag=True, help="Only check the variants and show the plan.")
 @click.option("--before", metavar="COMMAND", help="Shell command before each run; gets the values as $SWEEP_NAME.")
 @click.option(
     "--before-timeout",
-    type=TimeRange(0.1, 86_400),
+    type=DurationRange(0.1, 86_400),
     default=600,
     metavar="TIME",
     help="Timeout of the --before command. [default: 10m]",
@@ -98,7 +98,7 @@ class _Printer(NullObserver):
 @click.option("--capacity", is_flag=True, help="For each variant, find the highest throughput that meets --slo.")
 @click.option(
     "--minutes",
-    type=TimeRange(0.5, 600, unit=60),
+    type=DurationRange(0.5, 600, unit=60),
     default=3.0,
     metavar="N",
     help="How long each search may take. [default: 3]",
@@ -133,9 +133,9 @@ def sweep(
     folder = Path(out) if out else default_folder(plan)
     if dry_run:
         found = Folder(folder, plan)
-        echo.show("\n".join([*plan.lines(found.left), *DataPlan(plan, found.state).lines(found.left)]))
+        echo.print_result("\n".join([*plan.lines(found.left), *DataPlan(plan, found.state).lines(found.left)]))
         return
-    printer, stop, loop = _Printer(), StopSignal(last_resort=end_at_once), JobLoop()
+    printer, stop, loop = _SweepProgressPrinter(), StopSignal(last_resort=exit_immediately), JobLoop()
     with printer.line or nullcontext(), stopped_by_signals(loop, stop, printer.notify):
         result = run_and_close(loop, run_sweep(plan, folder, stop=stop, notify=printer.notify, observer=printer))
     failures = [failure for variant in result.variants for failure in variant.failures]
@@ -146,6 +146,6 @@ def sweep(
     raise click.exceptions.Exit(result.exit_code)
 
 
-without_options(
+remove_options(
     sweep, "summary", "shard", "start_at", "json_file", "html_file", "verbose", "exporter", "hlog", "hgrm", "history"
 )

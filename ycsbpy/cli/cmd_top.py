@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.keys import quit_pressed
-from ycsbpy.cli.options import cluster_http, pd_option
-from ycsbpy.cli.time_flags import TimeRange
+from ycsbpy.cli.keys import quit_key_listener
+from ycsbpy.cli.options import connect_to_pd, pd_option
+from ycsbpy.cli.time_flags import DurationRange
 from ycsbpy.cli.tls import tls_options
-from ycsbpy.cli.top_screen import board, store_lines
+from ycsbpy.cli.top_screen import format_store_table, live_cluster_view
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.timeline import Timeline, fetch_sample
 from ycsbpy.wording import counted
@@ -28,7 +28,7 @@ __all__ = ["top"]
 
 @click.command()
 @pd_option
-@click.option("--interval", type=TimeRange(0.1), default=1.0, show_default=True,
+@click.option("--interval", type=DurationRange(0.1), default=1.0, show_default=True,
               help="Seconds between updates.")  # fmt: skip
 @tls_options
 @click.option("--once", is_flag=True, help="Print the current state once, as in a pipe.")
@@ -39,36 +39,36 @@ def top(pd: str | None, interval: float, once: bool, as_json: bool, tls: TlsFile
     Press q or Ctrl-C to leave. In a pipe, the current state is printed once. The load on PD is small, because only
     counts are requested.
     """
-    http = cluster_http(pd, tls)
+    http = connect_to_pd(pd, tls)
     timeline = Timeline()
     timeline.add(fetch_sample(http))  # fails early if PD does not respond
     if as_json:
         click.echo(json.dumps(timeline.samples[-1].to_json(), indent=2))
     elif once or not sys.stdout.isatty():
         last = timeline.samples[-1]
-        click.echo("\n".join(store_lines(last.stores)))
+        click.echo("\n".join(format_store_table(last.stores)))
         click.echo(f"{counted(last.regions, 'Region')}, {counted(last.operators, 'operator')}")
     else:
-        with quit_pressed() as wait:
-            watch(http, timeline, lambda: wait(interval))
+        with quit_key_listener() as wait:
+            watch_cluster(http, timeline, lambda: wait(interval))
 
 
-def watch(http: PdHttp, timeline: Timeline, ends: Callable[[], bool]) -> None:
-    """Refresh the live view until Ctrl-C, or until ``ends()`` returns true.
+def watch_cluster(http: PdHttp, timeline: Timeline, wait_for_quit: Callable[[], bool]) -> None:
+    """Refresh the live view until Ctrl-C, or until ``wait_for_quit()`` returns true.
 
-    ``ends`` must also wait for the refresh interval. If PD does not respond, the error is shown below the last state.
+    ``wait_for_quit`` must also wait for the refresh interval. If PD does not respond, the error is shown below the last state.
     """
     from rich.live import Live
 
     notice = ""
-    with Live(board(timeline), auto_refresh=False) as live:
+    with Live(live_cluster_view(timeline), auto_refresh=False) as live:
         try:
-            while not ends():
+            while not wait_for_quit():
                 try:
                     timeline.add(fetch_sample(http))
                     notice = ""
                 except ClusterError as error:
                     notice = str(error)
-                live.update(board(timeline, notice), refresh=True)
+                live.update(live_cluster_view(timeline, notice), refresh=True)
         except KeyboardInterrupt:
             return

@@ -11,8 +11,8 @@ import click
 from click.core import ParameterSource
 
 from ycsbpy.cli import complete_words, echo
-from ycsbpy.cli.job_report import report
-from ycsbpy.cli.options import MEASURING, BenchArguments, bench_options, without_options
+from ycsbpy.cli.job_report import run_and_report
+from ycsbpy.cli.options import MEASUREMENT_FLAGS, BenchArguments, bench_options, remove_options
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import MAX_COUNT
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 __all__ = ["replay", "trace"]
 
-_SHOWN = 10
+_DEFAULT_OPERATION_COUNT = 10
 _MAX_SKIPPED_SECONDS = 100 * 86_400
 _PHASES = {"load": Phase.LOAD, "run": Phase.RUN}
 
@@ -42,7 +42,13 @@ _PHASES = {"load": Phase.LOAD, "run": Phase.RUN}
 @click.option(
     "--from", "first", type=click.IntRange(0, MAX_COUNT), default=0, metavar="I", help="First operation, from 0."
 )
-@click.option("--count", type=click.IntRange(min=1), default=_SHOWN, show_default=True, help="Number of operations.")
+@click.option(
+    "--count",
+    type=click.IntRange(min=1),
+    default=_DEFAULT_OPERATION_COUNT,
+    show_default=True,
+    help="Number of operations.",
+)
 def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None:
     """Print operations of a workload, one JSON object per line, without a database.
 
@@ -76,10 +82,10 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
         click.echo(line)
 
 
-without_options(trace, *MEASURING, "threads", "duration", "json_file")
+remove_options(trace, *MEASUREMENT_FLAGS, "threads", "duration", "json_file")
 
 
-def _trace_files(command: Callable[..., None]) -> Callable[..., None]:
+def _with_trace_files(command: Callable[..., None]) -> Callable[..., None]:
     """Decorate a command to split its positional arguments into trace ``files`` and an optional trailing database.
 
     The command must use ``bench_options``.
@@ -92,13 +98,13 @@ def _trace_files(command: Callable[..., None]) -> Callable[..., None]:
         args = list(more)
         if click.get_current_context().get_parameter_source("database") is ParameterSource.COMMANDLINE:
             args.insert(0, database)
-            database = DATABASE_TIKV if _is_trace(args[-1]) else args.pop()
+            database = DATABASE_TIKV if _is_trace_file(args[-1]) else args.pop()
         command(database=database, files=[Path(name) for name in (file, *args)], **rest)
 
     return wrapped
 
 
-def _is_trace(arg: str) -> bool:
+def _is_trace_file(arg: str) -> bool:
     if arg in driver_names() or is_script(arg) or is_url(arg):
         return False
     looks_like_file = ("." in arg or "/" in arg) and "=" not in arg
@@ -107,7 +113,7 @@ def _is_trace(arg: str) -> bool:
 
 @click.command()
 @click.argument("file", metavar="FILE...", type=click.Path())
-@_trace_files
+@_with_trace_files
 @bench_options
 @click.option(
     "--speed",
@@ -134,7 +140,7 @@ def replay(arguments: BenchArguments, files: list[Path], **how: Any) -> None:
     ycsbpy replay cluster52.0.zst --threads 256 --preload --duration 5m
     """
     with replay_job(files, arguments.database, arguments.config(), notify=echo.notify, **how) as job:
-        report(job, arguments)
+        run_and_report(job, arguments)
 
 
-replay.params.append(click.Argument(["more"], nargs=-1, metavar="", shell_complete=complete_words.files))
+replay.params.append(click.Argument(["more"], nargs=-1, metavar="", shell_complete=complete_words.complete_files))

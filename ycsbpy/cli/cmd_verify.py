@@ -12,21 +12,21 @@ import click
 
 from ycsbpy.cli import echo
 from ycsbpy.cli.options import (
-    FILE,
+    FILE_TYPE,
     BenchArguments,
     bench_options,
-    cluster_http,
+    connect_to_pd,
+    database_options,
     pd_option,
-    record_options,
-    without_options,
+    remove_options,
     workers_option,
 )
-from ycsbpy.cli.progress import ProgressLine, loading
+from ycsbpy.cli.progress import ProgressLine, progress_observer
 from ycsbpy.cli.share_flags import FRACTION_TYPE
-from ycsbpy.cli.signals import stopped_by_sigterm
-from ycsbpy.cli.time_flags import TimeRange
+from ycsbpy.cli.signals import sigterm_as_interrupt
+from ycsbpy.cli.time_flags import DurationRange
 from ycsbpy.cli.tls import tls_options
-from ycsbpy.cli.top_screen import store_lines
+from ycsbpy.cli.top_screen import format_store_table
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.verification import BALANCED_WITHIN_S, REST_S, STABLE_S, verify_balance, verify_replication
 from ycsbpy.wording import counted
@@ -41,10 +41,10 @@ if TYPE_CHECKING:
     from ycsbpy.observe.waiting import VerificationResult
     from ycsbpy.report.document import Document
 
-__all__ = ["check_logs", "verify"]
+__all__ = ["verify", "verify_logged_writes"]
 
-_SHOWN_KEYS = 20
-SECONDS = TimeRange(0)
+_MAX_KEYS_SHOWN = 20
+DURATION_TYPE = DurationRange(0)
 
 
 @click.group()
@@ -60,14 +60,14 @@ def verify() -> None:
     """
 
 
-def _cluster_options(command: Callable[..., None], wait: str) -> Callable[..., None]:
+def _cluster_options(command: Callable[..., None], default_help: str) -> Callable[..., None]:
     for option in (
         click.option("--json", "as_json", is_flag=True, help="Print the result and its details as JSON."),
         click.option(
             "--timeout",
-            type=SECONDS,
+            type=DURATION_TYPE,
             metavar="S",
-            help=f"Retry the check for up to S seconds until it passes. [default: {wait}]",
+            help=f"Retry the check for up to S seconds until it passes. [default: {default_help}]",
         ),
     ):
         command = option(command)
@@ -75,7 +75,7 @@ def _cluster_options(command: Callable[..., None], wait: str) -> Callable[..., N
 
 
 @verify.command("replication")
-@partial(_cluster_options, wait="check once")
+@partial(_cluster_options, default_help="check once")
 @tls_options
 def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFiles | None) -> None:
     """Check that every Region has its replicas on different stores that are Up, and a leader that responds.
@@ -83,12 +83,12 @@ def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFi
     PD reports where the replicas are. Because PD reports dead stores as Up for a while, a key of each Region is also
     read through its leader, within 20 s for each 20,000 Regions. The exit code is 4 if the check fails.
     """
-    result = _judge(pd, tls, partial(verify_replication, timeout_s=timeout or 0.0))
-    _report("replication", result, as_json=as_json)
+    result = _run_cluster_check(pd, tls, partial(verify_replication, timeout_s=timeout or 0.0))
+    _report_check("replication", result, as_json=as_json)
 
 
 @verify.command("balance")
-@partial(_cluster_options, wait="300, or until PD has been idle for a minute")
+@partial(_cluster_options, default_help="300, or until PD has been idle for a minute")
 @tls_options
 @click.option(
     "--new-store",
@@ -106,7 +106,7 @@ def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFi
 )
 @click.option(
     "--stable",
-    type=SECONDS,
+    type=DURATION_TYPE,
     default=STABLE_S,
     show_default=True,
     metavar="S",
@@ -126,8 +126,8 @@ def balance(
     check = partial(
         verify_balance, new_stores=new_stores, tolerance=tolerance, timeout_s=timeout_s, stable_s=stable, rest_s=rest_s
     )
-    result = _judge(pd, tls, check)
-    _report("balance", result, as_json=as_json)
+    result = _run_cluster_check(pd, tls, check)
+    _report_check("balance", result, as_json=as_json)
 
 
 @verify.command("data")
@@ -138,7 +138,7 @@ def balance(
     "logs",
     multiple=True,
     metavar="FILE",
-    type=FILE,
+    type=FILE_TYPE,
     help="Prove that no write in this log of load or run was lost. Can be repeated.",
 )
 def data(arguments: BenchArguments, workers: str | None, logs: tuple[str, ...]) -> None:
@@ -152,22 +152,24 @@ def data(arguments: BenchArguments, workers: str | None, logs: tuple[str, ...]) 
     For a scenario, its own checks run instead. The exit code is 3 if a record is missing or wrong, and 4 if no cluster
     is found. This command never starts a cluster.
     """
-    with stopped_by_sigterm():
-        echo.show(f"data: {_verified(arguments.config(), arguments, logs, workers)}")
+    with sigterm_as_interrupt():
+        echo.print_result(f"data: {_verify_and_print(arguments.config(), arguments, logs, workers)}")
 
 
-without_options(data, "summary", "html_file", "slo", "slo_abort", "stages", "catchup", "allow_errors", "exporter")
+remove_options(data, "summary", "html_file", "slo", "slo_abort", "stages", "catchup", "allow_errors", "exporter")
 
 
-def check_logs(config: Config, arguments: BenchArguments, logs: Sequence[str]) -> str:
+def verify_logged_writes(config: Config, arguments: BenchArguments, logs: Sequence[str]) -> str:
     """Verify that a table contains all logged writes. Print any wrong records, and return a summary line.
 
     Raises ``DataIntegrityError`` if a record is wrong, and ``ClusterError`` if a record cannot be read.
     """
-    return _verified(config, arguments, logs)
+    return _verify_and_print(config, arguments, logs)
 
 
-def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], workers: str | None = None) -> str:
+def _verify_and_print(
+    config: Config, arguments: BenchArguments, logs: Sequence[str], workers: str | None = None
+) -> str:
     from ycsbpy.commands.verify_data import verify_data
     from ycsbpy.fleet.workers import on_workers
     from ycsbpy.jobs.bench import run_job
@@ -177,35 +179,35 @@ def _verified(config: Config, arguments: BenchArguments, logs: Sequence[str], wo
 
     def do(job: Job) -> Document:
         job = with_reports(job, arguments.json_file)
-        with loading() as observer:
+        with progress_observer() as observer:
             document = run_job(job, observer=observer, notify=notify, executor=on_workers(workers))
         return concluded(job, document)[0]
 
     result = verify_data(
         arguments.database, config, do, logs=logs, on_workers=workers not in (None, "1", "auto"), notify=notify
     )
-    _show_strict(result, verbose=arguments.verbose)
+    _print_suspect_records(result, verbose=arguments.verbose)
     if result.error is not None:
         if result.text:
-            echo.show(f"data: {result.text}")
+            echo.print_result(f"data: {result.text}")
         raise result.error
     return result.text
 
 
-def _show_strict(result: Verification, *, verbose: bool) -> None:
+def _print_suspect_records(result: Verification, *, verbose: bool) -> None:
     """Print each wrong record, and those whose last write is uncertain."""
     for finding in result.wrong:
-        echo.show(str(finding))
+        echo.print_result(str(finding))
     if uncertain := result.uncertain:
-        shown = uncertain if verbose else uncertain[:_SHOWN_KEYS]
+        shown = uncertain if verbose else uncertain[:_MAX_KEYS_SHOWN]
         more = f" and {len(uncertain) - len(shown):,} more (-v shows all)" if len(shown) < len(uncertain) else ""
         reason = "writes overlapped, or their outcome is unknown, so any of their values is correct"
-        echo.show(f"data: {counted(len(uncertain), 'record')} with more than one possible value: {reason}")
-        echo.show(f"  {' '.join(shown)}{more}")
+        echo.print_result(f"data: {counted(len(uncertain), 'record')} with more than one possible value: {reason}")
+        echo.print_result(f"  {' '.join(shown)}{more}")
 
 
 @verify.command("economy")
-@record_options
+@database_options
 def economy(arguments: BenchArguments) -> None:
     """Check that a run of the workload closedeconomy has neither lost nor created money.
 
@@ -222,9 +224,9 @@ def economy(arguments: BenchArguments) -> None:
     from ycsbpy.jobs.existing_table import fetch_table_config
 
     config = fetch_table_config(arguments.database, arguments.config())
-    with stopped_by_sigterm():
+    with sigterm_as_interrupt():
         line = run_blocking(count_money(arguments.database, config, echo.notify))
-    echo.show(f"economy: {line}")
+    echo.print_result(f"economy: {line}")
 
 
 @verify.command("history")
@@ -240,11 +242,13 @@ def history(file: Path) -> None:
     """
     from ycsbpy.commands.verify_history import check_history
 
-    echo.show(f"history: {check_history(file, echo.show)}")
+    echo.print_result(f"history: {check_history(file, echo.print_result)}")
 
 
-def _judge(pd: str | None, tls: TlsFiles | None, verify: Callable[..., VerificationResult]) -> VerificationResult:
-    http = cluster_http(pd, tls)
+def _run_cluster_check(
+    pd: str | None, tls: TlsFiles | None, verify: Callable[..., VerificationResult]
+) -> VerificationResult:
+    http = connect_to_pd(pd, tls)
     line = ProgressLine()
     try:
         return verify(
@@ -256,11 +260,11 @@ def _judge(pd: str | None, tls: TlsFiles | None, verify: Callable[..., Verificat
         line.clear()
 
 
-def _report(what: str, result: VerificationResult, *, as_json: bool) -> None:
+def _report_check(check_name: str, result: VerificationResult, *, as_json: bool) -> None:
     snapshot, verdict = result.snapshot, result.verdict
     if as_json:
-        shape: dict[str, Any] = {
-            "check": what,
+        payload: dict[str, Any] = {
+            "check": check_name,
             **verdict.to_json(),
             "good": result.good,
             "stable": result.stable,
@@ -270,30 +274,30 @@ def _report(what: str, result: VerificationResult, *, as_json: bool) -> None:
             "operators": list(snapshot.operators),
             "stores": [store.to_json() for store in snapshot.stores.values()],
         }
-        click.echo(json.dumps(shape, indent=2))
+        click.echo(json.dumps(payload, indent=2))
     else:
-        _print(what, result)
+        _print_check(check_name, result)
     if not result.good:
         more = f" (and {len(verdict.findings) - 1} more)" if len(verdict.findings) > 1 else ""
-        raise ClusterError(f"{what}: {result.why}{more}")
+        raise ClusterError(f"{check_name}: {result.why}{more}")
 
 
-def _print(what: str, result: VerificationResult) -> None:
+def _print_check(check_name: str, result: VerificationResult) -> None:
     snapshot, verdict = result.snapshot, result.verdict
-    echo.show("\n".join(store_lines(snapshot.stores.values())))
+    echo.print_result("\n".join(format_store_table(snapshot.stores.values())))
     for finding in verdict.findings:
-        echo.show(f"  {finding.kind}: {finding.text}")
+        echo.print_result(f"  {finding.kind}: {finding.text}")
     for hint in verdict.hints:
-        echo.show(f"  perhaps: {hint}")
+        echo.print_result(f"  perhaps: {hint}")
     for warning in verdict.warnings:
-        echo.show(f"  note: {warning}")
+        echo.print_result(f"  note: {warning}")
     if reads := verdict.reads:
         regions = f"{reads.read:,} of {counted(len(snapshot.regions), 'Region')}"
-        echo.show(f"  read: one key through its leader from {regions}, in {reads.seconds:.1f} s")
+        echo.print_result(f"  read: one key through its leader from {regions}, in {reads.seconds:.1f} s")
     for name, spread in verdict.spreads.items():
         low, high = (f"{value:.1f}".removesuffix(".0") for value in (spread.smallest, spread.largest))
         unit = " MiB" if name == "size" else ""
-        echo.show(f"  {name} per store: {low} to {high}{unit}, a difference of {spread.share:.0%} of the mean")
+        echo.print_result(f"  {name} per store: {low} to {high}{unit}, a difference of {spread.share:.0%} of the mean")
     if result.good:
         single = len(snapshot.regions) == 1
         regions = counted(len(snapshot.regions), "Region")
@@ -307,5 +311,5 @@ def _print(what: str, result: VerificationResult) -> None:
         sentence = {
             "replication": f"{'the' if single else 'each of'} {regions} has {replicas}{leader}",
             "balance": f"{regions} {placement}, {replicas} each, and PD has nothing more to do",
-        }[what]
-        echo.show(f"{what}: {sentence}")
+        }[check_name]
+        echo.print_result(f"{check_name}: {sentence}")

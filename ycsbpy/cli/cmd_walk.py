@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli.echo import fitted, notify
-from ycsbpy.cli.options import FILE, playground_options, report_option
-from ycsbpy.cli.progress import ProgressLine, loading
+from ycsbpy.cli.echo import notify, wrap_for_terminal
+from ycsbpy.cli.options import FILE_TYPE, playground_options, report_option
+from ycsbpy.cli.progress import ProgressLine, progress_observer
 from ycsbpy.cli.share_flags import FRACTION_TYPE
-from ycsbpy.cli.signals import stopped_by_sigterm
-from ycsbpy.cli.time_flags import TimeRange
-from ycsbpy.cli.top_screen import board
+from ycsbpy.cli.signals import sigterm_as_interrupt
+from ycsbpy.cli.time_flags import DurationRange
+from ycsbpy.cli.top_screen import live_cluster_view
 from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.walk import Plan
 from ycsbpy.commands.walk import walk as go
@@ -40,31 +40,33 @@ if TYPE_CHECKING:
 
 __all__ = ["walk"]
 
-POSITIVE = click.IntRange(1)
+POSITIVE_INT = click.IntRange(1)
 
 
 @click.command()
 @playground_options
-@click.option("--add", type=POSITIVE, default=2, show_default=True, metavar="N", help="Stores to add.")
+@click.option("--add", type=POSITIVE_INT, default=2, show_default=True, metavar="N", help="Stores to add.")
 @click.option(
-    "--records", type=POSITIVE, default=1_000, show_default=True, metavar="N", help="Records of the first load."
+    "--records", type=POSITIVE_INT, default=1_000, show_default=True, metavar="N", help="Records of the first load."
 )
 @click.option(
     "--more-records",
-    type=POSITIVE,
+    type=POSITIVE_INT,
     default=1_000_000,
     show_default=True,
     metavar="N",
     help="Records of the second load.",
 )
 @click.option(
-    "--threads", type=POSITIVE, default=16, show_default=True, metavar="N", help="Number of concurrent clients."
+    "--threads", type=POSITIVE_INT, default=16, show_default=True, metavar="N", help="Number of concurrent clients."
 )
-@click.option("--conncount", type=POSITIVE, default=16, show_default=True, metavar="N", help="Connections per store.")
+@click.option(
+    "--conncount", type=POSITIVE_INT, default=16, show_default=True, metavar="N", help="Connections per store."
+)
 @click.option("--tolerance", type=FRACTION_TYPE, metavar="SHARE",
               help="Largest allowed difference of Region counts, as a share of their mean. [default: what PD "
                    "tolerates]")  # fmt: skip
-@click.option("--timeout", type=TimeRange(1), default=600.0, show_default=True,
+@click.option("--timeout", type=DurationRange(1), default=600.0, show_default=True,
               help="Timeout for balancing.")  # fmt: skip
 @click.option("--keep", is_flag=True, help="Keep the cluster running at the end.")
 @report_option
@@ -72,7 +74,7 @@ POSITIVE = click.IntRange(1)
     "--json",
     "json_file",
     metavar="FILE",
-    type=FILE,
+    type=FILE_TYPE,
     help="Write the results of all steps to this JSON file.",
 )
 def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: Any) -> None:
@@ -88,21 +90,21 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
     spec = Spec(**{field.name: flags.pop(field.name) for field in fields(Spec) if field.name in flags})
     plan = Plan(spec=spec, timeout_s=timeout, **flags)
     check_files(playground_files(spec), report_files(json_file, html_file))
-    waiting = _Waiting()
+    waiting = _CheckProgress()
 
     last: list[Step] = []
 
     def begins(step: Step) -> None:
-        _show(f"..   {step.name:<18} {'':9}  ", step.expects)
+        _print_step_line(f"..   {step.name:<18} {'':9}  ", step.expects)
 
     def done(step: Step) -> None:
         last[:] = [step]
         waiting.clear()
-        _show(f"{'ok  ' if step.good else 'FAIL'} {step.name:<18} {step.seconds:7.1f} s  ", step.saw)
+        _print_step_line(f"{'ok  ' if step.good else 'FAIL'} {step.name:<18} {step.seconds:7.1f} s  ", step.saw)
 
     try:
-        with waiting, stopped_by_sigterm():
-            proof = go(plan, notify=_notify, begins=begins, done=done, loading=loading, progress=waiting.show)
+        with waiting, sigterm_as_interrupt():
+            proof = go(plan, notify=_notify, begins=begins, done=done, loading=progress_observer, progress=waiting.show)
     except KeyboardInterrupt:
         where = "".join(f"{step.name}: " for step in last if not step.good)
         raise Interrupted(f"walk: {where}interrupted") from None
@@ -115,11 +117,11 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
     click.echo(f"walk: all {len(proof.steps)} steps passed")
 
 
-class _Waiting:
+class _CheckProgress:
     """Shows the progress of a cluster check: a live view on a terminal, otherwise periodic log lines."""
 
     def __init__(self) -> None:
-        self._terminal = sys.stderr.isatty()
+        self._is_terminal = sys.stderr.isatty()
         self._line: ProgressLine | None = None
         self._live: Live | None = None
 
@@ -133,7 +135,7 @@ class _Waiting:
 
     def show(self, timeline: Timeline, verdict: Verdict) -> None:
         """Show the latest cluster state and the first remaining problem."""
-        if not self._terminal:
+        if not self._is_terminal:
             last = timeline.samples[-1:]
             self._line = self._line or ProgressLine()
             self._line.show(last[0].regions if last else 0, last[0].operators if last else 0, verdict)
@@ -145,7 +147,7 @@ class _Waiting:
             self._live = Live(console=Console(file=sys.stderr), auto_refresh=False, transient=True)
             self._live.start()
         notice = verdict.findings[0].text if verdict.findings else "passing; waiting until it is stable"
-        self._live.update(board(timeline, notice), refresh=True)
+        self._live.update(live_cluster_view(timeline, notice), refresh=True)
 
     def clear(self) -> None:
         """Remove the live view."""
@@ -155,13 +157,13 @@ class _Waiting:
 
 
 def _notify(line: str) -> None:
-    click.echo(fitted(line, sys.stderr), err=True)
+    click.echo(wrap_for_terminal(line, sys.stderr), err=True)
 
 
-def _show(columns: str, text: str) -> None:
+def _print_step_line(columns: str, text: str) -> None:
     """Print the leading columns followed by ``text``. On a terminal, ``text`` wraps with a hanging indent."""
     line = columns + text
     if sys.stdout.isatty():
         width = max(shutil.get_terminal_size().columns, len(columns) + 20)
         line = textwrap.fill(line, width, subsequent_indent=" " * len(columns))
-    click.echo(fitted(line, sys.stdout))
+    click.echo(wrap_for_terminal(line, sys.stdout))

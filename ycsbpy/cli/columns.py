@@ -9,18 +9,26 @@ from ycsbpy.config.masking import without_controls
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-__all__ = ["columns"]
+__all__ = ["format_columns"]
 
 
-def columns(
-    head: Sequence[str], rows: Sequence[Sequence[str]], *, underlined: bool = True, numbers: Collection[str] = ()
+def format_columns(
+    header: Sequence[str],
+    rows: Sequence[Sequence[str]],
+    *,
+    underlined: bool = True,
+    numeric_columns: Collection[str] = (),
 ) -> list[str]:
-    """Format a table with a header line, which can be underlined. The columns in ``numbers`` are right-aligned."""
-    lines = [list(head), *([["-" * len(name) for name in head]] if underlined else []), *[list(row) for row in rows]]
+    """Format a table with a header line, which can be underlined. The columns in ``numeric_columns`` are right-aligned."""
+    lines = [
+        list(header),
+        *([["-" * len(name) for name in header]] if underlined else []),
+        *[list(row) for row in rows],
+    ]
     lines = [[without_controls(cell) for cell in line] for line in lines]  # some cells come from servers
-    widths = [max(len(line[column]) for line in lines) for column in range(len(head))]
+    widths = [max(len(line[column]) for line in lines) for column in range(len(header))]
 
-    def put(name: str, cell: str, width: int) -> str:
-        return cell.rjust(width) if name in numbers else cell.ljust(width)
+    def pad(name: str, cell: str, width: int) -> str:
+        return cell.rjust(width) if name in numeric_columns else cell.ljust(width)
 
-    return ["  ".join(map(put, head, line, widths)).rstrip() for line in lines]
+    return ["  ".join(map(pad, header, line, widths)).rstrip() for line in lines]

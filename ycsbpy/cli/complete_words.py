@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 from click.shell_completion import CompletionItem
 
-from ycsbpy.cli.completion_scripts import NO_BLANK, SHELLS
-from ycsbpy.cli.userfile import user_file
+from ycsbpy.cli.completion_scripts import NO_TRAILING_SPACE, SHELLS
+from ycsbpy.cli.userfile import find_user_properties
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -23,62 +23,62 @@ if TYPE_CHECKING:
     from ycsbpy.config import Property
 
 __all__ = [
-    "backends",
-    "databases",
-    "files",
-    "pd_addresses",
-    "properties",
-    "property_files",
-    "property_names",
-    "shells",
-    "tables",
-    "tags",
+    "complete_backends",
+    "complete_databases",
+    "complete_files",
+    "complete_pd_addresses",
+    "complete_properties",
+    "complete_property_files",
+    "complete_property_names",
+    "complete_shells",
+    "complete_tables",
+    "complete_tags",
 ]
 
 DEFAULT_PD = "127.0.0.1:2379"
 HELP_WIDTH = 60
 
 
-def databases(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
+def complete_databases(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete the DB argument with ``tikv`` and the driver names."""
     from ycsbpy.drivers.registry import driver_names
 
-    return _matching(driver_names(), typed)
+    return _complete_from(driver_names(), prefix)
 
 
-def property_files(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
+def complete_property_files(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``-P`` with built-in workloads and file paths."""
     from ycsbpy.config.shipped_workloads import builtin_workload_names
 
-    return [*_matching(builtin_workload_names(), typed), *_paths(typed)]
+    return [*_complete_from(builtin_workload_names(), prefix), *_complete_path(prefix)]
 
 
-def files(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
+def complete_files(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete a file path."""
-    return _paths(typed)
+    return _complete_path(prefix)
 
 
-def properties(ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
+def complete_properties(ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``-p`` with a property name, or with a value after the ``=``."""
     from ycsbpy.config.properties import PROPERTIES, find_property
 
-    name, equals, value = typed.partition("=")
+    name, equals, value = prefix.partition("=")
     if equals:
-        entry = find_property(name) or next((one for one in _of_driver(name) if one.name == name), None)
-        values = [] if entry is None else _values(ctx, entry, value)
+        entry = find_property(name) or next((one for one in _driver_properties(name) if one.name == name), None)
+        values = [] if entry is None else _complete_property_value(ctx, entry, value)
         return [CompletionItem(f"{name}={item.value}", type=item.type, help=item.help) for item in values]
     return [
-        CompletionItem(f"{entry.name}=", type=NO_BLANK, help=_meaning(entry))
-        for entry in (*PROPERTIES, *_of_driver(typed))
-        if entry.name.startswith(typed) and not entry.name.endswith(".*") and not entry.ignored
+        CompletionItem(f"{entry.name}=", type=NO_TRAILING_SPACE, help=_short_help(entry))
+        for entry in (*PROPERTIES, *_driver_properties(prefix))
+        if entry.name.startswith(prefix) and not entry.name.endswith(".*") and not entry.ignored
     ]
 
 
-def _of_driver(typed: str) -> Sequence[Property]:
+def _driver_properties(prefix: str) -> Sequence[Property]:
     """Return the properties of the driver that the typed prefix names, such as MySQL's for ``mysql.po``."""
     from ycsbpy.drivers.server_names import SERVER_DRIVERS, missing_library
 
-    name, dot, _ = typed.partition(".")
+    name, dot, _ = prefix.partition(".")
     if not dot or name not in SERVER_DRIVERS or missing_library(name):
         return ()
     from ycsbpy.drivers.registry import driver_class
@@ -86,59 +86,61 @@ def _of_driver(typed: str) -> Sequence[Property]:
     return driver_class(name).properties
 
 
-def property_names(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
+def complete_property_names(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete the argument of ``ycsbpy properties NAME``."""
     from ycsbpy.config.properties import PROPERTIES
 
-    return [CompletionItem(entry.name, help=_meaning(entry)) for entry in PROPERTIES if entry.name.startswith(typed)]
+    return [
+        CompletionItem(entry.name, help=_short_help(entry)) for entry in PROPERTIES if entry.name.startswith(prefix)
+    ]
 
 
-def tables(ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
+def complete_tables(ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``--table`` with tables from the given properties, the user's defaults and the shell history."""
-    return _matching(_known_tables(ctx), typed)
+    return _complete_from(_known_tables(ctx), prefix)
 
 
-def backends(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
+def complete_backends(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``--backend`` with the backend names."""
     from ycsbpy.cluster.backends import AUTO, NAMES
 
-    return _matching((AUTO, *NAMES), typed)
+    return _complete_from((AUTO, *NAMES), prefix)
 
 
-def tags(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
+def complete_tags(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``--tag`` and the arguments of ``clean`` with the names of the user's playgrounds."""
     from ycsbpy.cluster import statedir
 
-    return _matching([home.tag for home in statedir.homes()], typed)
+    return _complete_from([home.tag for home in statedir.homes()], prefix)
 
 
-def pd_addresses(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
+def complete_pd_addresses(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``--pd`` with the addresses of running playgrounds and PD's default address."""
-    return _matching(_pds(), typed)
+    return _complete_from(_known_pd_addresses(), prefix)
 
 
-def shells(_ctx: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
+def complete_shells(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete the argument of ``ycsbpy completion`` with the supported shells."""
-    return _matching(SHELLS, typed)
+    return _complete_from(SHELLS, prefix)
 
 
-def _values(ctx: click.Context, entry: Property, typed: str) -> list[CompletionItem]:
+def _complete_property_value(ctx: click.Context, entry: Property, prefix: str) -> list[CompletionItem]:
     from ycsbpy.config.values import Kind
     from ycsbpy.workload.registry import workload_names
 
     if entry.kind is Kind.PATH:
-        return _paths(typed)
+        return _complete_path(prefix)
     by_name: dict[str, Callable[[], Iterable[str]]] = {
         "workload": workload_names,
         "table": lambda: _known_tables(ctx),
-        "tikv.pd": _pds,
+        "tikv.pd": _known_pd_addresses,
         "tikv.driver": lambda: _tikv_drivers(entry),
     }
     if entry.name in by_name:
-        return _matching(by_name[entry.name](), typed)
+        return _complete_from(by_name[entry.name](), prefix)
     if entry.kind is Kind.BOOL:
-        return _matching(("true", "false"), typed)
-    return _matching(entry.choices or ([entry.default] if entry.default and not typed else []), typed)
+        return _complete_from(("true", "false"), prefix)
+    return _complete_from(entry.choices or ([entry.default] if entry.default and not prefix else []), prefix)
 
 
 def _tikv_drivers(entry: Property) -> list[str]:
@@ -157,13 +159,13 @@ def _known_tables(ctx: click.Context) -> list[str]:
     given = ctx.params.get("property_files") or (), ctx.params.get("properties") or ()
     try:
         with ctx:
-            written = written_value("table", *given, user_file=user_file())
+            written = written_value("table", *given, user_file=find_user_properties())
     except YcsbpyError:  # the command itself reports the error
         written = None
     return list(dict.fromkeys([*([written] if written else []), "usertable", *tables_in_history()]))
 
 
-def _pds() -> list[str]:
+def _known_pd_addresses() -> list[str]:
     from ycsbpy.cluster import statedir
 
     alive = [home.read() for home in statedir.homes() if home.alive()]
@@ -171,25 +173,27 @@ def _pds() -> list[str]:
     return list(dict.fromkeys([*endpoints, DEFAULT_PD]))
 
 
-def _meaning(entry: Property) -> str:
+def _short_help(entry: Property) -> str:
     sentence = entry.meaning.partition(". ")[0].rstrip(".")
     return sentence if len(sentence) <= HELP_WIDTH else f"{sentence[:HELP_WIDTH]} …"
 
 
-def _matching(candidates: Iterable[str], typed: str) -> list[CompletionItem]:
-    return [CompletionItem(word) for word in candidates if word.startswith(typed)]
+def _complete_from(candidates: Iterable[str], prefix: str) -> list[CompletionItem]:
+    return [CompletionItem(word) for word in candidates if word.startswith(prefix)]
 
 
-def _paths(typed: str) -> list[CompletionItem]:
+def _complete_path(prefix: str) -> list[CompletionItem]:
     """Return the files and folders that match the typed path."""
-    _, _, name = typed.rpartition("/")
-    head = typed[: len(typed) - len(name)]
+    _, _, name = prefix.rpartition("/")
+    head = prefix[: len(prefix) - len(name)]
     try:
         inside = sorted(os.scandir(Path(head or ".").expanduser()), key=lambda item: item.name)
     except OSError:
         return []
     entries = [item for item in inside if item.name.startswith(name) and (name or not item.name.startswith("."))]
     return [
-        CompletionItem(f"{head}{item.name}/", type=NO_BLANK) if item.is_dir() else CompletionItem(f"{head}{item.name}")
+        CompletionItem(f"{head}{item.name}/", type=NO_TRAILING_SPACE)
+        if item.is_dir()
+        else CompletionItem(f"{head}{item.name}")
         for item in entries
     ]

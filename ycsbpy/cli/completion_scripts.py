@@ -22,14 +22,14 @@ if TYPE_CHECKING:
 
     from click.shell_completion import CompletionItem, ShellComplete
 
-__all__ = ["NO_BLANK", "SHELLS"]
+__all__ = ["NO_TRAILING_SPACE", "SHELLS"]
 
-NO_BLANK = "nospace"
+NO_TRAILING_SPACE = "nospace"
 """The completion type that stops the shell from appending a space."""
 
-_SPECIAL = re.compile(r"([^A-Za-z0-9_@%+=:,./~-])")
+_SHELL_SPECIAL_CHAR = re.compile(r"([^A-Za-z0-9_@%+=:,./~-])")
 
-_BASH = """\
+_BASH_SCRIPT = """\
 # Completion of %(prog_name)s in bash: source <(%(prog_name)s completion bash)
 %(complete_func)s() {
     local type value
@@ -47,7 +47,7 @@ _BASH = """\
 complete -o nosort -F %(complete_func)s %(prog_name)s
 """
 
-_ZSH = """\
+_ZSH_SCRIPT = """\
 #compdef %(prog_name)s
 # Completion of %(prog_name)s in zsh: source <(%(prog_name)s completion zsh)
 %(complete_func)s() {
@@ -77,10 +77,10 @@ fi
 
 
 @add_completion_class
-class Bash(BashComplete):
+class BashCompletion(BashComplete):
     """Bash completion that splits the command line in Python, because bash also splits words at ``=`` and ``:``."""
 
-    source_template: ClassVar[str] = _BASH
+    source_template: ClassVar[str] = _BASH_SCRIPT
 
     def source(self) -> str:
         return self.source_template % self.source_vars()  # unlike click, this does not run bash to check its version
@@ -90,38 +90,38 @@ class Bash(BashComplete):
         words = split_arg_string(line)
         names = [number for number, word in enumerate(words) if PurePath(word).name == self.prog_name]
         words = words[names[0] + 1 :] if names else words[1:]  # skip words such as "sudo" or "A=b"
-        begun = words.pop() if words and not line[-1:].isspace() else ""
-        self._kept = _kept(begun, os.environ.get("COMP_WORDBREAKS", ""))
-        return words, begun
+        partial_word = words.pop() if words and not line[-1:].isspace() else ""
+        self._kept_prefix = _prefix_kept_by_bash(partial_word, os.environ.get("COMP_WORDBREAKS", ""))
+        return words, partial_word
 
     def format_completion(self, item: CompletionItem[Any]) -> str:
-        value = _SPECIAL.sub(r"\\\1", str(item.value).removeprefix(self._kept))
+        value = _SHELL_SPECIAL_CHAR.sub(r"\\\1", str(item.value).removeprefix(self._kept_prefix))
         return f"{item.type},{value}"
 
 
 @add_completion_class
-class Zsh(ZshComplete):
+class ZshCompletion(ZshComplete):
     """Zsh completion that appends no space after ``NAME=`` or a folder."""
 
-    source_template: ClassVar[str] = _ZSH
+    source_template: ClassVar[str] = _ZSH_SCRIPT
 
 
 @add_completion_class
-class Fish(FishComplete):
+class FishCompletion(FishComplete):
     """Fish completion. Fish already omits the space after ``=`` and ``/``."""
 
     def format_completion(self, item: CompletionItem[Any]) -> str:
-        if item.type == NO_BLANK:
+        if item.type == NO_TRAILING_SPACE:
             item.type = "plain"
         return super().format_completion(item)
 
 
-SHELLS: dict[str, type[ShellComplete]] = {"bash": Bash, "zsh": Zsh, "fish": Fish}
+SHELLS: dict[str, type[ShellComplete]] = {"bash": BashCompletion, "zsh": ZshCompletion, "fish": FishCompletion}
 
 
-def _kept(begun: str, breaks: str) -> str:
+def _prefix_kept_by_bash(partial_word: str, separators: str) -> str:
     """Return a partial word up to its last separator. Bash keeps this prefix, so completions must omit it."""
-    if begun.startswith("-") and "=" in begun:  # click only completes the part after --flag=
-        begun = begun.partition("=")[2]
-    end = max((begun.rfind(char) for char in breaks if not char.isspace()), default=-1)
-    return begun[: end + 1]
+    if partial_word.startswith("-") and "=" in partial_word:  # click only completes the part after --flag=
+        partial_word = partial_word.partition("=")[2]
+    end = max((partial_word.rfind(char) for char in separators if not char.isspace()), default=-1)
+    return partial_word[: end + 1]

@@ -15,13 +15,13 @@ import click
 if TYPE_CHECKING:
     from ycsbpy.errors import YcsbpyError
 
-__all__ = ["ShownError", "ShownUsageError", "fitted", "notify", "show"]
+__all__ = ["CliError", "CliUsageError", "notify", "print_result", "wrap_for_terminal"]
 
-_LABELS = re.compile(r".* {2,}(?=\S)|scenario ")
+_LEADING_LABELS = re.compile(r".* {2,}(?=\S)|scenario ")
 """Matches the label columns at the start of a line, such as ``driver`` in ``driver   memory``."""
 
 
-class ShownError(click.ClickException):
+class CliError(click.ClickException):
     """Shows a ``YcsbpyError`` as one line on standard error and exits with its exit code."""
 
     def __init__(self, error: YcsbpyError) -> None:
@@ -32,20 +32,20 @@ class ShownError(click.ClickException):
         from ycsbpy.config.masking import safe_text
 
         stream = file or sys.stderr
-        click.echo(fitted(f"ycsbpy: {safe_text(self.message)}", stream), file=stream)
+        click.echo(wrap_for_terminal(f"ycsbpy: {safe_text(self.message)}", stream), file=stream)
 
 
-class ShownUsageError(click.UsageError):
+class CliUsageError(click.UsageError):
     """A click usage error whose message is sanitized and wrapped. It is printed after the command's usage line."""
 
     def __init__(self, error: click.UsageError) -> None:
         from ycsbpy.config.masking import safe_text
 
-        line = fitted(f"Error: {safe_text(error.format_message())}", sys.stderr)
+        line = wrap_for_terminal(f"Error: {safe_text(error.format_message())}", sys.stderr)
         super().__init__(line.removeprefix("Error: "), error.ctx)
 
 
-def fitted(text: str, stream: IO[Any]) -> str:
+def wrap_for_terminal(text: str, stream: IO[Any]) -> str:
     """Wrap text to the stream's width if the stream is a terminal.
 
     Continuation lines are indented, past the label columns if there are any.
@@ -54,13 +54,13 @@ def fitted(text: str, stream: IO[Any]) -> str:
         width = os.get_terminal_size(stream.fileno()).columns
     except (OSError, ValueError):
         return text
-    return "\n".join(_wrapped(line, width) if 0 < width < len(line) else line for line in text.split("\n"))
+    return "\n".join(_wrap_line(line, width) if 0 < width < len(line) else line for line in text.split("\n"))
 
 
-def _wrapped(line: str, width: int) -> str:
+def _wrap_line(line: str, width: int) -> str:
     import textwrap
 
-    labels = _LABELS.match(line[: width // 2])
+    labels = _LEADING_LABELS.match(line[: width // 2])
     indent = len(labels[0]) if labels and labels[0].strip() else len(line) - len(line.lstrip()) + 2
     if any(indent + len(word) > width for word in line.split()):  # such as a long path
         indent = 2
@@ -71,11 +71,11 @@ def notify(text: str) -> None:
     """Print a message on standard error."""
     from ycsbpy.config.masking import safe_text
 
-    click.echo(fitted(safe_text(text), sys.stderr), err=True)
+    click.echo(wrap_for_terminal(safe_text(text), sys.stderr), err=True)
 
 
-def show(text: str) -> None:
+def print_result(text: str) -> None:
     """Print a result to standard output. The text may contain database keys and values."""
     from ycsbpy.config.masking import safe_data
 
-    click.echo(fitted(safe_data(text), sys.stdout))
+    click.echo(wrap_for_terminal(safe_data(text), sys.stdout))

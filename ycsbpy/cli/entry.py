@@ -24,7 +24,7 @@ def main() -> None:
     from ycsbpy.cli import output
     from ycsbpy.cli.app import app
 
-    output.install()
+    output.install_stream_guards()
 
     signal.signal(signal.SIGINT, signal.default_int_handler)
     app(prog_name="go-ycsb" if sys.argv[0].rpartition("/")[2] == "go-ycsb" else "ycsbpy")

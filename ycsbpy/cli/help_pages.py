@@ -6,13 +6,13 @@ from functools import partial
 
 import click
 
-__all__ = ["SHORT", "group_flags"]
+__all__ = ["SHORT_HELP_KEY", "group_flags"]
 
-SHORT = "ycsbpy.short_help"
+SHORT_HELP_KEY = "ycsbpy.short_help"
 """The key in click's ``Context.meta`` that records whether the user passed ``-h``."""
 
 _DEFAULT_GROUP_TITLE = "Options"
-_GROUPS = {
+_FLAG_GROUPS = {
     "Workload and table": "--property-file --prop --pd --table --dry-run --seed --ignore-manifest --lenient --force",
     "Clients, target rate and duration": "--threads --target --duration --warmup --stages --arrivals --catchup "
     "--give-up-after",
@@ -25,13 +25,13 @@ _GROUPS = {
     "--pd.binpath --kv.binpath --pd.config --kv.config --tiup --wait",
 }
 """The help sections and their flags. Unlisted flags appear under "Options", after the first section."""
-_RARE = (
+_RARE_FLAGS = (
     "--seed --ignore-manifest --lenient --force --stages --arrivals --catchup --give-up-after --interval --verbose "
     "--exporter --hlog --hgrm --metrics-listen --no-diagnosis --no-events --fail-inconclusive --slo-abort --junit "
     "--shard --start-at --log --history --pd.port --kv.port --pd.binpath --kv.binpath --pd.config --kv.config --tiup "
     "--wait --before-timeout --max-rate --conncount"
 )
-_FEW = 12
+_MAX_UNGROUPED_FLAGS = 12
 """The maximum number of flags that help shows as one complete list, without groups."""
 _FLAG_WIDTH = 22
 
@@ -40,21 +40,21 @@ def group_flags(command: click.Command) -> None:
     """Make a command and its subcommands group the flags in their help."""
     command.format_options = partial(_format_options, command)  # type: ignore[method-assign]
     if isinstance(command, click.Group):
-        for below in command.commands.values():
-            group_flags(below)
+        for subcommand in command.commands.values():
+            group_flags(subcommand)
 
 
 def _format_options(command: click.Command, ctx: click.Context, formatter: click.HelpFormatter) -> None:
     options = [one for one in command.params if isinstance(one, click.Option) and not one.hidden]
-    is_short = bool(ctx.meta.get(SHORT))
+    is_short = bool(ctx.meta.get(SHORT_HELP_KEY))
     shown = options
-    if is_short and len(options) > _FEW:
-        shown = [one for one in options if _name(one) not in _RARE.split()]
-    groups = _in_groups(shown) if len(options) > _FEW else {_DEFAULT_GROUP_TITLE: shown}
+    if is_short and len(options) > _MAX_UNGROUPED_FLAGS:
+        shown = [one for one in options if _long_flag_name(one) not in _RARE_FLAGS.split()]
+    groups = _group_options(shown) if len(options) > _MAX_UNGROUPED_FLAGS else {_DEFAULT_GROUP_TITLE: shown}
     for title, members in groups.items():
         if members:
             with formatter.section(title):
-                formatter.write_dl([_row(one, ctx, is_short=is_short) for one in members], col_max=_FLAG_WIDTH)
+                formatter.write_dl([_help_row(one, ctx, is_short=is_short) for one in members], col_max=_FLAG_WIDTH)
     if isinstance(command, click.Group):
         command.format_commands(ctx, formatter)
     if is_short and options:
@@ -63,14 +63,16 @@ def _format_options(command: click.Command, ctx: click.Context, formatter: click
         formatter.write_text(f"--help shows {more} environment variables.")
 
 
-def _in_groups(options: list[click.Option]) -> dict[str, list[click.Option]]:
-    left = {_name(one): one for one in options}
-    groups = {title: [left.pop(name) for name in names.split() if name in left] for title, names in _GROUPS.items()}
+def _group_options(options: list[click.Option]) -> dict[str, list[click.Option]]:
+    left = {_long_flag_name(one): one for one in options}
+    groups = {
+        title: [left.pop(name) for name in names.split() if name in left] for title, names in _FLAG_GROUPS.items()
+    }
     first = next(iter(groups))
     return {first: groups.pop(first), _DEFAULT_GROUP_TITLE: list(left.values()), **groups}
 
 
-def _row(option: click.Option, ctx: click.Context, *, is_short: bool) -> tuple[str, str]:
+def _help_row(option: click.Option, ctx: click.Context, *, is_short: bool) -> tuple[str, str]:
     option.show_envvar = not is_short
     flags, text = option.get_help_record(ctx) or ("", "")
     if is_short and len(option.opts) > 2:  # omit the aliases
@@ -78,5 +80,5 @@ def _row(option: click.Option, ctx: click.Context, *, is_short: bool) -> tuple[s
     return flags, text
 
 
-def _name(option: click.Option) -> str:
+def _long_flag_name(option: click.Option) -> str:
     return next((flag for flag in option.opts if flag.startswith("--")), option.opts[0])

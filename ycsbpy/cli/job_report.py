@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.output import output_may_be_lost
+from ycsbpy.cli.output import tolerate_output_errors
 from ycsbpy.cli.printers import printer_for
-from ycsbpy.cli.signals import end_at_once, saving_first, stopped_by_sigterm
+from ycsbpy.cli.signals import exit_immediately, ignore_first_interrupt, sigterm_as_interrupt
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.workers import on_workers
 from ycsbpy.jobs.bench import run_job, verdict
@@ -28,46 +28,46 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from ycsbpy.cli.options import BenchArguments
-    from ycsbpy.cli.printers import Printer
+    from ycsbpy.cli.printers import ResultPrinter
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.job import Job, JobExecutor
     from ycsbpy.measure.problems import Problem
     from ycsbpy.report.document import Document
 
-__all__ = ["report", "report_load", "report_run"]
+__all__ = ["execute_load", "execute_run", "run_and_report"]
 
-_READER_GONE = (errno.EPIPE, errno.EIO)
-_MANY_WINDOWS = 10_000
+_CLOSED_OUTPUT_ERRNOS = (errno.EPIPE, errno.EIO)
+_LONG_RUN_WINDOWS = 10_000
 """The number of measurement windows above which the summary is printed before the reports are saved.
 
 Saving such a long run takes seconds. Meanwhile, the journal file protects the result.
 """
 
 
-def report_load(arguments: BenchArguments, workers: str | None, *, resume: bool) -> None:
+def execute_load(arguments: BenchArguments, workers: str | None, *, resume: bool) -> None:
     """Execute ``ycsbpy load``: start or resume the load, and print its result."""
     if not resume:
-        report(job_for("load", arguments.database, arguments.config()), arguments, on_workers(workers))
+        run_and_report(job_for("load", arguments.database, arguments.config()), arguments, on_workers(workers))
         return
     try:
         job = resumed_job(arguments.database, arguments.config())
-        report(job, arguments, on_workers(workers), first_line=_resume_line)
+        run_and_report(job, arguments, on_workers(workers), first_line=_resume_message)
     except LoadComplete:
         click.echo("the load is complete; nothing was written")
 
 
-def _resume_line(job: Job) -> str:
+def _resume_message(job: Job) -> str:
     return f"--resume: the load begins at {job.config._format_load_position(job.config.integer('insertstart'))}"  # noqa: SLF001  ours
 
 
-def report_run(arguments: BenchArguments, workers: str | None, baseline: Baseline | None, junit_file: str) -> None:
+def execute_run(arguments: BenchArguments, workers: str | None, baseline: Baseline | None, junit_file: str) -> None:
     """Execute ``ycsbpy run``: run the benchmark, and print its result."""
     job = job_for("run", arguments.database, arguments.config())
-    report(job, arguments, on_workers(workers), baseline, junit_file=junit_file)
+    run_and_report(job, arguments, on_workers(workers), baseline, junit_file=junit_file)
 
 
 @contextmanager
-def _warning_on_failure(warnings: Sequence[str], notify: Callable[[str], None]) -> Iterator[None]:
+def _print_warnings_on_failure(warnings: Sequence[str], notify: Callable[[str], None]) -> Iterator[None]:
     """Print the warnings if the block raises ``ClusterError``.
 
     A warning may explain the failure, such as an unset variable in a password.
@@ -88,7 +88,7 @@ def _script_errors_if_sole_cause(document: Document) -> list[Problem]:
     return script_errors if all(problem in script_errors for problem in others) else []
 
 
-def _name_files(job: Job, document: Document, notify: Callable[[str], None]) -> None:
+def _announce_written_files(job: Job, document: Document, notify: Callable[[str], None]) -> None:
     """Print the names of the written reports, unless a reported problem says that they were saved elsewhere."""
     are_elsewhere = any(problem.kind in (Kind.FILE_NOT_WRITTEN, Kind.BASELINE_KEPT) for problem in document.headlines)
     if not are_elsewhere and (line := written_line([job.html_file, job.json_file, job.junit_file])):
@@ -101,31 +101,33 @@ def _close_journal(job: Job, document: Document, *, was_printed: bool) -> None:
     If a report was written, the journal has already been removed.
     """
     if not was_printed:
-        with saving_first():
+        with ignore_first_interrupt():
             job.journal.keep(document)
     elif not (job.json_file or job.html_file):
         job.journal.remove()
 
 
-def _save_and_show(job: Job, document: Document, printer: Printer, *, shows_first: bool) -> Document:
+def _save_and_show(job: Job, document: Document, printer: ResultPrinter, *, show_before_saving: bool) -> Document:
     def show(result: Document, comparison: list[str]) -> None:
         if _script_errors_if_sole_cause(result):
-            printer.spoiled_result(result)
+            printer.print_invalid_result(result)
         else:
-            printer.result(result)
+            printer.print_result(result)
             if comparison:
                 click.echo("\n" + "\n".join(comparison), err=not printer.shows_problems)
-        if shows_first and (job.json_file or job.html_file):
+        if show_before_saving and (job.json_file or job.html_file):
             printer.notify("writing the report …")
 
-    with saving_first():
-        saved, comparison = concluded(job, document, is_printed_later=True, before_saving=show if shows_first else None)
-    if not shows_first:  # so that problems with standard output cannot prevent saving
+    with ignore_first_interrupt():
+        saved, comparison = concluded(
+            job, document, is_printed_later=True, before_saving=show if show_before_saving else None
+        )
+    if not show_before_saving:  # so that problems with standard output cannot prevent saving
         show(saved, comparison)
     return saved
 
 
-def report(
+def run_and_report(
     job: Job,
     arguments: BenchArguments,
     executor: JobExecutor | None = None,
@@ -148,7 +150,7 @@ def report(
     def begin(complete: Job) -> None:
         """Print the opening messages, once the job's properties have been completed from the table's manifest."""
         unprinted_warnings.clear()
-        printer.follow(complete)
+        printer.set_job(complete)
         if first_line is not None:
             printer.notify(first_line(complete))
         for warning in complete.warnings:
@@ -158,32 +160,34 @@ def report(
         begin(job)
     else:
         job = replace(job, completion=replace(job.completion, then=begin))
-    stop = StopSignal(last_resort=end_at_once)
+    stop = StopSignal(last_resort=exit_immediately)
     output_errors: list[OSError] = []
 
     def on_lost_output(error: OSError) -> None:
         output_errors.append(error)
-        if error.errno in _READER_GONE and not stop.reason:  # a second request would interrupt the operations in flight
+        if (
+            error.errno in _CLOSED_OUTPUT_ERRNOS and not stop.reason
+        ):  # a second request would interrupt the operations in flight
             stop.request()
 
-    with stopped_by_sigterm(), output_may_be_lost(on_lost_output):
-        with line or nullcontext(), _warning_on_failure(unprinted_warnings, printer.notify):
+    with sigterm_as_interrupt(), tolerate_output_errors(on_lost_output):
+        with line or nullcontext(), _print_warnings_on_failure(unprinted_warnings, printer.notify):
             document = run_job(job, observer=printer, notify=printer.notify, stop=stop, executor=executor)
         document = checked(document)
-        is_long = sum(len(phase.windows) for phase in document.phases) > _MANY_WINDOWS
-        document = _save_and_show(job, document, printer, shows_first=is_long)
+        is_long = sum(len(phase.windows) for phase in document.phases) > _LONG_RUN_WINDOWS
+        document = _save_and_show(job, document, printer, show_before_saving=is_long)
         if not (script_errors := _script_errors_if_sole_cause(document)):
-            _name_files(job, document, printer.notify)
+            _announce_written_files(job, document, printer.notify)
     _close_journal(job, document, was_printed=not output_errors)
     if script_errors:
         raise ScriptError(script_errors, job.config.files)
-    reasons = [error.strerror for error in output_errors if error.errno not in _READER_GONE]
+    reasons = [error.strerror for error in output_errors if error.errno not in _CLOSED_OUTPUT_ERRNOS]
     problems = [not_written(f"standard output: {reason}") for reason in reasons]
     has_unprinted_problem = is_long and has_problem(document.problems, Kind.FILE_NOT_WRITTEN)
     if printer.shows_problems and not (problems or has_unprinted_problem):
         raise click.exceptions.Exit(document.exit_code)
     document = replace(document, problems=(*document.problems, *problems))
-    printer.warnings(document)
+    printer.print_warnings(document)
     problem = verdict(document)
     if problem is not None:
         raise problem

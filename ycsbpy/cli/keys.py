@@ -14,38 +14,38 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-__all__ = ["quit_pressed"]
+__all__ = ["quit_key_listener"]
 
-_QUIT = b"qQ"
+_QUIT_KEYS = b"qQ"
 
 
 @contextmanager
-def quit_pressed() -> Iterator[Callable[[float], bool]]:
+def quit_key_listener() -> Iterator[Callable[[float], bool]]:
     """Yield a function that waits up to the given seconds for the ``q`` key, and returns whether it was pressed.
 
     Inside the block, the terminal does not echo keys. If standard input is not a terminal, the function only sleeps.
     """
     if not sys.stdin.isatty():
-        yield _only_wait
+        yield _sleep_without_input
         return
-    terminal = sys.stdin.fileno()
-    before = termios.tcgetattr(terminal)
-    tty.setcbreak(terminal)
+    terminal_fd = sys.stdin.fileno()
+    before = termios.tcgetattr(terminal_fd)
+    tty.setcbreak(terminal_fd)
     try:
-        yield lambda seconds: _wait(terminal, seconds)
+        yield lambda seconds: _wait_for_quit_key(terminal_fd, seconds)
     finally:
-        termios.tcsetattr(terminal, termios.TCSADRAIN, before)
+        termios.tcsetattr(terminal_fd, termios.TCSADRAIN, before)
 
 
-def _only_wait(seconds: float) -> bool:
+def _sleep_without_input(seconds: float) -> bool:
     time.sleep(seconds)
     return False
 
 
-def _wait(terminal: int, seconds: float) -> bool:
+def _wait_for_quit_key(terminal_fd: int, seconds: float) -> bool:
     deadline = time.monotonic() + seconds
-    while select.select([terminal], [], [], max(0.0, deadline - time.monotonic()))[0]:
-        typed = os.read(terminal, 64)
-        if not typed or any(key in _QUIT for key in typed):  # no data: the terminal was closed
+    while select.select([terminal_fd], [], [], max(0.0, deadline - time.monotonic()))[0]:
+        typed = os.read(terminal_fd, 64)
+        if not typed or any(key in _QUIT_KEYS for key in typed):  # no data: the terminal was closed
             return True
     return False

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from ycsbpy.cli import complete_words, echo
-from ycsbpy.cli.time_flags import TimeRange
-from ycsbpy.cli.userfile import user_file
-from ycsbpy.cli.variables import RepeatableOption, SharedOption, placed
+from ycsbpy.cli.time_flags import DurationRange
+from ycsbpy.cli.userfile import find_user_properties
+from ycsbpy.cli.variables import RepeatableOption, SharedOption, with_env_origin
 from ycsbpy.deprecated import keep_old_flag
 from ycsbpy.errors import ClusterError, UsageError
 
@@ -27,40 +27,42 @@ if TYPE_CHECKING:
     from ycsbpy.observe.pd_http import PdHttp
 
 __all__ = [
-    "FILE",
-    "MEASURING",
-    "PATH",
+    "FILE_TYPE",
+    "MEASUREMENT_FLAGS",
+    "PATH_TYPE",
     "BenchArguments",
     "bench_options",
-    "cluster_http",
+    "configured_pd_endpoints",
+    "connect_to_pd",
+    "database_options",
     "fail_on_option",
-    "given_endpoints",
     "log_option",
     "pd_option",
     "playground_options",
     "pre_split_option",
-    "record_options",
+    "remove_options",
     "report_option",
     "set_help",
     "warmup_option",
-    "warn_of_ending",
-    "without_options",
+    "warn_of_wrong_extension",
     "workers_option",
 ]
 
-MEASURING = ("catchup", "interval", "shard", "start_at", "allow_errors", "slo", "slo_abort", "give_up_after",
+MEASUREMENT_FLAGS = ("catchup", "interval", "shard", "start_at", "allow_errors", "slo", "slo_abort", "give_up_after",
              "no_events", "no_diagnosis", "summary",
              "html_file", "metrics_listen", "verbose", "exporter", "hlog", "hgrm", "history")  # fmt: skip
 """The measurement flags of ``bench_options``. They do not apply to commands that send no operations."""
-FILES = "A file of properties, a built-in workload such as workloada, or a scenario (FILE.py). Can be repeated."
-PROPERTIES = "Set a property; overrides files. Can be repeated."
+PROPERTY_FILE_HELP = (
+    "A file of properties, a built-in workload such as workloada, or a scenario (FILE.py). Can be repeated."
+)
+PROPERTY_HELP = "Set a property; overrides files. Can be repeated."
 PD_HELP = "PD's address. [default: tikv.pd in your own file, else a running playground, else 127.0.0.1:2379]"
-PD_OF_WORKLOADS_HELP = "PD's address. [default: the property tikv.pd, else a cluster on this machine]"
-PATH = click.Path(path_type=Path)
-PORT = click.IntRange(1, 65535)
+WORKLOAD_PD_HELP = "PD's address. [default: the property tikv.pd, else a cluster on this machine]"
+PATH_TYPE = click.Path(path_type=Path)
+PORT_TYPE = click.IntRange(1, 65535)
 
 
-class _FileName(click.ParamType):  # type: ignore[type-arg]  # only later versions of click have arguments
+class _FileNameType(click.ParamType):  # type: ignore[type-arg]  # only later versions of click have arguments
     """A click type for file names. It rejects an empty name, which usually comes from an unset shell variable."""
 
     name = "file"
@@ -71,10 +73,10 @@ class _FileName(click.ParamType):  # type: ignore[type-arg]  # only later versio
         return value or self.fail("is empty; write the name of a file", param, ctx)
 
     def shell_complete(self, ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
-        return complete_words.files(ctx, param, incomplete)
+        return complete_words.complete_files(ctx, param, incomplete)
 
 
-FILE = _FileName()
+FILE_TYPE = _FileNameType()
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,10 +116,12 @@ class BenchArguments:
         )
 
 
-def record_options(command: Callable[..., None]) -> Callable[..., None]:
+def database_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add the DB argument and the table and property flags to a command, which receives ``BenchArguments``."""
 
-    @click.argument("database", metavar="[DB|URL|SCENARIO.py]", default="tikv", shell_complete=complete_words.databases)
+    @click.argument(
+        "database", metavar="[DB|URL|SCENARIO.py]", default="tikv", shell_complete=complete_words.complete_databases
+    )
     @click.option(
         "-P",
         "--property-file",
@@ -126,8 +130,8 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
         cls=RepeatableOption,
         multiple=True,
         metavar="FILE",
-        help=FILES,
-        shell_complete=complete_words.property_files,
+        help=PROPERTY_FILE_HELP,
+        shell_complete=complete_words.complete_property_files,
     )
     @click.option(
         "-p",
@@ -136,16 +140,16 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
         cls=RepeatableOption,
         multiple=True,
         metavar="NAME=VALUE",
-        help=PROPERTIES,
-        shell_complete=complete_words.properties,
+        help=PROPERTY_HELP,
+        shell_complete=complete_words.complete_properties,
     )
-    @partial(pd_option, text=PD_OF_WORKLOADS_HELP)
+    @partial(pd_option, text=WORKLOAD_PD_HELP)
     @click.option(
         "--table",
         cls=SharedOption,
         metavar="NAME",
         help="Table to use. [default: usertable]",
-        shell_complete=complete_words.tables,
+        shell_complete=complete_words.complete_tables,
     )
     @click.option(
         "--ignore-manifest",
@@ -172,22 +176,24 @@ def record_options(command: Callable[..., None]) -> Callable[..., None]:
         database, flags = split_database(database)
         if _is_scenario(database):
             database, property_files = "tikv", (database, *property_files)
-        _check_database(database)
+        _reject_workload_as_database(database)
         given = {"tikv.pd": ("pd", pd), "table": ("table", table)}
-        flags |= {name: placed(flag, value) for name, (flag, value) in given.items() if value is not None}
-        _check_cluster(flags.get("tikv.pd"), properties)
+        flags |= {name: with_env_origin(flag, value) for name, (flag, value) in given.items() if value is not None}
+        _reject_conflicting_pd(flags.get("tikv.pd"), properties)
         if force:
-            flags["force"] = placed("force", "true")
+            flags["force"] = with_env_origin("force", "true")
         if ignore_manifest:
-            flags["ignoremanifest"] = placed("ignore_manifest", "true")
-        arguments = BenchArguments(database, property_files, properties, flags, lenient, user_file=user_file())
+            flags["ignoremanifest"] = with_env_origin("ignore_manifest", "true")
+        arguments = BenchArguments(
+            database, property_files, properties, flags, lenient, user_file=find_user_properties()
+        )
         as_go_ycsb = click.get_current_context().find_root().info_name == "go-ycsb"
         command(replace(arguments, as_go_ycsb=as_go_ycsb), **rest)
 
     return wrapped
 
 
-def _check_cluster(pd: str | None, properties: tuple[str, ...]) -> None:
+def _reject_conflicting_pd(pd: str | None, properties: tuple[str, ...]) -> None:
     """Raise ``UsageError`` if an environment variable would override ``-p tikv.pd``.
 
     A load would otherwise write to the wrong cluster.
@@ -205,7 +211,7 @@ def _is_scenario(name: str) -> bool:
     return is_script(name) and name not in driver_names()
 
 
-def _check_database(name: str) -> None:
+def _reject_workload_as_database(name: str) -> None:
     """Raise ``UsageError`` if a workload was given instead of a database, as in ``run workloada``."""
     from ycsbpy.config.shipped_workloads import find_builtin_workload
     from ycsbpy.drivers.registry import driver_names
@@ -214,7 +220,7 @@ def _check_database(name: str) -> None:
         raise UsageError(f"{name} is a workload, not a database; write -P {name}")
 
 
-def warn_of_ending(content: str, ctx: click.Context, option: click.Parameter, file: str | None) -> str | None:
+def warn_of_wrong_extension(content: str, ctx: click.Context, option: click.Parameter, file: str | None) -> str | None:
     """Warn if an output file's extension does not match its ``content``. This is a click callback."""
     from ycsbpy.report.file_names import misleading_ending
 
@@ -229,8 +235,8 @@ def report_option(command: Callable[..., None]) -> Callable[..., None]:
         "--report",
         "html_file",
         metavar="FILE",
-        type=FILE,
-        callback=partial(warn_of_ending, "an HTML report"),
+        type=FILE_TYPE,
+        callback=partial(warn_of_wrong_extension, "an HTML report"),
         help="Write a report with charts to this HTML file.",
     )(command)
 
@@ -238,7 +244,7 @@ def report_option(command: Callable[..., None]) -> Callable[..., None]:
 def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add all arguments and flags of a workload command, which receives them as ``BenchArguments``."""
 
-    @record_options
+    @database_options
     @click.option("--threads", cls=SharedOption, metavar="N", help="Number of concurrent clients. [default: 1]")
     @click.option(
         "--target",
@@ -332,8 +338,8 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
         "--json",
         "json_file",
         metavar="FILE",
-        type=FILE,
-        callback=partial(warn_of_ending, "JSON"),
+        type=FILE_TYPE,
+        callback=partial(warn_of_wrong_extension, "JSON"),
         help="Write the full report, histograms included, as JSON.",
     )
     @report_option
@@ -364,19 +370,19 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
     @click.option(
         "--hlog",
         metavar="FILE",
-        type=FILE,
+        type=FILE_TYPE,
         help="Write an HdrHistogram interval log, tagged by operation.",
     )
     @click.option(
         "--hgrm",
         metavar="PREFIX",
-        type=FILE,
+        type=FILE_TYPE,
         help="Write latency distributions to PREFIX + OPERATION.hgrm.",
     )
     @click.option(
         "--history",
         metavar="FILE",
-        type=FILE,
+        type=FILE_TYPE,
         help="Record every call and its response, for verify history.",
     )
     @wraps(command)
@@ -394,18 +400,22 @@ def bench_options(command: Callable[..., None]) -> Callable[..., None]:
 
         names = {entry.flag[2:].replace("-", "_"): entry.name for entry in PROPERTY_TABLE.values() if entry.flag}
         given = {flag: rest.pop(flag) for flag in names if flag in rest}
-        flags = {names[flag]: placed(flag, _text(value)) for flag, value in given.items() if value not in (None, ())}
+        flags = {
+            names[flag]: with_env_origin(flag, _to_property_value(value))
+            for flag, value in given.items()
+            if value not in (None, ())
+        }
         if no_diagnosis:
-            flags["diagnosis"] = placed("no_diagnosis", "false")
+            flags["diagnosis"] = with_env_origin("no_diagnosis", "false")
         if no_events:
-            flags["events"] = placed("no_events", "false")
+            flags["events"] = with_env_origin("no_events", "false")
         arguments = replace(arguments, flags={**arguments.flags, **flags}, verbose=verbose, summary=summary)
         command(replace(arguments, json_file=json_file or "", html_file=html_file or ""), **rest)
 
     return wrapped
 
 
-def without_options(command: click.Command, *names: str) -> None:
+def remove_options(command: click.Command, *names: str) -> None:
     """Remove the named ``bench_options`` flags from a command to which they do not apply."""
     command.params = [one for one in command.params if one.name not in names or keep_old_flag(command, one)]
 
@@ -417,7 +427,7 @@ def set_help(command: click.Command, **texts: str) -> None:
             option.help = texts.get(option.name or "", option.help)
 
 
-def _text(value: str | tuple[str, ...]) -> str:
+def _to_property_value(value: str | tuple[str, ...]) -> str:
     """Convert a flag's value to a property value. The values of a repeated flag are joined with commas."""
     return value if isinstance(value, str) else ",".join(value)
 
@@ -444,7 +454,7 @@ def log_option(command: Callable[..., None]) -> Callable[..., None]:
     return click.option(
         "--log",
         metavar="FILE",
-        type=FILE,
+        type=FILE_TYPE,
         help="Log the acknowledged writes, for verify data --log. Needs dataintegrity=strict.",
     )(command)
 
@@ -469,7 +479,7 @@ def fail_on_option(command: Callable[..., None]) -> Callable[..., None]:
     )(command)
 
 
-def _split_size(_ctx: click.Context, _parameter: click.Parameter, value: str | None) -> int:
+def _parse_split_size(_ctx: click.Context, _parameter: click.Parameter, value: str | None) -> int:
     from ycsbpy.cluster.tikv import parse_size
 
     return parse_size(value) if value is not None else 0
@@ -481,29 +491,29 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
         [
             click.option("--kv", type=click.IntRange(1, 100), default=3, show_default=True, metavar="N",
                          help="Number of stores."),
-            click.option("--backend", default="auto", metavar="NAME", shell_complete=complete_words.backends,
+            click.option("--backend", default="auto", metavar="NAME", shell_complete=complete_words.complete_backends,
                          help="auto, tiup, binaries or minicluster. [default: auto]"),
-            click.option("--pd.port", "pd_port", type=PORT,
+            click.option("--pd.port", "pd_port", type=PORT_TYPE,
                          help="PD's port. [default: 2379 or the next free port]"),
-            click.option("--kv.port", "kv_port", type=PORT,
+            click.option("--kv.port", "kv_port", type=PORT_TYPE,
                          help="The first store's port. [default: 20160 or the next free port]"),
-            click.option("--region-split-size", callback=_split_size, metavar="SIZE",
+            click.option("--region-split-size", callback=_parse_split_size, metavar="SIZE",
                          help="Split Regions at this size, for example 16MB."),
-            click.option("-T", "--tag", default="", metavar="TAG", shell_complete=complete_words.tags,
+            click.option("-T", "--tag", default="", metavar="TAG", shell_complete=complete_words.complete_tags,
                          help="Name of the playground. Its data are kept for the next start."),
             click.option("--version", default="", metavar="VERSION", help="TiKV version for TiUP, such as v8.5.0."),
-            click.option("--bin-dir", type=PATH, metavar="DIR",
+            click.option("--bin-dir", type=PATH_TYPE, metavar="DIR",
                          help="Folder with pd-server and tikv-server. [default: PATH]"),
-            click.option("--pd.binpath", "pd_binpath", type=PATH, metavar="FILE", help="The pd-server program."),
-            click.option("--kv.binpath", "kv_binpath", type=PATH, metavar="FILE", help="The tikv-server program."),
+            click.option("--pd.binpath", "pd_binpath", type=PATH_TYPE, metavar="FILE", help="The pd-server program."),
+            click.option("--kv.binpath", "kv_binpath", type=PATH_TYPE, metavar="FILE", help="The tikv-server program."),
             click.option("--tiup", default="", metavar="FILE", help="The tiup program. [default: from PATH]"),
-            click.option("--pd.config", "pd_config", type=PATH, metavar="FILE",
+            click.option("--pd.config", "pd_config", type=PATH_TYPE, metavar="FILE",
                          help="Configuration file for PD; overrides our defaults."),
-            click.option("--kv.config", "kv_config", type=PATH, metavar="FILE",
+            click.option("--kv.config", "kv_config", type=PATH_TYPE, metavar="FILE",
                          help="Configuration file for TiKV; overrides our defaults."),
-            click.option("--data-dir", type=PATH, metavar="DIR", help="Keep the data in this folder for the next "
+            click.option("--data-dir", type=PATH_TYPE, metavar="DIR", help="Keep the data in this folder for the next "
                                                                       "start."),
-            click.option("--wait", "wait_s", type=TimeRange(1.0), default=120.0, show_default=True,
+            click.option("--wait", "wait_s", type=DurationRange(1.0), default=120.0, show_default=True,
                          help="Timeout for starting the cluster."),
         ]
     ):  # fmt: skip
@@ -514,12 +524,12 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
 def pd_option(command: Callable[..., None], text: str = PD_HELP) -> Callable[..., None]:
     """Add the flag ``--pd``, with ``text`` as its help."""
     option = click.option(
-        "--pd", cls=SharedOption, metavar="HOST:PORT", help=text, shell_complete=complete_words.pd_addresses
+        "--pd", cls=SharedOption, metavar="HOST:PORT", help=text, shell_complete=complete_words.complete_pd_addresses
     )
     return option(command)
 
 
-def cluster_http(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
+def connect_to_pd(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
     """Locate PD and return an HTTP client for it.
 
     The address comes from ``pd``, else the user's default properties, else a running playground, else 127.0.0.1:2379.
@@ -534,7 +544,7 @@ def cluster_http(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
 
     if tls is None:
         tls = _default_tls_files()
-    located = asyncio.run(locate(given_endpoints(pd), tls=tls))
+    located = asyncio.run(locate(configured_pd_endpoints(pd), tls=tls))
     if located.kind is Kind.EMBEDDED:
         raise ClusterError(f"{located.why}, and no playground is running: choose a cluster with --pd HOST:PORT, or "
                            "start one with ycsbpy playground -d")  # fmt: skip
@@ -547,20 +557,20 @@ def _default_tls_files() -> TlsFiles | None:
     """Return the TLS files set in the user's default properties file, if any."""
     from ycsbpy.config import TikvSettings, load_config, written_value
 
-    file = user_file()
+    file = find_user_properties()
     if file is None or not written_value("tikv.ca", user_file=file):
         return None
     return TikvSettings.from_config(load_config(user_file=file)).tls_files
 
 
-def given_endpoints(pd: str | None) -> tuple[str, ...]:
+def configured_pd_endpoints(pd: str | None) -> tuple[str, ...]:
     """Return the PD addresses from ``--pd`` or the user's default properties, or an empty tuple.
 
     Raises ``UsageError`` if an address is not HOST:PORT.
     """
     from ycsbpy.config import written_value
 
-    origin, file = "--pd", user_file()
+    origin, file = "--pd", find_user_properties()
     if pd is None and file is not None:
         origin, pd = f"{file}: tikv.pd", written_value("tikv.pd", user_file=file) or None
     arguments = tuple(address.strip() for address in pd.split(",") if address.strip()) if pd else ()

@@ -25,15 +25,15 @@ if TYPE_CHECKING:
 
 __all__ = ["command_hint", "with_hint"]
 
-_COMMANDS = {
+_COMMAND_SYNONYMS = {
     "load": "prepare init initialize populate",
     "run": "bench benchmark test",
     "drop": "cleanup delete destroy",
     "compare": "diff",
     "--version": "version",
 }
-_URL = "URL"
-_FLAGS = {
+_SUGGEST_URL = "URL"
+_FLAG_SYNONYMS = {
     "--threads": "-c --connections",
     "--target": "-R --tx-rate",
     "--allow-errors": "--mysql-ignore-errors --ignore-error",
@@ -52,12 +52,12 @@ _FLAGS = {
     "-p test=select_only with -P tpcb": "--select-only",
     "-p weight.OPERATION=N with -P tpcc": "--weight",
     "-p txn.retries=N": "--max-tries",
-    _URL: "-H -U -db --host --port --user --username --password --db --dbname --database --db-driver --url --server "
+    _SUGGEST_URL: "-H -U -db --host --port --user --username --password --db --dbname --database --db-driver --url --server "
     "--driver",
 }
 """Maps ycsbpy's flags to their equivalents in other tools. A short flag is listed only if the tools agree on it."""
-_FLAGS_BY_SCENARIO = {
-    "tpcc": {"--threads": "-T", "-p warehouses=N": "-s --scale --table-size --warehouses", _URL: "-d -D"},
+_FLAG_SYNONYMS_BY_SCENARIO = {
+    "tpcc": {"--threads": "-T", "-p warehouses=N": "-s --scale --table-size --warehouses", _SUGGEST_URL: "-d -D"},
     "tpcb": {
         "--duration": "-T",
         "-p recordcount=N with 100000 times the scale": "-s --scale",
@@ -66,28 +66,28 @@ _FLAGS_BY_SCENARIO = {
     },
 }
 """Flag equivalents that depend on the scenario: go-tpc's and sysbench-tpcc's for tpcc, and pgbench's for tpcb."""
-_AMBIGUOUS = {
+_AMBIGUOUS_SHORT_FLAGS = {
     "-T": {"go-tpc": "--threads", "pgbench": "--duration"},
     "-t": {"pgbench": "-p operationcount=N with the total of all clients"},
     "-D": {"pgbench": "-p NAME=VALUE"},
     "-S": {"pgbench": "-p test=select_only with -P tpcb"},
 }
 """Short flags whose meaning differs between benchmark tools, with ycsbpy's equivalent for each tool."""
-_IN_CAPACITY = {"--duration": "--minutes", "--target": "--max-rate", "-p operationcount": "--minutes"}
+_CAPACITY_FLAG_REPLACEMENTS = {"--duration": "--minutes", "--target": "--max-rate", "-p operationcount": "--minutes"}
 """The flags to suggest for ``ycsbpy capacity`` in place of settings that the search controls."""
-_OF_CONNECTION = re.compile(r"--(mysql|pgsql|pg|postgres|redis)-(host|port|user|password|db)")
-_OF_OLTP = re.compile(
+_CONNECTION_FLAG_PATTERN = re.compile(r"--(mysql|pgsql|pg|postgres|redis)-(host|port|user|password|db)")
+_OLTP_PARAMETER_PATTERN = re.compile(
     r"rand_(type|spec_(iter|pct|res)|pareto_h|zipfian_exp)|skip_trx|auto_inc|range_size|(point|range)_selects"
     r"|(simple|sum|order|distinct|number_of)_ranges|(non_)?index_updates|delete_inserts|random_points|delta|tables"
 )
 """Matches the sysbench options that are parameters of the ``oltp`` scenario."""
-_EXTRA_ARGUMENTS = re.compile(r"Got unexpected extra arguments? \((\S+).*\)")
+_EXTRA_ARGUMENTS_PATTERN = re.compile(r"Got unexpected extra arguments? \((\S+).*\)")
 _MIN_SIMILARITY = 0.82
 
 
 def command_hint(word: str, commands: Collection[str]) -> str:
     """Return a suggestion to append to the error message for an unknown command."""
-    for equivalent, others in _COMMANDS.items():
+    for equivalent, others in _COMMAND_SYNONYMS.items():
         if word.lower() in others.split():
             return f"; write ycsbpy {equivalent}"
     if _is_workload(word) or _is_database(word):
@@ -106,45 +106,47 @@ def with_hint(error: click.UsageError, arguments: Collection[str]) -> click.Usag
     if isinstance(error, click.NoSuchOption):
         flag = error.option_name
         return click.UsageError(f"No such option '{flag}'{_flag_hint(flag, command, arguments)}", error.ctx)
-    extra = _EXTRA_ARGUMENTS.fullmatch(error.message)
+    extra = _EXTRA_ARGUMENTS_PATTERN.fullmatch(error.message)
     if (
         extra is not None
         and command.name == "sweep"
         and all(map(_is_database, (extra[1], error.ctx.params["database"])))
     ):
         return click.UsageError("Got several databases; to compare them, write --vary database=URL1,URL2", error.ctx)
-    if extra is not None and "-P" in _usages(command):
-        return click.UsageError(error.message + (_argument_hint(extra[1]) or _space_hint(error.ctx)), error.ctx)
+    if extra is not None and "-P" in _usage_by_flag(command):
+        return click.UsageError(error.message + (_argument_hint(extra[1]) or _stray_space_hint(error.ctx)), error.ctx)
     return error
 
 
 def _flag_hint(flag: str, command: click.Command, arguments: Collection[str]) -> str:
-    usages = _usages(command)
-    meant = _our_spelling(flag, arguments)
-    if meant == _URL:
+    usages = _usage_by_flag(command)
+    meant = _translate_foreign_flag(flag, arguments)
+    if meant == _SUGGEST_URL:
         return _connection_hint(usages)
-    if usage := _usage_in(command, meant):
+    if usage := _flag_usage(command, meant):
         return f"; write {usage}"
     if flag.startswith("--"):
         return _spelling_hint(flag, [known for known in usages if known.startswith("--")])
-    by_tool = {tool: _usage_in(command, equivalent) for tool, equivalent in _AMBIGUOUS.get(flag, {}).items()}
+    by_tool = {
+        tool: _flag_usage(command, equivalent) for tool, equivalent in _AMBIGUOUS_SHORT_FLAGS.get(flag, {}).items()
+    }
     return "".join(f"; for {tool}'s {flag}, write {usage}" for tool, usage in by_tool.items() if usage)
 
 
-def _our_spelling(flag: str, arguments: Collection[str]) -> str:
+def _translate_foreign_flag(flag: str, arguments: Collection[str]) -> str:
     """Translate another tool's flag to ycsbpy's flag or property; return an empty string if there is none.
 
     The result depends on the scenario and the database named in ``arguments``.
     """
     workloads = {PurePath(word.removeprefix("-P").removeprefix("--property-file=")).stem for word in arguments}
-    of_scenario = [flags for scenario, flags in _FLAGS_BY_SCENARIO.items() if scenario in workloads]
-    for flags in (*of_scenario, _FLAGS):
+    of_scenario = [flags for scenario, flags in _FLAG_SYNONYMS_BY_SCENARIO.items() if scenario in workloads]
+    for flags in (*of_scenario, _FLAG_SYNONYMS):
         for equivalent, others in flags.items():
             if flag.replace("_", "-") in others.split():
                 return equivalent
-    if _OF_CONNECTION.fullmatch(flag):
-        return _URL
-    if _OF_OLTP.fullmatch(parameter := flag.lstrip("-").replace("-", "_")):
+    if _CONNECTION_FLAG_PATTERN.fullmatch(flag):
+        return _SUGGEST_URL
+    if _OLTP_PARAMETER_PATTERN.fullmatch(parameter := flag.lstrip("-").replace("-", "_")):
         return f"-p {parameter}=… with -P oltp"
     entry = PROPERTY_TABLE.get(meant_property(flag.lstrip("-"), PROPERTY_TABLE))
     is_other_database = any(_is_database(word) and not word.startswith("tikv") for word in arguments)
@@ -153,11 +155,11 @@ def _our_spelling(flag: str, arguments: Collection[str]) -> str:
     return entry.flag or f"-p {entry.name}=…"
 
 
-def _usage_in(command: click.Command, equivalent: str) -> str:
+def _flag_usage(command: click.Command, equivalent: str) -> str:
     """Return the usage text of a flag or property for a command, or an empty string if the command lacks the flag."""
     if command.name == "capacity":
-        equivalent = _IN_CAPACITY.get(equivalent.partition("=")[0], equivalent)
-    usages = _usages(command)
+        equivalent = _CAPACITY_FLAG_REPLACEMENTS.get(equivalent.partition("=")[0], equivalent)
+    usages = _usage_by_flag(command)
     if equivalent.partition(" ")[0] not in usages:
         return ""
     return usages.get(equivalent, equivalent)
@@ -169,7 +171,7 @@ def _connection_hint(usages: Collection[str]) -> str:
     return "; write --pd HOST:PORT" if "--pd" in usages else ""
 
 
-def _space_hint(context: click.Context) -> str:
+def _stray_space_hint(context: click.Context) -> str:
     """Return a hint if a ``NAME=VALUE`` pair was typed with a space, as in ``-p recordcount 100``."""
     for option in context.command.params:
         values = context.params.get(option.name or "")
@@ -188,7 +190,7 @@ def _argument_hint(word: str) -> str:
     return ""
 
 
-def _usages(command: click.Command) -> dict[str, str]:
+def _usage_by_flag(command: click.Command) -> dict[str, str]:
     """Map each visible flag of a command to its usage text, such as ``--target OPS``."""
     options = (one for one in command.params if isinstance(one, click.Option) and not one.hidden)
     return {flag: f"{flag} {option.metavar or ''}".strip() for option in options for flag in option.opts}
@@ -205,13 +207,13 @@ def _is_database(word: str) -> bool:
 def _spelling_hint(word: str, known: Collection[str]) -> str:
     """Return a "did you mean" hint for an abbreviation or a typo. Leading dashes are ignored."""
     names, name = {each.lstrip("-"): each for each in known}, word.lstrip("-")
-    meant = [each for each in names if (len(name) > 2 and each.startswith(name)) or _is_slip(name, each)]
+    meant = [each for each in names if (len(name) > 2 and each.startswith(name)) or _is_typo(name, each)]
     if len(meant) != 1:
         meant = difflib.get_close_matches(name, names, n=1, cutoff=_MIN_SIMILARITY)
     return f'; did you mean "{names[meant[0]]}"?' if meant else ""
 
 
-def _is_slip(word: str, known: str) -> bool:
+def _is_typo(word: str, known: str) -> bool:
     """Return whether ``word`` is ``known`` with reordered letters or one wrong letter.
 
     difflib's similarity ratio misses these typos in short words.

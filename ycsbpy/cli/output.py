@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 import click
 
-from ycsbpy.cli.echo import ShownError
+from ycsbpy.cli.echo import CliError
 from ycsbpy.errors import RunError
 from ycsbpy.report.writing_thread import WritingThread
 
@@ -23,45 +23,47 @@ if TYPE_CHECKING:
 
     from typing_extensions import Buffer
 
-    OnLoss = Callable[[OSError], object]
+    WriteErrorHandler = Callable[[OSError], object]
 
-__all__ = ["Output", "install", "output_may_be_lost"]
+__all__ = ["GuardedOutput", "install_stream_guards", "tolerate_output_errors"]
 
 MAX_QUEUED_WRITES = 10_000
 """The maximum number of writes queued for a slow reader. Beyond this, the oldest are dropped."""
 
 
-class Output(BufferedWriter):
+class GuardedOutput(BufferedWriter):
     """A binary buffer for standard output or standard error that handles write errors.
 
-    After a failed write, further output is discarded and the command ends with a one-line error. If ``on_loss`` is set,
+    After a failed write, further output is discarded and the command ends with a one-line error. If ``on_write_error`` is set,
     it is called instead, and the command continues.
     """
 
-    on_loss: OnLoss | None = None
-    waiting: _Waiting | None = None
+    on_write_error: WriteErrorHandler | None = None
+    background_writer: _BackgroundWriter | None = None
     """The background writer thread, or None to write directly."""
 
     def write(self, data: Buffer) -> int:
         """Write the data, or queue it if a background writer is active."""
-        if self.waiting is not None:
-            self.waiting.put(bytes(data))
+        if self.background_writer is not None:
+            self.background_writer.put(bytes(data))
             return memoryview(data).nbytes
         try:
             return super().write(data)
         except OSError as error:
-            self._lost(error)
+            self._handle_write_error(error)
             return memoryview(data).nbytes
 
     def flush(self) -> None:
         """Flush the buffer, and handle a closed pipe or an error from the background writer."""
         try:
-            if self.waiting is not None and (problem := self.waiting.problem or _lost_reader(self)):
-                self.waiting = None
+            if self.background_writer is not None and (
+                problem := self.background_writer.problem or _detect_broken_pipe(self)
+            ):
+                self.background_writer = None
                 raise problem
             super().flush()
         except OSError as error:
-            self._lost(error)
+            self._handle_write_error(error)
 
     def discard(self) -> None:
         """Redirect further output to the null device."""
@@ -69,40 +71,40 @@ class Output(BufferedWriter):
         os.dup2(nowhere, self.fileno())
         os.close(nowhere)
 
-    def _lost(self, error: OSError) -> None:
+    def _handle_write_error(self, error: OSError) -> None:
         self.discard()
         super().flush()  # discard the data that could not be written
-        if self.on_loss is not None:
-            self.on_loss(error)
+        if self.on_write_error is not None:
+            self.on_write_error(error)
         elif error.errno == errno.EPIPE:  # click then ends the command silently, like other tools
             raise error
         else:
-            raise ShownError(RunError(f"the output cannot be written: {error.strerror}")) from error
+            raise CliError(RunError(f"the output cannot be written: {error.strerror}")) from error
 
 
-class _Waiting(WritingThread):
+class _BackgroundWriter(WritingThread):
     """A thread that writes queued output. If the reader falls too far behind, the oldest entries are dropped."""
 
-    def __init__(self, output: Output) -> None:
+    def __init__(self, output: GuardedOutput) -> None:
         self.dropped = False
-        self._texts = SimpleQueue[bytes | None]()
-        super().__init__(iter(self._texts.get, None), output.raw)
+        self._queue = SimpleQueue[bytes | None]()
+        super().__init__(iter(self._queue.get, None), output.raw)
 
     def put(self, text: bytes) -> None:
         """Queue data for writing, without blocking."""
-        if self._texts.qsize() >= MAX_QUEUED_WRITES:
+        if self._queue.qsize() >= MAX_QUEUED_WRITES:
             self.dropped = True
             with suppress(Empty):
-                self._texts.get_nowait()
-        self._texts.put(text)
+                self._queue.get_nowait()
+        self._queue.put(text)
 
     def finish(self) -> bool:
         """Wait for the queue to drain, and return whether everything was written."""
-        self._texts.put(None)
+        self._queue.put(None)
         return super().finish()
 
 
-def _lost_reader(output: Output) -> OSError | None:
+def _detect_broken_pipe(output: GuardedOutput) -> OSError | None:
     """Return a ``BrokenPipeError`` if the output is a pipe whose reader has closed it.
 
     Polling needs no write, so this also works when the only output is raw latencies, which another thread writes.
@@ -113,14 +115,14 @@ def _lost_reader(output: Output) -> OSError | None:
     return BrokenPipeError(errno.EPIPE, os.strerror(errno.EPIPE)) if is_lost else None
 
 
-def install() -> None:
+def install_stream_guards() -> None:
     """Wrap standard output and standard error to handle write errors. Failed writes to standard error are ignored."""
-    _open_what_is_closed()
+    _reopen_closed_streams()
     if sys.stdin is None:  # it was closed when Python started
         sys.stdin = Path(os.devnull).open(encoding="utf-8")  # noqa: SIM115  it stays open
-    sys.stdout, sys.stderr = _made(sys.stdout), _made(sys.stderr)
-    if isinstance(sys.stderr.buffer, Output):
-        sys.stderr.buffer.on_loss = _ignore
+    sys.stdout, sys.stderr = _wrap_stream(sys.stdout), _wrap_stream(sys.stderr)
+    if isinstance(sys.stderr.buffer, GuardedOutput):
+        sys.stderr.buffer.on_loss = _ignore_error
     sys.excepthook = _show_traceback
 
 
@@ -133,7 +135,7 @@ def _show_traceback(_kind: object, error: BaseException, _traceback: object) -> 
     sys.stderr.write(safe_text("".join(traceback.format_exception(error))))
 
 
-def _open_what_is_closed() -> None:
+def _reopen_closed_streams() -> None:
     """Reopen closed standard streams (``>&-``) on the null device, so that no socket gets their file descriptors."""
     for number in range(3):
         try:
@@ -142,7 +144,7 @@ def _open_what_is_closed() -> None:
             os.open(os.devnull, os.O_RDWR)  # uses the lowest free number
 
 
-def _made(stream: TextIO | None) -> TextIO:
+def _wrap_stream(stream: TextIO | None) -> TextIO:
     if stream is None:  # it was closed when Python started
         return Path(os.devnull).open("w", encoding="utf-8")
     if not isinstance(stream, TextIOWrapper):
@@ -150,58 +152,58 @@ def _made(stream: TextIO | None) -> TextIO:
     raw: Any = getattr(stream.buffer, "raw", stream.buffer)  # python -u has no buffer
     can_fail = stream.errors == "strict" or (stream.errors == "surrogateescape" and stream.encoding != "utf-8")
     errors = "replace" if can_fail else stream.errors  # an encoding error must not lose the result
-    return TextIOWrapper(Output(raw), stream.encoding, errors, line_buffering=stream.line_buffering)
+    return TextIOWrapper(GuardedOutput(raw), stream.encoding, errors, line_buffering=stream.line_buffering)
 
 
-def _ignore(_error: OSError) -> None: ...
+def _ignore_error(_error: OSError) -> None: ...
 
 
 @contextmanager
-def output_may_be_lost(on_loss: OnLoss) -> Iterator[None]:
-    """Call ``on_loss`` instead of failing if standard output breaks inside the block.
+def tolerate_output_errors(on_write_error: WriteErrorHandler) -> Iterator[None]:
+    """Call ``on_write_error`` instead of failing if standard output breaks inside the block.
 
     Background threads write the output, so a full pipe or a paused terminal does not block the caller. Leaving the
     block waits until everything is written, or until Ctrl-C.
     """
     stdout, stderr = (getattr(stream, "buffer", None) for stream in (sys.stdout, sys.stderr))
-    if not isinstance(stdout, Output) or not isinstance(stderr, Output):
+    if not isinstance(stdout, GuardedOutput) or not isinstance(stderr, GuardedOutput):
         yield
         return
-    stdout.on_loss = on_loss
+    stdout.on_write_error = on_write_error
     try:
         if os.path.sameopenfile(stdout.fileno(), stderr.fileno()):
-            with _on_a_thread(stdout, stderr):  # a single thread keeps the lines in order
+            with _write_in_background(stdout, stderr):  # a single thread keeps the lines in order
                 yield
         else:
-            with _on_a_thread(stderr), _on_a_thread(stdout):
+            with _write_in_background(stderr), _write_in_background(stdout):
                 yield
     finally:
-        stdout.on_loss = None
+        stdout.on_write_error = None
 
 
 @contextmanager
-def _on_a_thread(*outputs: Output) -> Iterator[None]:
+def _write_in_background(*outputs: GuardedOutput) -> Iterator[None]:
     """Route writes through one background thread inside the block. All ``outputs`` must refer to the same file."""
-    waiting, complete = _Waiting(outputs[0]), False
+    writer, complete = _BackgroundWriter(outputs[0]), False
     for output in outputs:
-        output.waiting = waiting
+        output.background_writer = writer
     try:
         yield
     except (KeyboardInterrupt, GeneratorExit):  # Ctrl-C at the very end of the block arrives as GeneratorExit
-        waiting.give_up()
+        writer.give_up()
         raise
     finally:
         try:
-            complete = waiting.finish()
+            complete = writer.finish()
         except KeyboardInterrupt:
-            waiting.give_up()
-            complete = waiting.finish()  # a paused terminal shows the rest after Ctrl-C
+            writer.give_up()
+            complete = writer.finish()  # a paused terminal shows the rest after Ctrl-C
             raise
         finally:
             for output in outputs:
                 output.flush()  # reports any write error
-                output.waiting = None
+                output.background_writer = None
                 if not complete:
                     output.discard()
-        if waiting.dropped:
+        if writer.dropped:
             click.echo("warning: some lines are missing, because nobody read the output for a long time", err=True)

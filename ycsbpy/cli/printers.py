@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.echo import fitted
+from ycsbpy.cli.echo import wrap_for_terminal
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import Latency
@@ -37,13 +37,13 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.live import LiveLine
 
-__all__ = ["ForPeople", "ForPrograms", "Printer", "printer_for"]
+__all__ = ["HumanReadablePrinter", "MachineReadablePrinter", "ResultPrinter", "printer_for"]
 
-_WARNING = "warning: "
-_LINES_IN_SIGHT = 20
+_WARNING_PREFIX = "warning: "
+_VISIBLE_LINES = 20
 
 
-def printer_for(job: Job, line: LiveLine | None, *, verbose: bool, summary: bool = False) -> Printer:
+def printer_for(job: Job, line: LiveLine | None, *, verbose: bool, summary: bool = False) -> ResultPrinter:
     """Create the result printer for a job.
 
     The output is human-readable with ``summary``, or on a terminal if no other format is set. Raises ``UsageError`` if
@@ -52,7 +52,7 @@ def printer_for(job: Job, line: LiveLine | None, *, verbose: bool, summary: bool
     form_given = _has_explicit_format(job)
     if summary and form_given:
         raise UsageError("--summary: another format is set for standard output; leave one of them out")
-    kind = ForPeople if summary or (sys.stdout.isatty() and not form_given) else ForPrograms
+    kind = HumanReadablePrinter if summary or (sys.stdout.isatty() and not form_given) else MachineReadablePrinter
     return kind(job, line, verbose=verbose)
 
 
@@ -60,21 +60,21 @@ def _has_explicit_format(job: Job) -> bool:
     return job.config.was_set("outputstyle") or job.outputs.stdout_is_data or not job.outputs.summary
 
 
-class Printer(ABC):
+class ResultPrinter(ABC):
     """The base class of result printers. It handles the live status line and messages on standard error."""
 
     shows_problems = False
-    """Whether ``result`` shows why the command failed. Otherwise the command must raise an error."""
+    """Whether ``print_result`` shows why the command failed. Otherwise the command must raise an error."""
 
     def __init__(self, job: Job, line: LiveLine | None, *, verbose: bool) -> None:
         self._job = job
-        self._line = line
+        self._live_line = line
         self._verbose = verbose
         self._printed_messages: set[str] = set()
-        self._about_clients: Problem | None = None
+        self._few_clients_warning: Problem | None = None
         """The warning about too few clients, if one was printed during the run."""
 
-    def follow(self, job: Job) -> None:
+    def set_job(self, job: Job) -> None:
         """Replace the job with the version whose properties were completed from the table's manifest."""
         self._job = job
 
@@ -83,60 +83,63 @@ class Printer(ABC):
         """Print the metrics of one reporting interval."""
 
     @abstractmethod
-    def result(self, document: Document) -> None:
+    def print_result(self, document: Document) -> None:
         """Print the final result."""
 
-    def spoiled_result(self, document: Document) -> None:  # noqa: B027  people need nothing
+    def print_invalid_result(self, document: Document) -> None:  # noqa: B027  people need nothing
         """Handle a result that a script error has invalidated. By default, print nothing."""
 
     def notify(self, text: str) -> None:
         """Print a message to standard error."""
         text = safe_text(text)
-        self._printed_messages.add(text.removeprefix(_WARNING))
-        if self._line is not None:
-            self._line.print(fitted(text, sys.stderr), whole=True)
+        self._printed_messages.add(text.removeprefix(_WARNING_PREFIX))
+        if self._live_line is not None:
+            self._live_line.print(wrap_for_terminal(text, sys.stderr), whole=True)
         else:
-            click.echo(fitted(text, sys.stderr), err=True)
+            click.echo(wrap_for_terminal(text, sys.stderr), err=True)
 
     def progress(self, progress: Progress) -> None:
         """Update the live status line."""
         click.echo(nl=False)  # flush standard output, which ends the run if nobody can read it any more
-        if self._line is not None:
-            self._line.progress(progress)
+        if self._live_line is not None:
+            self._live_line.progress(progress)
 
     def problem(self, problem: Problem) -> None:
         """Print a problem as soon as it occurs."""
         if problem.kind in (Kind.TOO_FEW_CLIENTS, Kind.FEW_CLIENTS):
-            if self._about_clients is not None:  # the warm-up and each worker report this separately
+            if self._few_clients_warning is not None:  # the warm-up and each worker report this separately
                 return
-            self._about_clients = problem
-        self.notify(f"{_WARNING}{problem}")
+            self._few_clients_warning = problem
+        self.notify(f"{_WARNING_PREFIX}{problem}")
 
-    def warnings(self, document: Document) -> None:
+    def print_warnings(self, document: Document) -> None:
         """Print the remaining warnings, except the problem that the command itself reports as its error."""
         problems = document.headlines[1:] if document.exit_code else document.headlines
-        for text in (*(str(self._final(problem, document)) for problem in problems), *other_warnings(document)):
+        for text in (
+            *(str(self._reword_after_warning(problem, document)) for problem in problems),
+            *other_warnings(document),
+        ):
             if text not in self._printed_messages:
-                self.notify(f"{_WARNING}{text}")
+                self.notify(f"{_WARNING_PREFIX}{text}")
 
-    def _final(self, problem: Problem, document: Document) -> Problem:
+    def _reword_after_warning(self, problem: Problem, document: Document) -> Problem:
         """Reword a missed-target problem so that it does not repeat or contradict an earlier too-few-clients
         warning."""
-        if self._about_clients is None or not self._is_in_sight(self._about_clients):
+        if self._few_clients_warning is None or not self._is_on_screen(self._few_clients_warning):
             return problem
         for phase in document.phases:
             if problem.kind == Kind.TARGET_MISSED and problem in phase.problems:
                 return after_early_warning(problem, phase)
         return problem
 
-    def _is_in_sight(self, warning: object) -> bool:
+    def _is_on_screen(self, warning: object) -> bool:
         """Return whether the warning was already printed during the run."""
         return safe_text(str(warning)) in self._printed_messages
 
-    def _out(self, text: str) -> None:
+    def _print_stdout(self, text: str) -> None:
         """Print to standard output, above the live line if both are on the terminal."""
-        if self._line is not None and sys.stdout.isatty():
-            self._line.print(text, whole=True)
+        if self._live_line is not None and sys.stdout.isatty():
+            self._live_line.print(text, whole=True)
         else:
             click.echo(text)
 
@@ -147,35 +150,37 @@ class Printer(ABC):
         return glance.line(interval.end_ns / NS_PER_SECOND) + target
 
 
-class ForPeople(Printer):
+class HumanReadablePrinter(ResultPrinter):
     """Prints human-readable results for a terminal."""
 
     shows_problems = True
 
     def __init__(self, job: Job, line: LiveLine | None, *, verbose: bool) -> None:
         super().__init__(job, line, verbose=verbose)
-        self._lines_since: dict[str, int] = {}
+        self._lines_since_message: dict[str, int] = {}
         """The number of interval lines printed since each message."""
 
     def interval(self, interval: Interval) -> None:
-        self._out(self._format_interval(interval))
-        self._lines_since = {text: self._lines_since.get(text, 0) + 1 for text in self._printed_messages}
+        self._print_stdout(self._format_interval(interval))
+        self._lines_since_message = {
+            text: self._lines_since_message.get(text, 0) + 1 for text in self._printed_messages
+        }
 
-    def _is_in_sight(self, warning: object) -> bool:
+    def _is_on_screen(self, warning: object) -> bool:
         """Return whether the warning was printed during the run and has not scrolled off the screen."""
         text = safe_text(str(warning))
-        return text in self._printed_messages and self._lines_since.get(text, 0) < _LINES_IN_SIGHT
+        return text in self._printed_messages and self._lines_since_message.get(text, 0) < _VISIBLE_LINES
 
-    def result(self, document: Document) -> None:
+    def print_result(self, document: Document) -> None:
         from ycsbpy.report.screen import Result, notices, show
 
         if self._verbose:
             properties = properties_lines(self._job.shown_properties(all_of_them=True))
             click.echo("\n".join(properties))
-        problems = [one for one in document.headlines if one.exit_code or not self._is_in_sight(one)]
+        problems = [one for one in document.headlines if one.exit_code or not self._is_on_screen(one)]
         known = set(map(safe_text, self._job.warnings))
-        warnings = [text for text in other_warnings(document) if text not in known and not self._is_in_sight(text)]
-        problems = [self._final(one, document) for one in problems]
+        warnings = [text for text in other_warnings(document) if text not in known and not self._is_on_screen(text)]
+        problems = [self._reword_after_warning(one, document) for one in problems]
         if document.capacity is not None:
             show(notices(problems, warnings))
             click.echo("\n" * bool(problems) + "\n".join(search_lines(document)))
@@ -187,7 +192,7 @@ class ForPeople(Printer):
             show(notices(problems, warnings))
 
 
-class ForPrograms(Printer):
+class MachineReadablePrinter(ResultPrinter):
     """Prints machine-readable results to standard output, and messages to standard error.
 
     The default format is go-ycsb's. Nothing is printed before the first result, so that an invalid address produces
@@ -198,41 +203,41 @@ class ForPrograms(Printer):
         super().__init__(job, line, verbose=verbose)
         width = shutil.get_terminal_size().columns if sys.stdout.isatty() else None
         self._outputs = replace(job.outputs, width=width)
-        self._begun = False
+        self._header_printed = False
 
-    def _begin(self) -> None:
-        if not self._begun:
-            self._begun = True
+    def _print_header_once(self) -> None:
+        if not self._header_printed:
+            self._header_printed = True
             self._echo(properties_lines(self._job.shown_properties(all_of_them=self._verbose)))
 
     def progress(self, progress: Progress) -> None:
         # A script error may end the run before its first result.
         if not any(error.is_mistake for error in progress.error_counts):
-            self._begin()
+            self._print_header_once()
         super().progress(progress)
 
-    def spoiled_result(self, document: Document) -> None:
+    def print_invalid_result(self, document: Document) -> None:
         """Print the metrics despite a script error, if a format was requested or the run finished with some
         successes."""
         has_metrics = document.command == "run" and any(
             phase.accounting.ok and phase.stopped_by != MISTAKE for phase in document.phases
         )
         if has_metrics or _has_explicit_format(self._job):
-            self._begin()
+            self._print_header_once()
             for phase in document.phases:
                 self._print_metrics(phase)
 
     def interval(self, interval: Interval) -> None:
         outputs, show = self._outputs, self._job.settings.shown_latency
-        self._begin()
+        self._print_header_once()
         if outputs.exporter == "none" and outputs.summary:  # other formats have no interval lines
-            self._out("\n".join(interval_lines(interval, show, outputs)))
-        if self._line is None:
+            self._print_stdout("\n".join(interval_lines(interval, show, outputs)))
+        if self._live_line is None:
             self.notify(self._format_interval(interval))
 
-    def result(self, document: Document) -> None:
+    def print_result(self, document: Document) -> None:
         show = self._job.settings.shown_latency
-        self._begin()
+        self._print_header_once()
         if document.capacity is not None:
             self._echo(search_lines(document))
             return
@@ -241,10 +246,10 @@ class ForPrograms(Printer):
             for line in stage_lines(phase, service=show is Latency.OP):
                 click.echo(line, err=True)
             for title, text in [*details(phase, show), *document_details(document)]:
-                click.echo(fitted(f"{title}: {text}", sys.stderr), err=True)
+                click.echo(wrap_for_terminal(f"{title}: {text}", sys.stderr), err=True)
             for index, (title, text) in enumerate(why_lines(phase)):
                 label = f"{title}:" if index == 0 else ""
-                click.echo(fitted(f"{label:{len(title) + 1}} {text}", sys.stderr), err=True)
+                click.echo(wrap_for_terminal(f"{label:{len(title) + 1}} {text}", sys.stderr), err=True)
 
     def _print_metrics(self, phase: Summary) -> None:
         self._echo(headlines(phase))

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.echo import fitted, notify
+from ycsbpy.cli.echo import notify, wrap_for_terminal
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.report.live import format_progress, live_line
 from ycsbpy.wording import counted
@@ -27,34 +27,34 @@ if TYPE_CHECKING:
     from ycsbpy.observe.health import Verdict
     from ycsbpy.report.live import LiveLine
 
-__all__ = ["ProgressLine", "Seldom", "loading"]
+__all__ = ["MessageThrottle", "ProgressLine", "progress_observer"]
 
-EVERY_S = 10.0
+MESSAGE_INTERVAL_S = 10.0
 
 
-class Seldom:
-    """Limits messages to one every ``EVERY_S`` seconds."""
+class MessageThrottle:
+    """Limits messages to one every ``MESSAGE_INTERVAL_S`` seconds."""
 
     def __init__(self, now: Callable[[], float] = time.monotonic) -> None:
         self._now = now
-        self._next = now() + EVERY_S
+        self._next_due = now() + MESSAGE_INTERVAL_S
 
     def due(self) -> bool:
         """Return whether the next message is due, and if so restart the interval."""
         now = self._now()
-        if now < self._next:
+        if now < self._next_due:
             return False
-        self._next = now + EVERY_S
+        self._next_due = now + MESSAGE_INTERVAL_S
         return True
 
 
 class ProgressLine:
     """A status line that shows the first remaining problem while a cluster check is retried."""
 
-    def __init__(self, seldom: Seldom | None = None) -> None:
-        self._terminal = sys.stderr.isatty()
-        self._seldom = seldom or Seldom()
-        self._begun = time.monotonic()
+    def __init__(self, throttle: MessageThrottle | None = None) -> None:
+        self._is_terminal = sys.stderr.isatty()
+        self._throttle = throttle or MessageThrottle()
+        self._started_at = time.monotonic()
 
     def show(self, regions: int, operators: int, verdict: Verdict) -> None:
         """Show the Region and operator counts and the first remaining problem."""
@@ -62,39 +62,39 @@ class ProgressLine:
         self.show_text(f"{counted(regions, 'Region')}, {counted(operators, 'operator')}: {first}")
 
     def show_text(self, text: str) -> None:
-        if self._terminal:
+        if self._is_terminal:
             width = shutil.get_terminal_size().columns - 1  # a wrapped line could not be updated in place
-            waited = time.monotonic() - self._begun
+            waited = time.monotonic() - self._started_at
             click.echo(f"\r\x1b[K{f'{waited:.0f} s  {text}'[:width]}", nl=False, err=True)
-        elif self._seldom.due():
+        elif self._throttle.due():
             click.echo(f"waiting: {text}", err=True)
 
     def clear(self) -> None:
         """Erase the progress line from the terminal."""
-        if self._terminal:
+        if self._is_terminal:
             click.echo("\r\x1b[K", nl=False, err=True)
 
 
 @contextmanager
-def loading() -> Iterator[Observer]:
+def progress_observer() -> Iterator[Observer]:
     """Yield an observer that shows the progress of a load or run."""
     live = live_line()
     if live is None:
-        yield Lines()
+        yield LogProgressObserver()
         return
     with live:
-        yield _Live(live)
+        yield _LiveProgressObserver(live)
 
 
-class Lines(NullObserver):
+class LogProgressObserver(NullObserver):
     """Prints progress as separate lines."""
 
-    def __init__(self, seldom: Seldom | None = None) -> None:
-        self._seldom = seldom or Seldom()
+    def __init__(self, throttle: MessageThrottle | None = None) -> None:
+        self._throttle = throttle or MessageThrottle()
 
     def progress(self, progress: Progress) -> None:
         """Print the progress if the next message is due."""
-        if self._seldom.due():
+        if self._throttle.due():
             click.echo(f"{progress.phase.name.lower()}: {format_progress(progress)}", err=True)
 
     def problem(self, problem: Problem) -> None:
@@ -102,7 +102,7 @@ class Lines(NullObserver):
         notify(f"warning: {problem}")
 
 
-class _Live(NullObserver):
+class _LiveProgressObserver(NullObserver):
     """Shows a job's progress on the terminal's live status line."""
 
     def __init__(self, line: LiveLine) -> None:
@@ -113,4 +113,4 @@ class _Live(NullObserver):
 
     def problem(self, problem: Problem) -> None:
         """Print the problem as a warning above the live status line."""
-        self._line.print(fitted(f"warning: {problem}", sys.stderr), whole=True)
+        self._line.print(wrap_for_terminal(f"warning: {problem}", sys.stderr), whole=True)

@@ -12,26 +12,26 @@ from typing import NamedTuple
 
 from ycsbpy.version import __version__
 
-__all__ = ["NATIVE", "NativeModule", "native_modules", "version_lines"]
+__all__ = ["NATIVE_MODULE_NAMES", "NativeModule", "native_modules", "version_lines"]
 
-NATIVE = ("workload", "recording", "engine", "calls", "channels", "nullstore")
+NATIVE_MODULE_NAMES = ("workload", "recording", "engine", "calls", "channels", "nullstore")
 
-_GCC = re.compile(rb"GCC: \([^)\0]{1,80}\) ([0-9.]+)")
-_CLANG = re.compile(rb"clang version [0-9.]+")
+_GCC_VERSION_PATTERN = re.compile(rb"GCC: \([^)\0]{1,80}\) ([0-9.]+)")
+_CLANG_VERSION_PATTERN = re.compile(rb"clang version [0-9.]+")
 """Matches clang's version string. The literal prefix makes searching a large file many times faster."""
-_FOLDER = Path(__file__).resolve().parents[1] / "_native"
+_NATIVE_FOLDER = Path(__file__).resolve().parents[1] / "_native"
 
 
 class NativeModule(NamedTuple):
     """The build status of a compiled extension module.
 
-    ``compiler`` is read from the binary (empty if stripped). ``why`` is the reason if the module is missing.
+    ``compiler`` is read from the binary (empty if stripped). ``missing_reason`` is the reason if the module is missing.
     """
 
     name: str
     built: bool
     compiler: str = ""
-    why: str = ""
+    missing_reason: str = ""
 
 
 def version_lines() -> list[str]:
@@ -47,32 +47,34 @@ def version_lines() -> list[str]:
         f"platform  {platform.system()} {platform.machine()}, {_c_library()}",
         f"native    {', '.join(built) or 'nothing'}{by}",
     ]
-    return lines + [f"not built {module.name}: {module.why}" for module in modules if not module.built]
+    return lines + [f"not built {module.name}: {module.missing_reason}" for module in modules if not module.built]
 
 
-def native_modules(folder: Path = _FOLDER) -> list[NativeModule]:
+def native_modules(folder: Path = _NATIVE_FOLDER) -> list[NativeModule]:
     """Return the build status of every native module."""
-    return [_native_module(name, folder) for name in NATIVE]
+    return [_native_module(name, folder) for name in NATIVE_MODULE_NAMES]
 
 
 def _native_module(name: str, folder: Path) -> NativeModule:
     for suffix in EXTENSION_SUFFIXES:
         file = folder / f"{name}{suffix}"
         if file.is_file():
-            return NativeModule(name, built=True, compiler=_compiler(file))
+            return NativeModule(name, built=True, compiler=_detect_compiler(file))
     others = sorted(file.name.split(".")[1] for file in folder.glob(f"{name}.*.so"))
     reason = f"only for {', '.join(others)}, not " if others else "not built "
-    return NativeModule(name, built=False, why=f"{reason}for {sys.implementation.cache_tag}; reinstall ycsbpy")
+    return NativeModule(
+        name, built=False, missing_reason=f"{reason}for {sys.implementation.cache_tag}; reinstall ycsbpy"
+    )
 
 
-def _compiler(file: Path) -> str:
+def _detect_compiler(file: Path) -> str:
     try:
         content = file.read_bytes()
     except OSError:
         return ""
-    if gcc := _GCC.search(content):
+    if gcc := _GCC_VERSION_PATTERN.search(content):
         return f"GCC {gcc[1].decode()}"
-    if clang := _CLANG.search(content):
+    if clang := _CLANG_VERSION_PATTERN.search(content):
         is_of_apple = content.endswith(b"Apple ", 0, clang.start())
         return f"Apple {clang[0].decode()}" if is_of_apple else clang[0].decode()
     return ""

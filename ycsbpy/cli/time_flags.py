@@ -7,10 +7,10 @@ from typing import Any
 
 import click
 
-__all__ = ["TimeRange"]
+__all__ = ["DurationRange"]
 
 
-class TimeRange(click.FloatRange):
+class DurationRange(click.FloatRange):
     """A click type for a bounded duration, such as ``30s`` or ``1m30s``.
 
     The result, the bounds and bare numbers are in multiples of ``unit`` seconds (60 for minutes).

@@ -6,7 +6,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ycsbpy.cli.columns import columns
+from ycsbpy.cli.columns import format_columns
 from ycsbpy.wording import clock, counted
 
 if TYPE_CHECKING:
@@ -17,26 +17,26 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import StoreFacts
     from ycsbpy.observe.timeline import Timeline
 
-__all__ = ["STORE_HEAD", "board", "sparkline", "store_lines", "store_rows"]
+__all__ = ["STORE_TABLE_HEADER", "format_store_table", "live_cluster_view", "sparkline", "store_table_rows"]
 
-STORE_HEAD = ("Store", "Address", "State", "Regions", "Leaders", "Size (MiB)", "Score")
-BOARD_HEAD = (*STORE_HEAD[:5], "MiB", *STORE_HEAD[6:])
+STORE_TABLE_HEADER = ("Store", "Address", "State", "Regions", "Leaders", "Size (MiB)", "Score")
+LIVE_VIEW_HEADER = (*STORE_TABLE_HEADER[:5], "MiB", *STORE_TABLE_HEADER[6:])
 TEXT_COLUMNS = {"Address", "State"}
 """Columns that do not contain numbers."""
 
-OVER_TIME, OVER_TIME_AT = "over time", 4
+SPARKLINE_TITLE, SPARKLINE_COLUMN = "over time", 4
 SPARKLINE_CHARS = " ▁▂▃▄▅▆▇█"
-SPARK_WIDTH = 40
-EVENTS_SHOWN = 6
+SPARKLINE_WIDTH = 40
+MAX_EVENTS_SHOWN = 6
 
 
-def board(timeline: Timeline, footer: str = "") -> RenderableType:
+def live_cluster_view(timeline: Timeline, footer: str = "") -> RenderableType:
     """Build the live cluster view of ``top`` and ``walk``, as wide as the terminal. ``footer`` is its last line."""
-    return _Board(timeline, footer)
+    return _LiveClusterView(timeline, footer)
 
 
 @dataclass(frozen=True, slots=True)
-class _Board:
+class _LiveClusterView:
     timeline: Timeline
     footer: str = ""
 
@@ -53,22 +53,22 @@ def _render_view(timeline: Timeline, footer: str, width: int) -> RenderableType:
     if not samples:
         return Text(footer or "PD has not responded yet")
     last = samples[-1]
-    rows = store_rows(last.stores)
-    spark_width = _spark_width(rows, width)
+    rows = store_table_rows(last.stores)
+    spark_width = _sparkline_width(rows, width)
     table = Table(box=None, pad_edge=False, header_style="bold")
-    for at, name in enumerate(BOARD_HEAD):
-        if at == OVER_TIME_AT and spark_width:
-            table.add_column(OVER_TIME, no_wrap=True)
+    for at, name in enumerate(LIVE_VIEW_HEADER):
+        if at == SPARKLINE_COLUMN and spark_width:
+            table.add_column(SPARKLINE_TITLE, no_wrap=True)
         table.add_column(name, justify="left" if name in TEXT_COLUMNS else "right", no_wrap=True)
-    highest = max((store.regions for sample in samples for store in sample.stores), default=0)
+    max_value = max((store.regions for sample in samples for store in sample.stores), default=0)
     for store, row in zip(last.stores, rows, strict=True):
         past = [
             (sample.at_s, next((other.regions for other in sample.stores if other.id == store.id), 0))
             for sample in samples
         ]
-        spark = [sparkline(past, highest, end_s=last.at_s, width=spark_width)] if spark_width else []
+        spark = [sparkline(past, max_value, end_s=last.at_s, width=spark_width)] if spark_width else []
         style = "" if store.up else "red" if store.state != "Tombstone" else "dim"
-        table.add_row(*row[:OVER_TIME_AT], *spark, *row[OVER_TIME_AT:], style=style)
+        table.add_row(*row[:SPARKLINE_COLUMN], *spark, *row[SPARKLINE_COLUMN:], style=style)
     up = sum(store.up for store in last.stores)
     replicas = sum(store.regions for store in last.stores)
     now = time.strftime("%H:%M:%S", time.localtime(timeline.started_at + last.at_s))
@@ -76,30 +76,39 @@ def _render_view(timeline: Timeline, footer: str, width: int) -> RenderableType:
         f"{counted(last.regions, 'Region')}  {counted(replicas, 'replica')}  "
         f"{counted(up, 'store')} Up  {counted(last.operators, 'operator')}  {now}"
     )
-    events = [Text(f"{clock(event.at_s):>8}  {event.text}") for event in timeline.events[-EVENTS_SHOWN:]]
+    events = [Text(f"{clock(event.at_s):>8}  {event.text}") for event in timeline.events[-MAX_EVENTS_SHOWN:]]
     return Group(Text(head, style="bold"), table, *events, *([Text(footer, style="dim")] if footer else []))
 
 
-def _spark_width(rows: Sequence[Sequence[str]], width: int) -> int:
+def _sparkline_width(rows: Sequence[Sequence[str]], width: int) -> int:
     """Return the width that the other columns leave for the sparkline, or 0 if it is too narrow."""
-    taken = sum(max(map(len, column)) for column in zip(BOARD_HEAD, *rows, strict=True)) + 2 * len(BOARD_HEAD)
-    return min(SPARK_WIDTH, width - taken) if width - taken >= len(OVER_TIME) else 0
+    taken = sum(max(map(len, column)) for column in zip(LIVE_VIEW_HEADER, *rows, strict=True)) + 2 * len(
+        LIVE_VIEW_HEADER
+    )
+    return min(SPARKLINE_WIDTH, width - taken) if width - taken >= len(SPARKLINE_TITLE) else 0
 
 
-def store_lines(stores: Iterable[StoreFacts]) -> list[str]:
+def format_store_table(stores: Iterable[StoreFacts]) -> list[str]:
     """Format the stores as a plain-text table."""
-    return columns(STORE_HEAD, store_rows(stores), underlined=False, numbers={*STORE_HEAD} - TEXT_COLUMNS)
+    return format_columns(
+        STORE_TABLE_HEADER,
+        store_table_rows(stores),
+        underlined=False,
+        numeric_columns={*STORE_TABLE_HEADER} - TEXT_COLUMNS,
+    )
 
 
-def store_rows(stores: Iterable[StoreFacts]) -> list[tuple[str, ...]]:
-    """Return one row of table cells per store, sorted by store id. The columns match ``STORE_HEAD``."""
+def store_table_rows(stores: Iterable[StoreFacts]) -> list[tuple[str, ...]]:
+    """Return one row of table cells per store, sorted by store id. The columns match ``STORE_TABLE_HEADER``."""
     return [
         (str(s.id), s.address, s.state, str(s.regions), str(s.leaders), str(s.size_mib), f"{s.score:.1f}")
         for s in sorted(stores, key=lambda store: store.id)
     ]
 
 
-def sparkline(points: Sequence[tuple[float, float]], highest: float, *, end_s: float, width: int = SPARK_WIDTH) -> str:
+def sparkline(
+    points: Sequence[tuple[float, float]], max_value: float, *, end_s: float, width: int = SPARKLINE_WIDTH
+) -> str:
     """Draw a sparkline from time 0 to ``end_s``. Each character shows the value at the end of its interval."""
     chars = []
     value, index = 0.0, 0
@@ -108,6 +117,6 @@ def sparkline(points: Sequence[tuple[float, float]], highest: float, *, end_s: f
         while index < len(points) and points[index][0] <= until:
             value = points[index][1]
             index += 1
-        level = 0 if value <= 0 or highest <= 0 else max(1, round(value / highest * (len(SPARKLINE_CHARS) - 1)))
+        level = 0 if value <= 0 or max_value <= 0 else max(1, round(value / max_value * (len(SPARKLINE_CHARS) - 1)))
         chars.append(SPARKLINE_CHARS[level])
     return "".join(chars)

@@ -9,12 +9,12 @@ import click
 
 from ycsbpy.errors import UsageError
 
-__all__ = ["user_file"]
+__all__ = ["find_user_properties"]
 
 FILE_NAME = "ycsbpy.properties"
 
 
-def user_file() -> Path | None:
+def find_user_properties() -> Path | None:
     """Return the file given by ``--config``, else the user's ``ycsbpy.properties`` if it exists.
 
     Raises ``UsageError`` if the file given by ``--config`` does not exist.

@@ -19,9 +19,9 @@ from ycsbpy.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["PREFIX", "RepeatableOption", "SharedOption", "name_variables", "placed", "variables"]
+__all__ = ["ENV_PREFIX", "RepeatableOption", "SharedOption", "assign_env_vars", "list_env_vars", "with_env_origin"]
 
-PREFIX = "YCSBPY"
+ENV_PREFIX = "YCSBPY"
 
 
 class SharedOption(click.Option):
@@ -52,7 +52,7 @@ class RepeatableOption(SharedOption):
         return tuple(value or ())  # click's own conversion would lose the ``Placed`` type
 
 
-def name_variables(command: click.Command, path: Sequence[str]) -> None:
+def assign_env_vars(command: click.Command, path: Sequence[str]) -> None:
     """Assign an environment variable name to each flag of a command and its subcommands.
 
     ``path`` is the command's full name, such as ``["verify", "data"]``.
@@ -60,21 +60,21 @@ def name_variables(command: click.Command, path: Sequence[str]) -> None:
     for option in command.params:
         if isinstance(option, click.Option) and (not option.hidden or option.callback):  # includes deprecated flags
             shared = isinstance(option, SharedOption)
-            option.envvar = "_".join([PREFIX, *([] if shared else map(_upper, path)), _flag(option)])
+            option.envvar = "_".join([ENV_PREFIX, *([] if shared else map(_to_env_name, path)), _env_suffix(option)])
             option.show_envvar = True
     if isinstance(command, click.Group):
         for name, below in command.commands.items():
-            name_variables(below, [*path, name])
+            assign_env_vars(below, [*path, name])
 
 
-def variables(command: click.Command) -> list[str]:
-    """Return the environment variable names of a command and its subcommands. Call ``name_variables`` first."""
+def list_env_vars(command: click.Command) -> list[str]:
+    """Return the environment variable names of a command and its subcommands. Call ``assign_env_vars`` first."""
     own = [str(option.envvar) for option in command.params if isinstance(option, click.Option) and option.envvar]
     below = list(command.commands.values()) if isinstance(command, click.Group) else []
-    return own + [name for subcommand in below for name in variables(subcommand)]
+    return own + [name for subcommand in below for name in list_env_vars(subcommand)]
 
 
-def placed(name: str, value: str) -> str:
+def with_env_origin(name: str, value: str) -> str:
     """Return a flag's value, marked with the name of its environment variable if it came from there."""
     ctx = click.get_current_context()
     if ctx.get_parameter_source(name) is not ParameterSource.ENVIRONMENT:
@@ -85,10 +85,10 @@ def placed(name: str, value: str) -> str:
     return Placed(value, variable)
 
 
-def _flag(option: click.Option) -> str:
+def _env_suffix(option: click.Option) -> str:
     longest = max(option.opts, key=len)
-    return _upper(longest.lstrip("-"))
+    return _to_env_name(longest.lstrip("-"))
 
 
-def _upper(name: str) -> str:
+def _to_env_name(name: str) -> str:
     return name.replace("-", "_").replace(".", "_").upper()

@@ -249,12 +249,12 @@ def running(tag: str = "") -> Home:
             raise ClusterError(f"playground {tag} is not running{what_is}")
         home.check_version()
         return home
-    there = homes()
-    alive = [home for home in there if home.alive()]
+    existing = homes()
+    alive = [home for home in existing if home.alive()]
     if not alive:
-        names = ", ".join(home.tag for home in there)
+        names = ", ".join(home.tag for home in existing)
         what_is = (
-            f"; data exist for {names} (see ycsbpy playground ps)" if there else "; ycsbpy playground -d starts one"
+            f"; data exist for {names} (see ycsbpy playground ps)" if existing else "; ycsbpy playground -d starts one"
         )
         raise ClusterError(f"no playground is running{what_is}")
     if len(alive) > 1:

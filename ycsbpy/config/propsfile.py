@@ -30,7 +30,7 @@ _LINE_END = re.compile(r"\r\n|\r|\n")
 _NAME_AND_VALUE = re.compile(r"((?>[^\\=: \t\f]|\\.?)*+)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
 _ESCAPE = re.compile(r"\\(?:u([0-9A-Fa-f]{4})|(u)|(.)|\Z)", re.DOTALL)
 _CONTROL = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
-_WRITTEN = {"\t": "\\t", "\n": "\\n", "\r": "\\r", "\f": "\\f", "\\": "\\\\"}
+_ESCAPE_BY_CHAR = {"\t": "\\t", "\n": "\\n", "\r": "\\r", "\f": "\\f", "\\": "\\\\"}
 
 
 class Entry(NamedTuple):
@@ -143,7 +143,7 @@ def _escaped_character(match: re.Match[str]) -> str:
 
 def _escape(text: str, *, name: bool = False) -> str:
     special = "=: #!" if name else ""
-    written = "".join(_WRITTEN.get(c) or (f"\\{c}" if c in special else c) for c in text)
+    written = "".join(_ESCAPE_BY_CHAR.get(c) or (f"\\{c}" if c in special else c) for c in text)
     if not name and written.startswith(" "):  # otherwise it would count as part of the separator
         written = "\\" + written
     return written

@@ -46,7 +46,7 @@ FULL = 0.8
 """The utilisation from which a thread or core counts as saturated, because queues then grow quickly."""
 _SMALL_LOAD = 1000
 """The record count of YCSB's sample workloads. Loads up to this size get no advice to add clients."""
-_MS = 1_000_000
+_NS_PER_MS = 1_000_000
 _MIB = 1 << 20
 _QUEUES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
 _STARVED = 0.6
@@ -157,7 +157,7 @@ def client_cpu(run: PhaseMetrics) -> Finding | None:
 def slow_timestamps(run: PhaseMetrics) -> Finding | None:
     """Detect slow timestamp requests. PD serves them from memory, so they should take no longer than a read."""
     time = run.time_in("timestamps")
-    if time.ns < 2 * _MS or time.fraction < 2 * NOTABLE or client_is_limit(run.summary):
+    if time.ns < 2 * _NS_PER_MS or time.fraction < 2 * NOTABLE or client_is_limit(run.summary):
         return None
     evidence = f"an operation waits {duration(time.ns)} for PD, {format_time_fraction(time)}"
     advice = "Check the CPU of PD's leader and the network to it"
@@ -418,7 +418,7 @@ def _is_full(run: PhaseMetrics, store: Store, pool: str) -> bool:
     if size and store.rate(f"cpu.{pool}") >= FULL * size:
         return _has_queue(run, size)
     # By Little's law, the waiting time per second is the mean length of the queue.
-    if store.rate(f"{pool}_queue.sum") < 2 * (size or 4) or store.mean_ns(f"{pool}_queue") < _MS:
+    if store.rate(f"{pool}_queue.sum") < 2 * (size or 4) or store.mean_ns(f"{pool}_queue") < _NS_PER_MS:
         return False
     waits_for_disk = pool == "read" and _disk_read_fraction(run, [store]) > 0.5
     return not waits_for_disk and not _on_full_host(run, store.id)
@@ -453,7 +453,12 @@ def _slowness(run: PhaseMetrics, store: int) -> float:
     may_be_full = _on_full_host(run, store) if run.hosts else run.in_flight >= 16 * len(run.served)
     factor = 4 if may_be_full else 2
     is_often = served.latencies is None or served.latencies.value_at_percentile(90) > factor * usual
-    if usual and served.requests >= 10 and served.mean_ns > max(factor * usual, usual + _MS) and (is_often or excess):
+    if (
+        usual
+        and served.requests >= 10
+        and served.mean_ns > max(factor * usual, usual + _NS_PER_MS)
+        and (is_often or excess)
+    ):
         excess = served.mean_ns - usual
     return run.share_of_time([store]) * excess / max(1.0, served.mean_ns)
 

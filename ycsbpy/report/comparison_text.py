@@ -39,7 +39,7 @@ def comparison_lines(comparison: Comparison) -> list[str]:
     rows = [head(comparison), *map(cells, comparison.rows + comparison.overall)]
     lines = [line for text in above for line in wrapped(text)]
     if comparison.rows:
-        lines += ["", *table_lines(rows, numbers=(1, 2, 3))]
+        lines += ["", *table_lines(rows, numeric_columns=(1, 2, 3))]
     if below:
         lines += ["", *(line for text in below for line in wrapped(text))]
     return lines

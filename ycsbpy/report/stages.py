@@ -33,4 +33,4 @@ def stage_rows(summary: Summary, *, service: bool = False) -> list[list[str]]:
 def stage_lines(summary: Summary, *, service: bool = False) -> list[str]:
     """Format the table of stages as text, followed by an empty line."""
     rows = stage_rows(summary, service=service)
-    return [*table_lines(rows, numbers=range(1, len(rows[0]))), ""] if rows else []
+    return [*table_lines(rows, numeric_columns=range(1, len(rows[0]))), ""] if rows else []

@@ -174,11 +174,13 @@ class SweepResult:
         texts += [f"note: {note}" for note in self.notes]
         parts = [[line for text in texts for line in wrapped(text)]]
         if changes := self._changes:
-            parts.append([*wrapped(change_title(changes)), *table_lines(change_table(changes), numbers=(1, 2, 3))])
+            parts.append(
+                [*wrapped(change_title(changes)), *table_lines(change_table(changes), numeric_columns=(1, 2, 3))]
+            )
             parts.append(wrapped(_limits_text(self.rows)))
         else:
             rows = [[*row[:-1], printable(row[-1], 30)] for row in self.table()]
-            parts += [table_lines(cells, numbers=range(1, 6)) for cells in (rows, overall_table(self)) if cells]
+            parts += [table_lines(cells, numeric_columns=range(1, 6)) for cells in (rows, overall_table(self)) if cells]
         parts.append([line for name, flow in flows_of(self.rows) for line in wrapped(f"{name}: {flow}")])
         return "\n\n".join("\n".join(part) for part in parts if part)
 

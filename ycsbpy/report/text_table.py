@@ -32,8 +32,8 @@ def pair_lines(pairs: Sequence[tuple[str, str]]) -> list[str]:
     return lines
 
 
-def table_lines(rows: Sequence[Sequence[str]], numbers: Collection[int]) -> list[str]:
-    """Format a table for 80 columns, right-aligning the columns in ``numbers``.
+def table_lines(rows: Sequence[Sequence[str]], numeric_columns: Collection[int]) -> list[str]:
+    """Format a table for 80 columns, right-aligning the columns in ``numeric_columns``.
 
     If the table is too wide, its columns move closer together, or else a long first cell gets its own line. A row with
     only a first cell is a subheading.
@@ -52,6 +52,6 @@ def table_lines(rows: Sequence[Sequence[str]], numbers: Collection[int]) -> list
         if len(first) > widths[0]:
             lines += wrapped(f"  {first}")
             cells = ["", *rest]
-        padded = (f"{gap}{cell:{'>' if at in numbers else '<'}{widths[at]}}" for at, cell in enumerate(cells))
+        padded = (f"{gap}{cell:{'>' if at in numeric_columns else '<'}{widths[at]}}" for at, cell in enumerate(cells))
         lines.append("".join(padded).rstrip())
     return lines

@@ -115,8 +115,8 @@ def test_only_the_newest_lines_wait(
         monkeypatch.setattr(output, "MAX_QUEUED_WRITES", 3)
         monkeypatch.setattr(sys, "stdout", stdout)
         monkeypatch.setattr(sys, "stderr", stderr)
-        output.install()
-        with output.output_may_be_lost(lambda error: pytest.fail(str(error))):
+        output.install_stream_guards()
+        with output.tolerate_output_errors(lambda error: pytest.fail(str(error))):
             for number in range(10):
                 click.echo(number)
             full[0].read(SIZE)

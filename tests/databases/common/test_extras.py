@@ -36,6 +36,6 @@ def test_the_doctor_checks_the_whole_extra(scramp, state, monkeypatch):
         return scramp if package == "scramp" else installed(package)
 
     monkeypatch.setattr(importlib.metadata, "version", version)
-    (check,) = [check for check in checkup.drivers(make_config()) if check.name == "driver pg"]
+    (check,) = [check for check in checkup.check_drivers(make_config()) if check.name == "driver pg"]
     assert check.state == state
     assert check.text.endswith(shlex.join(EXTRAS["pg"])) == (state == "warn")

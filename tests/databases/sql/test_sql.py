@@ -178,7 +178,7 @@ def test_the_files_of_tls_are_found_as_by_go_ycsb(certificates, monkeypatch, tmp
 def test_the_properties_of_a_driver_are_listed_and_completed():
     assert "pg.sslmode" in CliRunner().invoke(app, "properties cockroach").stdout
     assert "round-robin" in CliRunner().invoke(app, "properties tidb.instances").stdout
-    assert [item.value for item in complete_words.properties(None, None, "mysql.po")] == ["mysql.port="]
+    assert [item.value for item in complete_words.complete_properties(None, None, "mysql.po")] == ["mysql.port="]
 
 
 def test_mysql_with_require_secure_transport_gets_a_hint():

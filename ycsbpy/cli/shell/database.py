@@ -31,13 +31,13 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.ops import Result
 
-__all__ = ["Database"]
+__all__ = ["ShellDatabase"]
 
 INTERRUPT_POLL_S = 0.05
 """The longest delay until Ctrl-C is noticed, in seconds."""
 
 
-class Database:
+class ShellDatabase:
     """The shell's database connection, as a context manager. Entering raises ``YcsbpyError`` if connecting fails."""
 
     def __init__(self, name: str, config: Config, notify: Notify) -> None:
@@ -46,28 +46,28 @@ class Database:
         self._notify = notify
         self._opened: Future[tuple[Driver | SyncDriver, asyncio.AbstractEventLoop, asyncio.Event]] = Future()
         self._thread = threading.Thread(target=self._run, name="database")
-        self._calls = ThreadPoolExecutor(1, thread_name_prefix="blocking driver")
-        self._given_up = False
-        self._connected: list[database.Database] = []
-        self._may_write: set[str] = set()
-        self._existing: set[object] = set()
+        self._executor = ThreadPoolExecutor(1, thread_name_prefix="blocking driver")
+        self._open_cancelled = False
+        self._open_databases: list[database.Database] = []
+        self._writable_tables: set[str] = set()
+        self._existing_tables: set[object] = set()
 
     def __enter__(self) -> Self:
         self._loop_task: asyncio.Task[None] | None = None
         with _record_interrupts() as interrupts:
             self._thread.start()
-            _wait(self._opened, interrupts)
+            _wait_interruptibly(self._opened, interrupts)
         try:
             if interrupts:
                 raise KeyboardInterrupt
             self._driver, self._loop, self._closing = self._opened.result()
         except BaseException:
-            self._give_up()
+            self._cancel_open()
             raise
         return self
 
     def __exit__(self, *_exc: object) -> None:
-        self._calls.shutdown(wait=False, cancel_futures=True)
+        self._executor.shutdown(wait=False, cancel_futures=True)
         self._loop.call_soon_threadsafe(self._closing.set)
         self._thread.join()
 
@@ -79,42 +79,42 @@ class Database:
     def call(self, method: str, *arguments: object) -> Result:
         """Call a method of the driver and wait for the result. Ctrl-C cancels the call and raises
         ``KeyboardInterrupt``."""
-        if method not in ("read", "scan") and (table := str(arguments[0])) not in self._may_write:
-            for each in self._connected:
+        if method not in ("read", "scan") and (table := str(arguments[0])) not in self._writable_tables:
+            for each in self._open_databases:
                 each.check_writes(self._notify, table)
-            self._may_write.add(table)
+            self._writable_tables.add(table)
         function: Callable[..., Any] = getattr(self._driver, method)
         catalog = catalog_of(self._driver, self._config) if method == "insert" and not self._driver.needs_tikv else None
         with _record_interrupts() as interrupts:
             if isinstance(self._driver, SyncDriver):
-                function = partial(self._loop.run_in_executor, self._calls, function)
-            waiting = asyncio.run_coroutine_threadsafe(self._called(catalog, function, *arguments), self._loop)
-            _wait(waiting, interrupts)
+                function = partial(self._loop.run_in_executor, self._executor, function)
+            future = asyncio.run_coroutine_threadsafe(self._call_driver(catalog, function, *arguments), self._loop)
+            _wait_interruptibly(future, interrupts)
             if interrupts:
-                waiting.cancel()
+                future.cancel()
         if interrupts:
             raise KeyboardInterrupt
-        return waiting.result()
+        return future.result()
 
-    async def _called(
+    async def _call_driver(
         self, catalog: Catalog | None, function: Callable[..., Awaitable[Result]], table: object, *arguments: object
     ) -> Result:
         """Await a driver method. If ``catalog`` is given, first create the table if it does not exist."""
-        if catalog is not None and table not in self._existing:
+        if catalog is not None and table not in self._existing_tables:
             if await catalog.is_empty(str(table)):
                 await catalog.create(str(table))
-            self._existing.add(table)
+            self._existing_tables.add(table)
         return await function(table, *arguments)
 
-    def _give_up(self) -> None:
+    def _cancel_open(self) -> None:
         """Cancel opening the database and wait until everything started for it has been cleaned up."""
-        self._given_up = True
+        self._open_cancelled = True
         task = self._loop_task
         if task is not None:
             with suppress(RuntimeError):  # the loop has already ended
                 task.get_loop().call_soon_threadsafe(task.cancel)
         self._thread.join()
-        self._calls.shutdown(wait=False)
+        self._executor.shutdown(wait=False)
 
     def _run(self) -> None:
         with asyncio.Runner(loop_factory=JobLoop) as runner:
@@ -129,10 +129,10 @@ class Database:
 
     async def _serve(self) -> None:
         self._loop_task = asyncio.current_task()
-        if self._given_up:
+        if self._open_cancelled:
             return
         closing = asyncio.Event()
-        async with connected(self._name, self._config, self._notify, on_open=self._connected.append) as driver:
+        async with connected(self._name, self._config, self._notify, on_open=self._open_databases.append) as driver:
             self._opened.set_result((driver, asyncio.get_running_loop(), closing))
             await closing.wait()
 
@@ -154,7 +154,7 @@ def _record_interrupts() -> Iterator[list[int]]:
         signal.signal(signal.SIGINT, before)
 
 
-def _wait(waiting: Future[Any], interrupts: list[int]) -> None:
+def _wait_interruptibly(future: Future[Any], interrupts: list[int]) -> None:
     """Wait until the future is done or an interrupt was recorded."""
-    while not interrupts and not waiting.done():
-        wait([waiting], INTERRUPT_POLL_S)
+    while not interrupts and not future.done():
+        wait([future], INTERRUPT_POLL_S)

@@ -9,8 +9,8 @@ import base64
 import json
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.cli.columns import columns
-from ycsbpy.cli.shell.language import COMMANDS, quoted, shown
+from ycsbpy.cli.columns import format_columns
+from ycsbpy.cli.shell.language import COMMANDS, escape_bytes, quote_bytes
 from ycsbpy.config.masking import safe_text
 
 if TYPE_CHECKING:
@@ -18,42 +18,51 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Result, Row
 
-__all__ = ["format_result_json", "help_lines", "record_lines", "records_lines"]
+__all__ = ["format_record", "format_records", "format_result_json", "help_lines"]
 
 
-def record_lines(row: Row) -> list[str]:
+def format_record(row: Row) -> list[str]:
     """Format one record with a line per field."""
-    return columns(("Field", "Value"), [(_name(name), shown(value)) for name, value in row.items()])
+    return format_columns(
+        ("Field", "Value"), [(_escape_field_name(name), escape_bytes(value)) for name, value in row.items()]
+    )
 
 
-def records_lines(rows: Sequence[Row], keys: Sequence[bytes] | None, width: int | None) -> list[str]:
+def format_records(rows: Sequence[Row], keys: Sequence[bytes] | None, width: int | None) -> list[str]:
     """Format records as a table. If it would be wider than ``width``, each field gets its own line instead.
 
     Records are numbered if the driver does not return their keys.
     """
     if not rows:
         return ["0 records"]
-    names = [shown(key) for key in keys] if keys is not None else [str(number + 1) for number in range(len(rows))]
+    names = (
+        [escape_bytes(key) for key in keys] if keys is not None else [str(number + 1) for number in range(len(rows))]
+    )
     head = "Key" if keys is not None else "Record"
     fields = list(dict.fromkeys(name for row in rows for name in row))
     cells = [
-        [name, *(shown(row[field]) if field in row else "" for field in fields)]
+        [name, *(escape_bytes(row[field]) if field in row else "" for field in fields)]
         for name, row in zip(names, rows, strict=True)
     ]
-    lines = columns((head, *map(_name, fields)), cells)
+    lines = format_columns((head, *map(_escape_field_name, fields)), cells)
     if width is not None and max(map(len, lines)) > width:
-        lines = [line for name, row in zip(names, rows, strict=True) for line in _long(f"{head} {name}", row)]
+        lines = [
+            line for name, row in zip(names, rows, strict=True) for line in _format_vertically(f"{head} {name}", row)
+        ]
     return [*lines, f"{len(rows)} record{'s' * (len(rows) != 1)}"]
 
 
-def _long(title: str, row: Row) -> list[str]:
-    widest = max((len(_name(field)) for field in row), default=0)
-    return [title, *(f"  {_name(field):<{widest}}  {shown(value)}".rstrip() for field, value in row.items())]
+def _format_vertically(title: str, row: Row) -> list[str]:
+    widest = max((len(_escape_field_name(field)) for field in row), default=0)
+    return [
+        title,
+        *(f"  {_escape_field_name(field):<{widest}}  {escape_bytes(value)}".rstrip() for field, value in row.items()),
+    ]
 
 
-def _name(field: str) -> str:
+def _escape_field_name(field: str) -> str:
     """Escape a field name for display, because names from the database may contain any character."""
-    return shown(field.encode(errors="backslashreplace"))
+    return escape_bytes(field.encode(errors="backslashreplace"))
 
 
 def format_result_json(command: str, table: str, key: bytes, result: Result) -> str:
@@ -61,15 +70,15 @@ def format_result_json(command: str, table: str, key: bytes, result: Result) -> 
     payload: dict[str, Any] = {
         "command": command,
         "table": table,
-        "key": _value(key),
+        "key": _bytes_to_json(key),
         "outcome": result.outcome.name.lower(),
     }
     if result.row is not None:
-        payload["row"] = _row(result.row)
+        payload["row"] = _row_to_json(result.row)
     if result.rows is not None:
         keys = result.keys if result.keys is not None else [None] * len(result.rows)
         payload["records"] = [
-            {**({} if record_key is None else {"key": _value(record_key)}), "row": _row(row)}
+            {**({} if record_key is None else {"key": _bytes_to_json(record_key)}), "row": _row_to_json(row)}
             for record_key, row in zip(keys, result.rows, strict=True)
         ]
     if result.error:
@@ -78,11 +87,11 @@ def format_result_json(command: str, table: str, key: bytes, result: Result) -> 
     return "".join(char if char.isprintable() else json.dumps(char)[1:-1] for char in line)
 
 
-def _row(row: Mapping[str, bytes]) -> dict[str, Any]:
-    return {name: _value(value) for name, value in row.items()}
+def _row_to_json(row: Mapping[str, bytes]) -> dict[str, Any]:
+    return {name: _bytes_to_json(value) for name, value in row.items()}
 
 
-def _value(data: bytes) -> str | dict[str, str]:
+def _bytes_to_json(data: bytes) -> str | dict[str, str]:
     try:
         return data.decode()
     except UnicodeDecodeError:
@@ -95,7 +104,7 @@ def help_lines(command: str) -> list[str]:
         return [COMMANDS[command].usage, f"  {COMMANDS[command].summary}"]
     widest = max(len(syntax.usage) for syntax in COMMANDS.values())
     lines = [f"{syntax.usage:<{widest}}  {syntax.summary}" for syntax in COMMANDS.values()]
-    example = quoted(b"two words")
+    example = quote_bytes(b"two words")
     return [
         *lines,
         f"Quote values with blanks, for example field0={example}; \\xNN is a byte. Press Tab for completion.",

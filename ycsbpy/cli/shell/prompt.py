@@ -10,7 +10,7 @@ import contextlib
 import os
 from typing import TYPE_CHECKING
 
-from ycsbpy.cli.shell.language import COMMANDS, canonical_name, quoted, words
+from ycsbpy.cli.shell.language import COMMANDS, canonical_name, quote_bytes, split_words
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
@@ -22,11 +22,11 @@ if TYPE_CHECKING:
 
     from ycsbpy.cli.shell.shell import Shell
 
-__all__ = ["History", "candidates", "history_file", "prompt_lines", "tables_in_history"]
+__all__ = ["ShellHistory", "completion_candidates", "history_file", "prompt_lines", "tables_in_history"]
 
-REMEMBERED = 2_000
+MAX_HISTORY_LINES = 2_000
 """The number of lines kept in the history."""
-_OFFERED = 1_000
+_MAX_KEY_COMPLETIONS = 1_000
 """The number of most recent keys that completion offers."""
 
 
@@ -37,9 +37,9 @@ def history_file() -> Path:
 
 def prompt_lines(shell: Shell) -> Iterator[str]:
     """Read lines until Ctrl-D. Ctrl-C discards the current line."""
-    history = History(_readline(), history_file())
+    history = ShellHistory(_import_readline(), history_file())
     history.load()
-    _set_up(history.readline, shell)
+    _install_completer(history.readline, shell)
     try:
         while True:
             try:
@@ -57,7 +57,7 @@ def prompt_lines(shell: Shell) -> Iterator[str]:
             history.readline.set_completer(None)
 
 
-class History:
+class ShellHistory:
     """The shell's persistent command history. If its file is unusable, the history covers only this session."""
 
     def __init__(self, readline: ModuleType | None, path: Path) -> None:
@@ -65,17 +65,17 @@ class History:
         self._path = path
 
     def load(self) -> None:
-        """Read the history file and shorten it to ``REMEMBERED`` lines."""
+        """Read the history file and shorten it to ``MAX_HISTORY_LINES`` lines."""
         if self.readline is None:
             return
         self.readline.set_auto_history(False)
         self.readline.clear_history()
-        self.readline.set_history_length(REMEMBERED)
+        self.readline.set_history_length(MAX_HISTORY_LINES)
         with contextlib.suppress(OSError):
             self._path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
             os.close(os.open(self._path, os.O_CREAT | os.O_WRONLY | os.O_CLOEXEC, 0o600))
             self.readline.read_history_file(str(self._path))
-            if self.readline.get_current_history_length() >= REMEMBERED:
+            if self.readline.get_current_history_length() >= MAX_HISTORY_LINES:
                 self.readline.write_history_file(str(self._path))
 
     def add(self, line: str) -> None:
@@ -100,38 +100,38 @@ def tables_in_history() -> list[str]:
     return sorted({typed[1] for typed in used if len(typed) == 2 and typed[0].lower() == "table"})
 
 
-def candidates(shell: Shell, before: str, text: str) -> list[str]:
+def completion_candidates(shell: Shell, before: str, text: str) -> list[str]:
     """Return the completions for ``text``. ``before`` is the preceding part of the line."""
     try:
-        earlier = [word.decode(errors="replace") for word in words(before)]
+        previous_words = [word.decode(errors="replace") for word in split_words(before)]
     except UsageError:  # inside quotes
         return []
-    if not earlier:
+    if not previous_words:
         return [f"{name} " for name in COMMANDS if name.startswith(text.lower())]
     return [
         candidate
-        for candidate in _arguments(shell, canonical_name(earlier[0]), earlier[1:])
+        for candidate in _argument_candidates(shell, canonical_name(previous_words[0]), previous_words[1:])
         if candidate.startswith(text)
     ]
 
 
-def _arguments(shell: Shell, command: str, earlier: list[str]) -> list[str]:
-    position = len(earlier)
+def _argument_candidates(shell: Shell, command: str, previous_words: list[str]) -> list[str]:
+    position = len(previous_words)
     if command == "help" and position == 0:
         return [f"{name} " for name in COMMANDS]
     if command == "table" and position == 0:
         return [f"{name} " for name in shell.tables]
     if command in ("read", "scan", "insert", "update", "delete") and position == 0:
-        return [f"{quoted(key)} " for key in list(shell.keys)[-_OFFERED:]]
+        return [f"{quote_bytes(key)} " for key in list(shell.keys)[-_MAX_KEY_COMPLETIONS:]]
     if command in ("insert", "update"):
-        given = {word.partition("=")[0] for word in earlier[1:]}
+        given = {word.partition("=")[0] for word in previous_words[1:]}
         return [f"{name}=" for name in shell.fields if name not in given]
     if command == "read" or (command == "scan" and position > 1):
-        return [f"{name} " for name in shell.fields if name not in earlier[1:]]
+        return [f"{name} " for name in shell.fields if name not in previous_words[1:]]
     return []
 
 
-def _readline() -> ModuleType | None:
+def _import_readline() -> ModuleType | None:
     try:
         import readline
     except ImportError:
@@ -139,14 +139,14 @@ def _readline() -> ModuleType | None:
     return readline
 
 
-def _set_up(readline: ModuleType | None, shell: Shell) -> None:
+def _install_completer(readline: ModuleType | None, shell: Shell) -> None:
     if readline is None:
         return
     matches: list[str] = []
 
     def complete(text: str, state: int) -> str | None:
         if state == 0:
-            matches[:] = candidates(shell, readline.get_line_buffer()[: readline.get_begidx()], text)
+            matches[:] = completion_candidates(shell, readline.get_line_buffer()[: readline.get_begidx()], text)
         return matches[state] if state < len(matches) else None
 
     readline.set_completer(complete)

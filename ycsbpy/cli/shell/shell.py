@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Protocol
 
 import click
 
-from ycsbpy.cli.shell.language import Call, Help, Quit, Table, parse, quoted
-from ycsbpy.cli.shell.output import format_result_json, help_lines, record_lines, records_lines
+from ycsbpy.cli.shell.language import DriverCommand, HelpCommand, QuitCommand, TableCommand, parse, quote_bytes
+from ycsbpy.cli.shell.output import format_record, format_records, format_result_json, help_lines
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.rowcodec import table_prefix
@@ -20,12 +20,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Result
 
-__all__ = ["Calls", "Shell"]
+__all__ = ["DriverCaller", "Shell"]
 
-_MS = 1e6
+_NS_PER_MS = 1e6
 
 
-class Calls(Protocol):
+class DriverCaller(Protocol):
     """The interface that the shell needs from a database."""
 
     def call(self, method: str, *arguments: object) -> Result: ...
@@ -38,7 +38,13 @@ class Shell:
     """
 
     def __init__(
-        self, database: Calls, table: str, fields: Sequence[str], *, as_json: bool = False, width: int | None = None
+        self,
+        database: DriverCaller,
+        table: str,
+        fields: Sequence[str],
+        *,
+        as_json: bool = False,
+        width: int | None = None,
     ) -> None:
         self.table = table
         self.fields = list(fields)
@@ -48,21 +54,21 @@ class Shell:
         self._database = database
         self._as_json = as_json
 
-    def do(self, line: str) -> bool:
+    def execute(self, line: str) -> bool:
         """Run one line. Returns False if the shell should end.
 
         Raises ``UsageError`` for an invalid line and ``RunError`` for a failed command. The shell can be used
         afterwards.
         """
         match parse(line):
-            case Quit():
+            case QuitCommand():
                 return False
-            case Help(name):
-                _print(help_lines(name))
-            case Table(name):
+            case HelpCommand(name):
+                _print_lines(help_lines(name))
+            case TableCommand(name):
                 self._use_table(name)
-            case Call() as call:
-                self._call(call)
+            case DriverCommand() as call:
+                self._call_driver(call)
         return True
 
     def _use_table(self, name: str) -> None:
@@ -70,9 +76,9 @@ class Shell:
             table_prefix(name)  # raises an error if the name is not valid in TiKV's keys
             self.table = name
             self.tables[name] = None
-        _print([f"table {printable(self.table)}"])
+        _print_lines([f"table {printable(self.table)}"])
 
-    def _call(self, call: Call) -> None:
+    def _call_driver(self, call: DriverCommand) -> None:
         method, key, arguments = call
         if arguments:
             self._check_fields(arguments[-1] or ())
@@ -82,37 +88,37 @@ class Shell:
         except KeyboardInterrupt:
             wrote = method in ("insert", "update", "delete")
             doubt = "; the outcome is unknown" if wrote else ""
-            raise RunError(f"{method} {quoted(key)}: interrupted{doubt}") from None
-        taken = f" ({(time.perf_counter_ns() - started) / _MS:.1f} ms)" if self.width is not None else ""
-        self._remember(key, result)
+            raise RunError(f"{method} {quote_bytes(key)}: interrupted{doubt}") from None
+        taken = f" ({(time.perf_counter_ns() - started) / _NS_PER_MS:.1f} ms)" if self.width is not None else ""
+        self._remember_keys(key, result)
         if self._as_json:
-            _print([format_result_json(method, self.table, key, result)])
+            _print_lines([format_result_json(method, self.table, key, result)])
         elif result.outcome is Outcome.OK or (result.outcome is Outcome.NOT_FOUND and method != "update"):
-            lines = self._lines(method, key, result)
-            _print([*lines[:-1], lines[-1] + taken])
-        self._check(method, key, result)
+            lines = self._format_result(method, key, result)
+            _print_lines([*lines[:-1], lines[-1] + taken])
+        self._raise_if_failed(method, key, result)
 
     def _check_fields(self, names: Iterable[str]) -> None:
         for name in names:
             if name not in self.fields:
                 near = did_you_mean(name, self.fields)
-                raise UsageError(f'unknown field "{name}"; the fields are {_range(self.fields)}{near}')
+                raise UsageError(f'unknown field "{name}"; the fields are {_format_field_range(self.fields)}{near}')
 
-    def _remember(self, key: bytes, result: Result) -> None:
+    def _remember_keys(self, key: bytes, result: Result) -> None:
         if result.outcome is Outcome.OK:
             self.keys |= dict.fromkeys([key] if result.rows is None else result.keys or ())
 
-    def _lines(self, method: str, key: bytes, result: Result) -> list[str]:
+    def _format_result(self, method: str, key: bytes, result: Result) -> list[str]:
         if result.outcome is Outcome.NOT_FOUND:
-            return [f"no record {quoted(key)} in {printable(self.table)}"]
+            return [f"no record {quote_bytes(key)} in {printable(self.table)}"]
         if result.rows is not None:
-            return records_lines(result.rows, result.keys, self.width)
+            return format_records(result.rows, result.keys, self.width)
         if result.row is not None:
-            return [*record_lines(result.row), "1 record"]
-        return [f"{method} {quoted(key)}: ok"]
+            return [*format_record(result.row), "1 record"]
+        return [f"{method} {quote_bytes(key)}: ok"]
 
-    def _check(self, method: str, key: bytes, result: Result) -> None:
-        what = f"{method} {quoted(key)}"
+    def _raise_if_failed(self, method: str, key: bytes, result: Result) -> None:
+        what = f"{method} {quote_bytes(key)}"
         why = ": ".join(safe_text(part) for part in (result.error, " ".join(result.detail.split())) if part)
         match result.outcome:
             case Outcome.FAILED:
@@ -126,9 +132,9 @@ class Shell:
         raise DriverError(f"{what}: the driver returned {result.outcome!r}")
 
 
-def _range(fields: Sequence[str]) -> str:
+def _format_field_range(fields: Sequence[str]) -> str:
     return fields[0] if len(fields) == 1 else f"{fields[0]} to {fields[-1]}"
 
 
-def _print(lines: Sequence[str]) -> None:
+def _print_lines(lines: Sequence[str]) -> None:
     click.echo("\n".join(lines))
