@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from ycsbpy.cluster.backends import choose
+from ycsbpy.cluster.backends import choose_backend
 from ycsbpy.cluster.topology import Spec
 from ycsbpy.errors import ClusterError, UsageError
 
@@ -52,7 +52,7 @@ def test_what_auto_takes(
     in_path: tuple[str, ...], flags: dict[str, str], taken: str, programs: Path, tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:  # fmt: skip
-    name, why = choose(spec(in_path, flags, programs, tmp_path, monkeypatch))
+    name, why = choose_backend(spec(in_path, flags, programs, tmp_path, monkeypatch))
     assert name == taken
     assert why
 
@@ -72,13 +72,13 @@ def test_a_real_one_that_was_asked_for_is_not_replaced_by_the_embedded_one(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:  # fmt: skip
     with pytest.raises(ClusterError, match=message):
-        choose(spec(in_path, flags, programs, tmp_path, monkeypatch))
+        choose_backend(spec(in_path, flags, programs, tmp_path, monkeypatch))
 
 
 @pytest.mark.parametrize("backend", ["minicluster", "binaries"])
 def test_only_tiup_has_versions(backend: str) -> None:
     with pytest.raises(UsageError, match=r"cannot choose a version"):
-        choose(Spec(backend=backend, version="v8.5.0"))
+        choose_backend(Spec(backend=backend, version="v8.5.0"))
 
 
 def spec(

@@ -11,8 +11,8 @@ import pytest
 
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.cleanup import clean
-from ycsbpy.cluster.host import DATA_LOCK, Host, Owner, _locked_data
-from ycsbpy.cluster.marker import MARKER, read_marker
+from ycsbpy.cluster.host import DATA_LOCK, Host, ParentProcess, _lock_data_dir
+from ycsbpy.cluster.marker import MARKER_FILE, read_marker
 from ycsbpy.cluster.topology import Instance, Phase, Role, Spec, Topology
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.child import ProcessSupervisor
@@ -42,11 +42,11 @@ def data(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return data
 
 
-def stopped(data: Path, state: Topology = STOPPED, marker: object = STOPPED.to_json()) -> statedir.Home:
+def stopped(data: Path, state: Topology = STOPPED, marker: object = STOPPED.to_json()) -> statedir.PlaygroundDir:
     """A playground that has stopped, with its data in ``data``."""
-    home = statedir.prepare(Spec(tag="t1"))
-    home.write(replace(state, data_dir=str(data)))
-    (data / MARKER).write_text(json.dumps(marker))
+    home = statedir.create_playground_dir(Spec(tag="t1"))
+    home.write_topology(replace(state, data_dir=str(data)))
+    (data / MARKER_FILE).write_text(json.dumps(marker))
     return home
 
 
@@ -57,8 +57,8 @@ def files(folder: Path) -> set[str]:
 def test_its_own_folders_go_and_others_stay(data: Path) -> None:
     clean(stopped(data), print)
     assert files(data.parent) == {"data/tikv-9/file", "lib-2/file"}
-    assert not (data / MARKER).exists()
-    assert statedir.homes() == []
+    assert not (data / MARKER_FILE).exists()
+    assert statedir.list_playgrounds() == []
 
 
 @pytest.mark.parametrize("name", ["../lib-2", "..", "/tmp", "store", "tikv-", "pd-0", "tikv-0/..", ""])
@@ -87,10 +87,10 @@ def test_data_of_another_playground_are_kept(state: Topology, data: Path) -> Non
 def test_data_that_another_playground_uses_are_kept(data: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("ycsbpy.cluster.statedir.LOCK_TRIES", 1)
     said: list[str] = []
-    with _locked_data(data):
+    with _lock_data_dir(data):
         clean(stopped(data), said.append)
     assert len(files(data)) == 3
-    assert (data / MARKER).exists()
+    assert (data / MARKER_FILE).exists()
     assert f"Data in {data} were kept: another playground uses them" in said
 
 
@@ -106,28 +106,28 @@ def test_links_are_not_followed(data: Path) -> None:
 
 @pytest.mark.parametrize("text", ["{", "[]", "null", "// the user's own\n{}"])
 def test_a_file_of_the_same_name_that_is_not_ours_is_left(text: str, data: Path) -> None:
-    (data / MARKER).write_text(text)
+    (data / MARKER_FILE).write_text(text)
     with pytest.raises(ClusterError, match=r"playground\.json cannot be used"):
         read_marker(data)
-    assert (data / MARKER).read_text() == text
+    assert (data / MARKER_FILE).read_text() == text
 
 
 def test_a_start_that_fails_keeps_data_whose_state_is_lost(data: Path) -> None:
-    home = statedir.prepare(Spec(tag="t1"))
-    home.data.mkdir()
-    (home.data / MARKER).write_text(json.dumps(STOPPED.to_json()))
+    home = statedir.create_playground_dir(Spec(tag="t1"))
+    home.data_dir.mkdir()
+    (home.data_dir / MARKER_FILE).write_text(json.dumps(STOPPED.to_json()))
     (home.path / "state.json").write_text("{")
     with ProcessSupervisor() as supervisor:
-        Host(Spec(tag="t1"), home, print, Owner())._prepare_data(supervisor)
-    assert (home.data / MARKER).exists()
+        Host(Spec(tag="t1"), home, print, ParentProcess())._prepare_data(supervisor)
+    assert (home.data_dir / MARKER_FILE).exists()
 
 
 def test_files_of_an_interrupted_first_start_are_named_and_kept(data: Path) -> None:
-    home = statedir.prepare(Spec(tag="t1"))
-    (home.data / "pd-0").mkdir(parents=True)
+    home = statedir.create_playground_dir(Spec(tag="t1"))
+    (home.data_dir / "pd-0").mkdir(parents=True)
     with ProcessSupervisor() as supervisor, pytest.raises(ClusterError, match="remove them with: ycsbpy clean t1"):
-        Host(Spec(tag="t1"), home, print, Owner())._prepare_data(supervisor)
-    assert (home.data / "pd-0").exists()
+        Host(Spec(tag="t1"), home, print, ParentProcess())._prepare_data(supervisor)
+    assert (home.data_dir / "pd-0").exists()
 
 
 def test_data_are_locked_until_the_processes_have_ended(data: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -137,11 +137,11 @@ def test_data_are_locked_until_the_processes_have_ended(data: Path, monkeypatch:
         raise ClusterError("no start")
 
     async def end(*_: object) -> None:
-        locked.append(statedir.Home(data, DATA_LOCK).alive())
+        locked.append(statedir.PlaygroundDir(data, DATA_LOCK).is_running())
 
     monkeypatch.setattr(Host, "_start", start)
-    monkeypatch.setattr(Host, "_end", end)
-    host = Host(Spec(tag="t1"), statedir.prepare(Spec(tag="t1")), print, Owner())
+    monkeypatch.setattr(Host, "_stop_cluster", end)
+    host = Host(Spec(tag="t1"), statedir.create_playground_dir(Spec(tag="t1")), print, ParentProcess())
     with ProcessSupervisor() as supervisor, pytest.raises(ClusterError, match="no start"):
         asyncio.run(host._run_cluster(supervisor, None, data))
     assert locked == [True]
@@ -149,6 +149,6 @@ def test_data_are_locked_until_the_processes_have_ended(data: Path, monkeypatch:
 
 def test_two_playgrounds_cannot_share_a_data_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("ycsbpy.cluster.statedir.LOCK_TRIES", 1)
-    second = _locked_data(tmp_path)
-    with _locked_data(tmp_path), pytest.raises(ClusterError, match="in use by another playground"):
+    second = _lock_data_dir(tmp_path)
+    with _lock_data_dir(tmp_path), pytest.raises(ClusterError, match="in use by another playground"):
         second.__enter__()

@@ -7,8 +7,8 @@ import socket
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster import control
-from ycsbpy.cluster.host import Owner
-from ycsbpy.cluster.statedir import Home
+from ycsbpy.cluster.host import ParentProcess
+from ycsbpy.cluster.statedir import PlaygroundDir
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def test_nothing_is_written_after_ready_because_nobody_reads_it() -> None:
     read, write = os.pipe()
-    owner = Owner(ready_fd=write)
+    owner = ParentProcess(ready_fd=write)
     lines: list[dict[str, Any]] = [{"message": "Start"}, {"ready": {}}, {"message": "tikv-0 quit"}]
     for line in lines:
         owner.send(line)
@@ -30,8 +30,8 @@ def test_nothing_is_written_after_ready_because_nobody_reads_it() -> None:
 
 def test_a_command_may_take_as_long_as_the_playground_needs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     client, owner = socket.socketpair()
-    monkeypatch.setattr(control, "_connected", lambda _home: client)
+    monkeypatch.setattr(control, "_connect", lambda _home: client)
     with owner:
         owner.sendall(b'{"message":"removing"}\n{"ok":"removed"}\n')
-        assert control.call(Home(tmp_path), "scale-in", {"wait_s": 3600}) == "removed"
+        assert control.send_command(PlaygroundDir(tmp_path), "scale-in", {"wait_s": 3600}) == "removed"
     assert client.gettimeout() is None

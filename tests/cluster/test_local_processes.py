@@ -10,7 +10,7 @@ import pytest
 
 from ycsbpy.cluster.backends import local_processes
 from ycsbpy.cluster.backends.base import BackendContext
-from ycsbpy.cluster.backends.local_processes import Launch, ProcessBackend, describe_exit_status, local_environment
+from ycsbpy.cluster.backends.local_processes import LaunchSpec, ProcessBackend, describe_exit_status, local_environment
 from ycsbpy.cluster.marker import read_marker, write_marker
 from ycsbpy.cluster.topology import Role, Spec, Topology
 from ycsbpy.errors import ClusterError
@@ -97,24 +97,24 @@ class Ports:
     def __init__(self) -> None:
         self.given = 0
 
-    def take(self, _what: str, _host: str, usual: int, *, before: int = 0, **_more: object) -> int:
+    def reserve(self, _what: str, _host: str, usual: int, *, previous: int = 0, **_more: object) -> int:
         self.given += 1
-        return before or usual + self.given
+        return previous or usual + self.given
 
 
 class Backend(ProcessBackend):
     name = "test"
     new_store_is = "Up"
 
-    def _launch_pd(self, layout: ServerLayout) -> Launch:
-        return Launch(["pd"], "", {})
+    def _pd_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
+        return LaunchSpec(["pd"], "", {})
 
-    def _launch_store(self, layout: ServerLayout) -> Launch:
+    def _store_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
         if self.new_store_is:
             known = next((view for view in Pd.views.values() if view.address == layout.address), None)
             new = StoreView(len(Pd.views) + 1, layout.address, "", self.new_store_is, 0, 0)
             Pd.views[(known or new).id] = replace(known or new, started_at=int(time.time()) + 60)
-        return Launch(["store"], "", {})
+        return LaunchSpec(["store"], "", {})
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 from processes import reserved_port
 
-from ycsbpy.cluster.ports import PortBook, is_free
+from ycsbpy.cluster.ports import PortRegistry, is_free
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
@@ -19,40 +19,40 @@ HOST = "127.0.0.1"
 
 
 def test_the_next_free_one(tmp_path: Path) -> None:
-    book = PortBook(tmp_path / "deep" / "ports.json")
+    book = PortRegistry(tmp_path / "deep" / "ports.json")
     with socket.create_server((HOST, 0)) as taken:
         port = taken.getsockname()[1]
         assert not is_free(HOST, port)
-        first = book.take("a", HOST, port)
-        second = PortBook(tmp_path / "deep" / "ports.json").take("b", HOST, port)
+        first = book.reserve("a", HOST, port)
+        second = PortRegistry(tmp_path / "deep" / "ports.json").reserve("b", HOST, port)
     assert len({port, first, second}) == 3
 
 
 def test_a_port_that_was_asked_for_is_given_or_refused(tmp_path: Path) -> None:
-    book = PortBook(tmp_path / "ports.json")
+    book = PortRegistry(tmp_path / "ports.json")
     with reserved_port() as port:
         with socket.create_server((HOST, port)):
             with pytest.raises(ClusterError, match=f"PD cannot listen on {HOST}:{port}: the port is in use"):
-                book.take("PD", HOST, 1, requested=port)
+                book.reserve("PD", HOST, 1, requested=port)
             with pytest.raises(ClusterError, match="the port of its last start: the port is in use"):
-                book.take("PD", HOST, 1, before=port)
-        assert book.take("PD", HOST, 1, requested=port) == port
+                book.reserve("PD", HOST, 1, previous=port)
+        assert book.reserve("PD", HOST, 1, requested=port) == port
         with pytest.raises(ClusterError, match="in use"):
-            book.take("PD", HOST, 1, before=port)
+            book.reserve("PD", HOST, 1, previous=port)
         book.release()
-        assert book.take("PD", HOST, 1, before=port) == port
+        assert book.reserve("PD", HOST, 1, previous=port) == port
 
 
 def test_entries_of_ended_processes_and_invalid_files(tmp_path: Path) -> None:
     file = tmp_path / "ports.json"
     with reserved_port() as port:
         file.write_text(json.dumps({port: [2**22 + 1, "long ago"]}))
-        assert PortBook(file).take("PD", HOST, 1, requested=port) == port
+        assert PortRegistry(file).reserve("PD", HOST, 1, requested=port) == port
         file.write_text("[not a book")
-        assert PortBook(file).take("PD", HOST, 1, requested=port) == port
+        assert PortRegistry(file).reserve("PD", HOST, 1, requested=port) == port
 
 
 def test_a_book_that_cannot_be_written(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     with pytest.raises(ClusterError, match="cannot write"):
-        PortBook(tmp_path / "file" / "ports.json").take("PD", HOST, 1)
+        PortRegistry(tmp_path / "file" / "ports.json").reserve("PD", HOST, 1)

@@ -11,12 +11,12 @@ from hypothesis import strategies as st
 
 from ycsbpy.cluster.tikv import (
     ServerLayout,
-    merged,
-    parse_size,
+    format_size,
+    merge_configs,
+    parse_region_size,
     pd_command,
     pd_config,
     read_toml,
-    shown_size,
     tikv_command,
     tikv_config,
     write_toml,
@@ -31,18 +31,18 @@ PLACE = ServerLayout("tikv-0", Path("/d/tikv-0"), "127.0.0.1", 20160, 20180)
     [("16MB", 16 << 20), ("16MiB", 16 << 20), (" 1.5 gb ", 3 << 29), ("96M", 96 << 20), ("65536", 65536)],
 )
 def test_sizes_are_tikv_s(text: str, size: int) -> None:
-    assert parse_size(text) == size
+    assert parse_region_size(text) == size
 
 
 @pytest.mark.parametrize("text", ["", "MB", "16XB", "-1MB", "1e9", "1KB"])
 def test_invalid_sizes(text: str) -> None:
     with pytest.raises(UsageError):
-        parse_size(text)
+        parse_region_size(text)
 
 
 @given(st.integers(4096, 1 << 40))
 def test_sizes_go_there_and_back(size: int) -> None:
-    assert parse_size(shown_size(size)) == size
+    assert parse_region_size(format_size(size)) == size
 
 
 def test_tikv_is_started_as_tiup_does() -> None:
@@ -97,7 +97,7 @@ def test_the_user_s_file_is_stronger_and_the_flag_strongest() -> None:
 
 def test_merging_changes_neither() -> None:
     below, above = {"a": {"x": 1}, "b": 1}, {"a": {"y": 2}, "b": {"z": 3}}
-    assert merged(below, above) == {"a": {"x": 1, "y": 2}, "b": {"z": 3}}
+    assert merge_configs(below, above) == {"a": {"x": 1, "y": 2}, "b": {"z": 3}}
     assert (below, above) == ({"a": {"x": 1}, "b": 1}, {"a": {"y": 2}, "b": {"z": 3}})
 
 

@@ -17,14 +17,14 @@ from ycsbpy.cluster.backends import tiup
 from ycsbpy.cluster.backends.base import BackendContext
 from ycsbpy.cluster.backends.tiup import (
     TiupBackend,
-    _flags,
-    _in_order,
+    _assign_remaining_addresses,
+    _process_flags,
     command_body,
-    new_lines,
+    new_output_lines,
     parse_display,
     parse_endpoints,
 )
-from ycsbpy.cluster.ports import PortBook
+from ycsbpy.cluster.ports import PortRegistry
 from ycsbpy.cluster.topology import Instance, Role, Spec
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.observe.pd_http import StoreView
@@ -43,11 +43,11 @@ def test_endpoints() -> None:
 
 def test_what_tiup_says_is_passed_on_line_by_line() -> None:
     said = "\x1b]0;TiUP Playground: t\x07Start pd instance: v9\r\ndownload 1 %\rdownload 100 %\n\nGrafana: x\nStart ti"
-    lines, read_to = new_lines(said, 0)
+    lines, read_to = new_output_lines(said, 0)
     assert lines == ["Start pd instance: v9", "download 100 %"]
-    assert new_lines(said, read_to) == ([], read_to)
+    assert new_output_lines(said, read_to) == ([], read_to)
     whole = said + "kv instance: v9\nPD Endpoints:   127.0.0.1:1\nreceive command: display\n"
-    assert new_lines(whole, read_to) == (["Start tikv instance: v9"], len(whole))
+    assert new_output_lines(whole, read_to) == (["Start tikv instance: v9"], len(whole))
 
 
 def test_display() -> None:
@@ -71,7 +71,7 @@ def test_stores_without_a_command_line_are_matched_in_order() -> None:
         StoreView(1, "a:1", "", "Up", 0, 0),
         StoreView(4, "b:1", "", "Up", 0, 0),
     ]
-    matched = _in_order(found, views)
+    matched = _assign_remaining_addresses(found, views)
     assert {pid: one.store_id for pid, one in matched.items()} == {5: 4, 6: 9, 4: 1}
 
 
@@ -82,10 +82,10 @@ def test_flags_of_a_process(proc: bool, tmp_path: Path, monkeypatch: pytest.Monk
         monkeypatch.setattr(reaper, "PROC", tmp_path)
     command = [sys.executable, "-c", "input()", "--addr=127.0.0.1:20160", "--data-dir=/a b/tikv-0/data"]
     with subprocess.Popen(command, stdin=subprocess.PIPE) as child:
-        assert until(lambda: bool(_flags(child.pid)))  # the system shows them a moment after the start
-        assert _flags(child.pid) == {"--addr": "127.0.0.1:20160", "--data-dir": "/a b/tikv-0/data"}
+        assert until(lambda: bool(_process_flags(child.pid)))  # the system shows them a moment after the start
+        assert _process_flags(child.pid) == {"--addr": "127.0.0.1:20160", "--data-dir": "/a b/tikv-0/data"}
         child.kill()
-    assert _flags(child.pid) == {}
+    assert _process_flags(child.pid) == {}
 
 
 @pytest.fixture
@@ -93,10 +93,12 @@ def backend(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> TiupBackend:
     """The backend of a playground with a tag. TiUP does not run."""
     monkeypatch.setenv("TIUP_HOME", str(tmp_path / "tiup"))
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    statedir.prepare(Spec(tag="t1"))
+    statedir.create_playground_dir(Spec(tag="t1"))
     monkeypatch.setattr(statedir, "LOCK_TRIES", 1)
     spec = Spec(tag="t1", tiup=sys.executable)
-    return TiupBackend(BackendContext(spec, ProcessSupervisor(), tmp_path, print, PortBook(tmp_path / "ports.json")))
+    return TiupBackend(
+        BackendContext(spec, ProcessSupervisor(), tmp_path, print, PortRegistry(tmp_path / "ports.json"))
+    )
 
 
 @pytest.mark.parametrize("session", [12, 0])  # in a container, it is 0 for processes that were started outside
@@ -112,7 +114,7 @@ def test_the_processes_of_another_tiup_are_not_taken_over(
         with pytest.raises(ClusterError, match="port for commands is used by another TiUP playground"):
             backend._refresh()
         other.kill()
-    assert backend._watched == set()
+    assert backend._watched_pids == set()
     assert cast("Any", backend)._instances == {}
 
 
@@ -124,14 +126,14 @@ def test_the_start_ends_when_a_store_has_ended(backend: TiupBackend, tmp_path: P
     )
     cast("Any", backend)._child = SimpleNamespace(log=log, returncode=None)
     with pytest.raises(ClusterError, match=r"^tikv-0 ended \(exit status 1\).* \[FATAL\] can't disable ttl$"):
-        backend._wait(lambda: False, float("inf"), "")
-    backend._change_from = len(log.read_text())
+        backend._wait_until(lambda: False, float("inf"), "")
+    backend._command_output_offset = len(log.read_text())
     with pytest.raises(ClusterError, match="too late"):
-        backend._wait(lambda: False, 0, "too late")
+        backend._wait_until(lambda: False, 0, "too late")
 
 
 def test_only_one_starts_at_a_time(backend: TiupBackend) -> None:
-    with tiup._only_start(), pytest.raises(ClusterError, match="start this one when the other is ready"):
+    with tiup._startup_lock(), pytest.raises(ClusterError, match="start this one when the other is ready"):
         backend.start()
 
 

@@ -11,7 +11,7 @@ import ycsbpy.cluster.locate as locating
 import ycsbpy.jobs.bench
 import ycsbpy.minicluster
 from ycsbpy.cli.app import app
-from ycsbpy.cluster.locate import Kind, Located
+from ycsbpy.cluster.locate import ClusterSource, LocatedCluster
 from ycsbpy.jobs.plans import phase_plans
 
 if TYPE_CHECKING:
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
 
 def test_it_does_not_verify_a_cluster_that_it_would_have_to_start(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def nothing(*_: Any, **__: Any) -> Located:
-        return Located(Kind.EMBEDDED, (), "no cluster was found")
+    async def nothing(*_: Any, **__: Any) -> LocatedCluster:
+        return LocatedCluster(ClusterSource.EMBEDDED, (), "no cluster was found")
 
     def started() -> None:
         raise AssertionError("a cluster was started")

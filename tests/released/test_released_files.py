@@ -144,7 +144,7 @@ def test_a_newer_log_of_writes(tmp_path):
 
 def test_a_newer_playground_is_left_alone(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
-    folder = statedir.root() / "new"
+    folder = statedir.playgrounds_root() / "new"
     folder.mkdir(parents=True)
     for name in ("state.json", "playground.json"):
         (folder / name).write_text('{"version": 2}')

@@ -17,7 +17,7 @@ from processes import until
 from standins import free_port
 
 from ycsbpy.cluster import tikv
-from ycsbpy.cluster.backends.local_processes import GRACEFUL, local_environment
+from ycsbpy.cluster.backends.local_processes import SHUTDOWN_SIGNAL, local_environment
 from ycsbpy.cluster.tikv import ServerLayout
 from ycsbpy.config.tls import TlsFiles
 from ycsbpy.errors import ClusterError
@@ -74,7 +74,7 @@ class RealCluster:
         certificates: Path | None = None,
     ) -> None:
         self.folder = folder
-        self._settings = tikv.merged(FEW_FILES, settings or {})
+        self._settings = tikv.merge_configs(FEW_FILES, settings or {})
         self._certificates = certificates
         self.tls = (
             None
@@ -106,7 +106,7 @@ class RealCluster:
             assert until(self._all_up, UP_S), f"not every store is Up; see {self.folder}"
             ids = {view.address: view.id for view in self.views()}
             self.stores = [
-                RunningStore(ids[place.address], place.address, place.other_address, child, place.name)
+                RunningStore(ids[place.address], place.address, place.secondary_address, child, place.name)
                 for place, child in zip(self._places, children, strict=True)
             ]
             self.wait_replicated()
@@ -138,14 +138,16 @@ class RealCluster:
 
     def _start_store(self, place: ServerLayout) -> Child:
         security = self._security("ca-path", "cert-path", "key-path")
-        config = tikv.write_toml(place.folder / "tikv.toml", tikv.merged(self._settings, security))
+        config = tikv.write_toml(place.folder / "tikv.toml", tikv.merge_configs(self._settings, security))
         return self._start(place, tikv.tikv_command(self._programs[TIKV_SERVER], place, (self.pd_address,), config))
 
     def _start(self, place: ServerLayout, command: list[str]) -> Child:
         if self._certificates is not None:
             command = [word.replace("http://", "https://") for word in command]
         log = place.folder / "output.log"
-        return self._supervisor.start(place.name, command, log, environment=local_environment(), stop_signal=GRACEFUL)
+        return self._supervisor.start(
+            place.name, command, log, environment=local_environment(), stop_signal=SHUTDOWN_SIGNAL
+        )
 
     def views(self) -> list[StoreView]:
         return self.http().stores()

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from realcluster import PD_SERVER, TIKV_SERVER, RealCluster
 
-from ycsbpy.cluster.tikv import merged
+from ycsbpy.cluster.tikv import merge_configs
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.minicluster import MiniCluster
 
@@ -59,7 +59,7 @@ class TikvClusters:
             with MiniCluster(stores=stores, split_keys=split_keys, **embedded) as cluster:
                 yield cluster
             return
-        settings = merged({"storage": STORAGE[api]}, settings or {})
+        settings = merge_configs({"storage": STORAGE[api]}, settings or {})
         with RealCluster(self._folders.mktemp(api), stores=stores, settings=settings) as real:
             real.split(split_keys)
             yield real

@@ -280,11 +280,11 @@ def check_folders(state_dir: Path) -> list[DoctorCheck]:
 
 def check_programs() -> list[DoctorCheck]:
     """Check for TiUP and TiKV programs on PATH, and show which backend a playground would use."""
-    from ycsbpy.cluster.backends import choose
+    from ycsbpy.cluster.backends import choose_backend
     from ycsbpy.cluster.topology import Spec
 
     checks = [_check_program(name, flag) for name, flag in VERSION_FLAG_BY_PROGRAM.items()]
-    backend, why = choose(Spec())
+    backend, why = choose_backend(Spec())
     return [*checks, DoctorCheck("playground", CheckStatus.OK, f"{backend}: {why}", {"backend": backend})]
 
 
@@ -307,7 +307,7 @@ async def check_pd(endpoints: tuple[str, ...], config: Config, tls: TlsFiles | N
 
     A missing cluster is a failure only if the user specified a PD. ``tls`` overrides the configured TLS settings.
     """
-    from ycsbpy.cluster.locate import Kind, locate
+    from ycsbpy.cluster.locate import ClusterSource, locate
     from ycsbpy.observe.clock_check import clock_warnings
 
     tikv = TikvSettings.from_config(config)
@@ -316,10 +316,10 @@ async def check_pd(endpoints: tuple[str, ...], config: Config, tls: TlsFiles | N
         located = await locate(endpoints or tikv.pd, tls=tls)
     except (ClusterError, UsageError) as error:
         return [DoctorCheck("pd", CheckStatus.FAIL, str(error), needed=True, exit_code=error.exit_code)]
-    if located.kind is Kind.EMBEDDED:
-        return [DoctorCheck("pd", CheckStatus.NOTE, f"{located.why}: load and run would start an embedded cluster")]
+    if located.kind is ClusterSource.EMBEDDED:
+        return [DoctorCheck("pd", CheckStatus.NOTE, f"{located.reason}: load and run would start an embedded cluster")]
     details = {"endpoints": list(located.endpoints), **located.info}
-    checks = [DoctorCheck("pd", CheckStatus.OK, located.why, details, needed=True)]
+    checks = [DoctorCheck("pd", CheckStatus.OK, located.reason, details, needed=True)]
     checks += [DoctorCheck("pd", CheckStatus.WARN, warning) for warning in clock_warnings(located.endpoints, tls)]
     return [*checks, _check_stores(located.endpoints, tls)]
 

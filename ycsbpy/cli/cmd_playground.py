@@ -176,7 +176,7 @@ def stop(ctx: click.Context, tag: str) -> None:
 @click.option("--json", "as_json", is_flag=True, help="Print as JSON.")
 def ps(as_json: bool) -> None:
     """List your playgrounds, including stopped ones that have data."""
-    rows = [_playground_info(home) for home in statedir.homes()]
+    rows = [_playground_info(home) for home in statedir.list_playgrounds()]
     if as_json:
         click.echo(json.dumps(rows, indent=2))
     else:
@@ -193,7 +193,11 @@ def clean(tags: Sequence[str], everything: bool) -> None:
 
     if bool(tags) == everything:
         raise UsageError("give the tags of the playgrounds to clean, or --all")
-    chosen = statedir.homes() if everything else [statedir.Home(statedir.root() / statedir.valid_tag(t)) for t in tags]
+    chosen = (
+        statedir.list_playgrounds()
+        if everything
+        else [statedir.PlaygroundDir(statedir.playgrounds_root() / statedir.validate_tag(t)) for t in tags]
+    )
     for home in chosen:
         if not home.path.is_dir():
             raise ClusterError(f"no playground named {home.tag}")
@@ -223,9 +227,9 @@ def _process_cells(row: Row) -> list[str]:
     ]
 
 
-def _playground_info(home: statedir.Home) -> dict[str, Any]:
-    topology = home.read()
-    alive = home.alive()
+def _playground_info(home: statedir.PlaygroundDir) -> dict[str, Any]:
+    topology = home.read_topology()
+    alive = home.is_running()
     if topology is None:
         state = str(Phase.STARTING) if alive else "stale"
         return {"tag": home.tag, "pid": 0, "state": state, "backend": "", "pd": "", "data": ""}

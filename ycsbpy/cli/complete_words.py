@@ -102,16 +102,16 @@ def complete_tables(ctx: click.Context, _parameter: click.Parameter, prefix: str
 
 def complete_backends(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``--backend`` with the backend names."""
-    from ycsbpy.cluster.backends import AUTO, NAMES
+    from ycsbpy.cluster.backends import AUTO_BACKEND, BACKEND_NAMES
 
-    return _complete_from((AUTO, *NAMES), prefix)
+    return _complete_from((AUTO_BACKEND, *BACKEND_NAMES), prefix)
 
 
 def complete_tags(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``--tag`` and the arguments of ``clean`` with the names of the user's playgrounds."""
     from ycsbpy.cluster import statedir
 
-    return _complete_from([home.tag for home in statedir.homes()], prefix)
+    return _complete_from([home.tag for home in statedir.list_playgrounds()], prefix)
 
 
 def complete_pd_addresses(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
@@ -168,7 +168,7 @@ def _known_tables(ctx: click.Context) -> list[str]:
 def _known_pd_addresses() -> list[str]:
     from ycsbpy.cluster import statedir
 
-    alive = [home.read() for home in statedir.homes() if home.alive()]
+    alive = [home.read_topology() for home in statedir.list_playgrounds() if home.is_running()]
     endpoints = [endpoint for topology in alive if topology is not None for endpoint in topology.endpoints]
     return list(dict.fromkeys([*endpoints, DEFAULT_PD]))
 

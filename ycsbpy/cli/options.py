@@ -480,9 +480,9 @@ def fail_on_option(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def _parse_split_size(_ctx: click.Context, _parameter: click.Parameter, value: str | None) -> int:
-    from ycsbpy.cluster.tikv import parse_size
+    from ycsbpy.cluster.tikv import parse_region_size
 
-    return parse_size(value) if value is not None else 0
+    return parse_region_size(value) if value is not None else 0
 
 
 def playground_options(command: Callable[..., None]) -> Callable[..., None]:
@@ -539,17 +539,17 @@ def connect_to_pd(pd: str | None, tls: TlsFiles | None = None) -> PdHttp:
     """
     import asyncio
 
-    from ycsbpy.cluster.locate import Kind, locate
+    from ycsbpy.cluster.locate import ClusterSource, locate
     from ycsbpy.observe.pd_http import PdHttp
 
     if tls is None:
         tls = _default_tls_files()
     located = asyncio.run(locate(configured_pd_endpoints(pd), tls=tls))
-    if located.kind is Kind.EMBEDDED:
-        raise ClusterError(f"{located.why}, and no playground is running: choose a cluster with --pd HOST:PORT, or "
+    if located.kind is ClusterSource.EMBEDDED:
+        raise ClusterError(f"{located.reason}, and no playground is running: choose a cluster with --pd HOST:PORT, or "
                            "start one with ycsbpy playground -d")  # fmt: skip
-    if located.kind is not Kind.GIVEN:
-        echo.notify(located.why)
+    if located.kind is not ClusterSource.GIVEN:
+        echo.notify(located.reason)
     return PdHttp(located.endpoints, tls=tls)
 
 

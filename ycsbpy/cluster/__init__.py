@@ -37,7 +37,7 @@ __all__ = [
     "verify_replication",
 ]
 
-MODULES = {
+LAZY_EXPORTS = {
     "Display": "ycsbpy.cluster.topology",
     "Instance": "ycsbpy.cluster.topology",
     "Playground": "ycsbpy.cluster.playground",
@@ -51,11 +51,11 @@ MODULES = {
 
 def __getattr__(name: str) -> Any:
     """Import a public name when it is first used. This keeps the start of the command line fast."""
-    if name not in MODULES:
+    if name not in LAZY_EXPORTS:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     from importlib import import_module
 
-    return getattr(import_module(MODULES[name]), name)
+    return getattr(import_module(LAZY_EXPORTS[name]), name)
 
 
 keep_old_names(__name__)

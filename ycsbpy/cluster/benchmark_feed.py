@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from types import TracebackType
     from typing import Self
 
-    from ycsbpy.cluster.statedir import Home
+    from ycsbpy.cluster.statedir import PlaygroundDir
     from ycsbpy.measure.progress import Progress
 
 __all__ = ["BenchmarkFeed", "playground_at"]
@@ -26,11 +26,11 @@ __all__ = ["BenchmarkFeed", "playground_at"]
 RESPONSE_TIMEOUT_S = 2.0
 
 
-def playground_at(endpoints: Collection[str]) -> Home | None:
+def playground_at(endpoints: Collection[str]) -> PlaygroundDir | None:
     """Return the user's running playground whose PD has one of these addresses, or ``None``."""
-    for home in statedir.homes():
-        topology = home.read()
-        if topology is not None and set(topology.endpoints) & set(endpoints) and home.alive():
+    for home in statedir.list_playgrounds():
+        topology = home.read_topology()
+        if topology is not None and set(topology.endpoints) & set(endpoints) and home.is_running():
             return home
     return None
 
@@ -41,7 +41,7 @@ class BenchmarkFeed(NullObserver):
     A background thread sends them, so the run never blocks. Sending stops if the playground does not respond.
     """
 
-    def __init__(self, home: Home) -> None:
+    def __init__(self, home: PlaygroundDir) -> None:
         self._home = home
         self._id = secrets.token_hex(8)
         self._reports: queue.SimpleQueue[dict[str, Any] | None] = queue.SimpleQueue()
@@ -68,4 +68,4 @@ class BenchmarkFeed(NullObserver):
     def _send(self) -> None:
         with suppress(YcsbpyError):
             while (report := self._reports.get()) is not None:
-                control.call(self._home, "benchmark", report, timeout_s=RESPONSE_TIMEOUT_S)
+                control.send_command(self._home, "benchmark", report, timeout_s=RESPONSE_TIMEOUT_S)

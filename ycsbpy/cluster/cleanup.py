@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.cluster import control, statedir
 from ycsbpy.cluster.host import DATA_LOCK
-from ycsbpy.cluster.marker import MARKER, read_marker
+from ycsbpy.cluster.marker import MARKER_FILE, read_marker
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.processes import reaper
 
@@ -24,29 +24,31 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.topology import Instance, Topology
 
-__all__ = ["clean", "left_behind"]
+__all__ = ["clean", "surviving_processes"]
 
-STOP_S = 60.0
-KILLED_S = 30.0
+STOP_TIMEOUT_S = 60.0
+KILL_TIMEOUT_S = 30.0
 
 
-def clean(home: statedir.Home, notify: Callable[[str], None], *, stop_s: float = STOP_S) -> None:
+def clean(
+    home: statedir.PlaygroundDir, notify: Callable[[str], None], *, stop_timeout_s: float = STOP_TIMEOUT_S
+) -> None:
     """Stop a playground if it is running, kill its remaining processes, and remove its folders.
 
     Raises ``ClusterError`` if it cannot be stopped.
     """
     home.check_version()
-    topology = home.read()
-    if home.alive():
+    topology = home.read_topology()
+    if home.is_running():
         notify(f"Stop playground {home.tag}" + (f", pid: {topology.pid}" if topology is not None else ""))
-        _stop(home, topology, stop_s)
-        topology = home.read() or topology
+        _stop(home, topology, stop_timeout_s)
+        topology = home.read_topology() or topology
     if not home.path.exists():  # a playground without a tag removes its own folder when it stops
         notify(f"Clean playground {home.tag}, directory: {home.path}")
         return
-    with home.held():
+    with home.lock():
         if topology is not None:
-            for instance in left_behind(topology):
+            for instance in surviving_processes(topology):
                 notify(f"Kill instance of `{instance.role}`, pid: {instance.pid}")
                 reaper.end(instance.pid, instance.start)
             _clean_backend(topology, notify)
@@ -55,7 +57,7 @@ def clean(home: statedir.Home, notify: Callable[[str], None], *, stop_s: float =
         notify(f"Clean playground {home.tag}, directory: {home.path}")
 
 
-def left_behind(topology: Topology) -> list[Instance]:
+def surviving_processes(topology: Topology) -> list[Instance]:
     """Return the playground's processes that are still running."""
     if topology.boot_id != statedir.boot_id():
         return []
@@ -66,15 +68,15 @@ def left_behind(topology: Topology) -> list[Instance]:
     ]
 
 
-def _stop(home: statedir.Home, topology: Topology | None, stop_s: float) -> None:
+def _stop(home: statedir.PlaygroundDir, topology: Topology | None, stop_timeout_s: float) -> None:
     try:
-        control.stop(home, stop_s)
+        control.stop(home, stop_timeout_s)
     except ClusterError:
         if topology is None or topology.boot_id != statedir.boot_id():
             raise
         reaper.end(topology.pid, topology.start)
-        deadline = time.monotonic() + KILLED_S  # its reaper now kills the other processes
-        while home.alive() or left_behind(topology):
+        deadline = time.monotonic() + KILL_TIMEOUT_S  # its reaper now kills the other processes
+        while home.is_running() or surviving_processes(topology):
             if time.monotonic() > deadline:
                 raise
             time.sleep(0.05)
@@ -82,30 +84,30 @@ def _stop(home: statedir.Home, topology: Topology | None, stop_s: float) -> None
 
 def _clean_backend(topology: Topology, notify: Callable[[str], None]) -> None:
     if topology.backend == "tiup":
-        from ycsbpy.cluster.backends.tiup import clean_instance
+        from ycsbpy.cluster.backends.tiup import remove_tiup_data
 
-        clean_instance(topology, notify)
+        remove_tiup_data(topology, notify)
 
 
-def _clean_data(home: statedir.Home, topology: Topology, notify: Callable[[str], None]) -> None:
+def _clean_data(home: statedir.PlaygroundDir, topology: Topology, notify: Callable[[str], None]) -> None:
     data = Path(topology.data_dir)
-    if not topology.data_dir or data == home.data or not data.exists():
+    if not topology.data_dir or data == home.data_dir or not data.exists():
         return
     try:
-        there = read_marker(data)
+        stored = read_marker(data)
     except YcsbpyError as error:
         notify(f"Data in {data} were kept: {error}")
         return
-    if there is None:
+    if stored is None:
         return
-    if not topology.owns_data or not there.data_id or there.data_id != topology.data_id:
+    if not topology.owns_data or not stored.data_id or stored.data_id != topology.data_id:
         notify(f"Data in {data} were kept: playground {home.tag} did not create them")
         return
     try:
-        with statedir.Home(data, DATA_LOCK).held():
-            for name in {instance.name for instance in (*there.instances, *topology.instances)}:
+        with statedir.PlaygroundDir(data, DATA_LOCK).lock():
+            for name in {instance.name for instance in (*stored.instances, *topology.instances)}:
                 shutil.rmtree(data / name, ignore_errors=True)  # rmtree does not follow symbolic links
-            for name in (MARKER, DATA_LOCK):
+            for name in (MARKER_FILE, DATA_LOCK):
                 (data / name).unlink(missing_ok=True)
     except statedir.AlreadyRunningError:
         notify(f"Data in {data} were kept: another playground uses them")

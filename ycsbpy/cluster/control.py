@@ -24,16 +24,16 @@ from ycsbpy.processes import reaper
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Mapping
 
-    from ycsbpy.cluster.statedir import Home
+    from ycsbpy.cluster.statedir import PlaygroundDir
 
-__all__ = ["ControlServer", "Handler", "call", "dumps", "stop"]
+__all__ = ["CommandHandler", "ControlServer", "dumps", "send_command", "stop"]
 
 MAX_SOCKET_PATH_BYTES = 100
 MAX_LINE_BYTES = 1 << 24
-CONNECT_S = 5.0
-POLL_S = 0.05
+CONNECT_TIMEOUT_S = 5.0
+POLL_INTERVAL_S = 0.05
 
-Handler = "Callable[[str, Mapping[str, Any], Callable[[str], None]], Awaitable[Any]]"
+CommandHandler = "Callable[[str, Mapping[str, Any], Callable[[str], None]], Awaitable[Any]]"
 """Runs a command: takes its name, its arguments and a function that receives progress lines; returns a JSON value."""
 
 
@@ -42,9 +42,9 @@ def dumps(value: Any) -> str:
     return json.dumps(value, separators=(",", ":"))
 
 
-def call(
-    home: Home,
-    do: str,
+def send_command(
+    home: PlaygroundDir,
+    command: str,
     arguments: Mapping[str, Any],
     *,
     notify: Callable[[str], None] | None = None,
@@ -56,9 +56,9 @@ def call(
     reports, or ``ClusterError`` if the host does not respond.
     """
     try:
-        with _connected(home) as line, line.makefile("rb") as responses:
-            line.settimeout(timeout_s)
-            line.sendall(dumps({"do": do, **arguments}).encode() + b"\n")
+        with _connect(home) as connection, connection.makefile("rb") as responses:
+            connection.settimeout(timeout_s)
+            connection.sendall(dumps({"do": command, **arguments}).encode() + b"\n")
             for text in iter(lambda: responses.readline(MAX_LINE_BYTES), b""):
                 response = json.loads(text)
                 if "message" in response:
@@ -74,40 +74,40 @@ def call(
     raise ClusterError(f"the playground {home.tag} ended before it responded")
 
 
-def stop(home: Home, wait_s: float) -> bool:
+def stop(home: PlaygroundDir, wait_s: float) -> bool:
     """Stop a playground and wait until it has ended. Returns whether it was running. Raises ``ClusterError`` if it does
     not end within ``wait_s``."""
-    if not home.alive():
+    if not home.is_running():
         return False
-    owner = home.read()
+    owner = home.read_topology()
     with contextlib.suppress(ClusterError):  # the host may exit before it responds
-        call(home, "stop", {}, timeout_s=wait_s)
+        send_command(home, "stop", {}, timeout_s=wait_s)
     deadline = time.monotonic() + wait_s
-    while home.alive() or (owner is not None and owner.start and reaper.start_time(owner.pid) == owner.start):
+    while home.is_running() or (owner is not None and owner.start and reaper.start_time(owner.pid) == owner.start):
         if time.monotonic() > deadline:
             raise ClusterError(f"the playground {home.tag} did not stop within {wait_s:g} s")
-        time.sleep(POLL_S)
+        time.sleep(POLL_INTERVAL_S)
     return True
 
 
 @contextlib.contextmanager
-def _connected(home: Home) -> Iterator[socket.socket]:
-    with _socket_path(home) as path, socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as line:
-        line.settimeout(CONNECT_S)
-        deadline = time.monotonic() + CONNECT_S
+def _connect(home: PlaygroundDir) -> Iterator[socket.socket]:
+    with _socket_path(home) as path, socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as connection:
+        connection.settimeout(CONNECT_TIMEOUT_S)
+        deadline = time.monotonic() + CONNECT_TIMEOUT_S
         while True:
             try:
-                line.connect(path)
+                connection.connect(path)
                 break
             except OSError:  # a host that has just started may not be listening yet
-                if time.monotonic() > deadline or not home.alive():
+                if time.monotonic() > deadline or not home.is_running():
                     raise
-                time.sleep(POLL_S)
-        yield line
+                time.sleep(POLL_INTERVAL_S)
+        yield connection
 
 
 @contextlib.contextmanager
-def _socket_path(home: Home) -> Iterator[str]:
+def _socket_path(home: PlaygroundDir) -> Iterator[str]:
     """Yield a path to the control socket that fits the length limit of Unix socket paths."""
     path = str(home.socket)
     if len(os.fsencode(path)) <= MAX_SOCKET_PATH_BYTES:
@@ -123,11 +123,11 @@ def _socket_path(home: Home) -> Iterator[str]:
 class ControlServer:
     """Serves commands on a playground's control socket, as an async context manager."""
 
-    def __init__(self, home: Home, handler: Callable[..., Awaitable[Any]]) -> None:
+    def __init__(self, home: PlaygroundDir, handler: Callable[..., Awaitable[Any]]) -> None:
         self._home = home
         self._handler = handler
         self._server: asyncio.Server | None = None
-        self._calls: set[asyncio.Task[None]] = set()
+        self._handler_tasks: set[asyncio.Task[None]] = set()
 
     async def __aenter__(self) -> None:
         self._home.socket.unlink(missing_ok=True)
@@ -140,27 +140,27 @@ class ControlServer:
         except OSError as error:
             listener.close()
             raise ClusterError(f"cannot listen on {self._home.socket}: {error.strerror}") from None
-        self._server = await asyncio.start_unix_server(self._connected, sock=listener, limit=MAX_LINE_BYTES)
+        self._server = await asyncio.start_unix_server(self._handle_connection, sock=listener, limit=MAX_LINE_BYTES)
 
     async def __aexit__(self, *_exc: object) -> None:
         assert self._server is not None
         self._server.close()
         self._home.socket.unlink(missing_ok=True)
-        if self._calls:  # allow time to send the response to a "stop" command
-            await asyncio.wait(self._calls, timeout=1.0)
-        for task in self._calls:
+        if self._handler_tasks:  # allow time to send the response to a "stop" command
+            await asyncio.wait(self._handler_tasks, timeout=1.0)
+        for task in self._handler_tasks:
             task.cancel()
 
-    async def _connected(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _handle_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         task = asyncio.current_task()
         assert task is not None
-        self._calls.add(task)
+        self._handler_tasks.add(task)
         try:
             await self._handle_request(reader, writer)
         except OSError:  # the client disconnected; its command has been carried out
             pass
         finally:
-            self._calls.discard(task)
+            self._handler_tasks.discard(task)
             writer.close()
 
     async def _handle_request(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -171,12 +171,12 @@ class ControlServer:
         text = await reader.readline()
         try:
             request = json.loads(text)
-            do = request.pop("do")
+            command = request.pop("do")
         except (ValueError, KeyError, AttributeError, TypeError):
             send({"error": "invalid command: expected a JSON object with 'do'", "exit_code": UsageError.exit_code})
             return
         try:
-            send({"ok": await self._handler(do, request, lambda line: send({"message": line}))})
+            send({"ok": await self._handler(command, request, lambda line: send({"message": line}))})
         except YcsbpyError as error:
             send({"error": str(error), "exit_code": error.exit_code})
         await writer.drain()

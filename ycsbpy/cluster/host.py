@@ -32,7 +32,7 @@ from ycsbpy.cluster.backends.base import BackendContext
 from ycsbpy.cluster.control import ControlServer, dumps
 from ycsbpy.cluster.logs import save_logs
 from ycsbpy.cluster.marker import read_marker, write_marker
-from ycsbpy.cluster.ports import PortBook, usual_port
+from ycsbpy.cluster.ports import PortRegistry, default_port
 from ycsbpy.cluster.topology import Display, Instance, Phase, Role, Row, Spec, Topology
 from ycsbpy.errors import ClusterError, Interrupted, UsageError, YcsbpyError
 from ycsbpy.observe.benchmarks import Benchmarks
@@ -49,18 +49,18 @@ if TYPE_CHECKING:
 
 __all__ = ["DATA_LOCK", "Host", "main", "run"]
 
-CHECK_S = 1.0
-_PARENT_S = 0.2
-GRACE_S = 10.0
+PROCESS_CHECK_INTERVAL_S = 1.0
+_PARENT_POLL_S = 0.2
+STOP_GRACE_S = 10.0
 REAPER_GRACE_S = 15.0
 STATUS_PORT = 9528
 DATA_LOCK = "playground.lock"
 
-SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 
 
 @dataclass
-class Owner:
+class ParentProcess:
     """The pipes to the parent process that started this host. Both are None for a foreground playground."""
 
     owner_fd: int | None = None
@@ -83,7 +83,10 @@ class Owner:
 
 
 def run(
-    spec: Spec, notify: Callable[[str], None], home: statedir.Home | None = None, owner: Owner | None = None
+    spec: Spec,
+    notify: Callable[[str], None],
+    home: statedir.PlaygroundDir | None = None,
+    owner: ParentProcess | None = None,
 ) -> None:
     """Run a playground until it is stopped.
 
@@ -91,10 +94,10 @@ def run(
     ``Interrupted`` if it is stopped before it is ready.
     """
     raise_file_limit()  # TiKV needs many files, and inherits the limit
-    home = home or statedir.prepare(spec)
+    home = home or statedir.create_playground_dir(spec)
     try:
-        with home.held():
-            asyncio.run(Host(spec, home, notify, owner or Owner()).run())
+        with home.lock():
+            asyncio.run(Host(spec, home, notify, owner or ParentProcess()).run())
     finally:
         if not spec.tag:
             home.remove_if_dead()
@@ -103,228 +106,251 @@ def run(
 class Host:
     """Runs one playground from start to stop."""
 
-    def __init__(self, spec: Spec, home: statedir.Home, notify: Callable[[str], None], owner: Owner) -> None:
+    def __init__(
+        self, spec: Spec, home: statedir.PlaygroundDir, notify: Callable[[str], None], owner: ParentProcess
+    ) -> None:
         self._spec = spec
         self._home = home
         self._notify = notify
         self._owner = owner
-        self._keeps = bool(spec.tag) or spec.data_dir is not None
+        self._keeps_data = bool(spec.tag) or spec.data_dir is not None
         self._backend: Backend | None = None
         self._stopping = threading.Event()
-        self._stop = asyncio.Event()
-        self._forced = asyncio.Event()
-        self._working = asyncio.Lock()
+        self._stop_requested = asyncio.Event()
+        self._kill_requested = asyncio.Event()
+        self._backend_lock = asyncio.Lock()
         self._benchmarks = Benchmarks()
-        self._topology = statedir.identified(Topology(tag=home.tag, backend=spec.backend, keeps_data=self._keeps))
+        self._topology = statedir.with_current_process(
+            Topology(tag=home.tag, backend=spec.backend, keeps_data=self._keeps_data)
+        )
 
     async def run(self) -> None:
         """Start the cluster, serve commands until a stop is requested, and shut down."""
         with (
-            _stop_requests(self._signalled, self._owner_gone, self._owner),
+            _watch_stop_requests(self._on_signal, self._on_parent_exit, self._owner),
             ProcessSupervisor(reaper_grace_s=REAPER_GRACE_S) as supervisor,
         ):
             self._supervisor = supervisor
             with contextlib.suppress(FileNotFoundError):
                 self._home.socket.unlink()
-            before, data = self._prepare_data(supervisor)
+            previous_topology, data_dir = self._prepare_data(supervisor)
             async with ControlServer(self._home, self._handle_command):
-                if self._keeps:
+                if self._keeps_data:
                     supervisor.remove_on_exit(self._home.socket)
-                await self._run_cluster(supervisor, before, data)
-            self._write_final_state(data)
+                await self._run_cluster(supervisor, previous_topology, data_dir)
+            self._write_final_state(data_dir)
 
     # ---- the stages ----
 
     def _prepare_data(self, supervisor: ProcessSupervisor) -> tuple[Topology | None, Path]:
         """Choose the data folder and read the topology of the last start. New folders are removed if the start
         fails."""
-        last = self._home.read()
-        if not self._keeps or (last is None and not self._home.data.exists()):
+        last = self._home.read_topology()
+        if not self._keeps_data or (last is None and not self._home.data_dir.exists()):
             supervisor.remove_on_exit(self._home.path)
-        elsewhere = Path(last.data_dir) if last is not None and last.keeps_data and last.data_dir else self._home.data
-        data = (self._spec.data_dir or elsewhere).absolute()
-        before = read_marker(data)
-        new = not data.exists()
-        make_writable(data)
-        if before is None and data == self._home.data and any(path.is_dir() for path in data.iterdir()):
+        elsewhere = (
+            Path(last.data_dir) if last is not None and last.keeps_data and last.data_dir else self._home.data_dir
+        )
+        data_dir = (self._spec.data_dir or elsewhere).absolute()
+        previous_topology = read_marker(data_dir)
+        new = not data_dir.exists()
+        make_writable(data_dir)
+        if (
+            previous_topology is None
+            and data_dir == self._home.data_dir
+            and any(path.is_dir() for path in data_dir.iterdir())
+        ):
             raise ClusterError(
-                f"playground {self._home.tag} was never ready, and an interrupted start left files in {data}; "
+                f"playground {self._home.tag} was never ready, and an interrupted start left files in {data_dir}; "
                 f"remove them with: ycsbpy clean {self._home.tag}"
             )
         if new:
-            supervisor.remove_on_exit(data)
-        data_id = before.data_id if before is not None else secrets.token_hex(16)
+            supervisor.remove_on_exit(data_dir)
+        data_id = previous_topology.data_id if previous_topology is not None else secrets.token_hex(16)
         is_same = last is not None and last.owns_data and last.data_id == data_id
-        owns = before is None or data == self._home.data or is_same
-        backend = before.backend if before is not None else self._spec.backend  # kept if the start fails
-        self._topology = replace(self._topology, backend=backend, data_dir=str(data), data_id=data_id, owns_data=owns)
-        self._home.write(self._topology)
-        return before, data
+        owns = previous_topology is None or data_dir == self._home.data_dir or is_same
+        backend = (
+            previous_topology.backend if previous_topology is not None else self._spec.backend
+        )  # kept if the start fails
+        self._topology = replace(
+            self._topology, backend=backend, data_dir=str(data_dir), data_id=data_id, owns_data=owns
+        )
+        self._home.write_topology(self._topology)
+        return previous_topology, data_dir
 
-    async def _run_cluster(self, supervisor: ProcessSupervisor, before: Topology | None, data: Path) -> None:
-        with _locked_data(data):
-            if before is None:
-                supervisor.remove_on_exit(data / DATA_LOCK)
-            ports = PortBook(self._home.path.parent.with_name("ports.json"))
+    async def _run_cluster(
+        self, supervisor: ProcessSupervisor, previous_topology: Topology | None, data_dir: Path
+    ) -> None:
+        with _lock_data_dir(data_dir):
+            if previous_topology is None:
+                supervisor.remove_on_exit(data_dir / DATA_LOCK)
+            ports = PortRegistry(self._home.path.parent.with_name("ports.json"))
             async with contextlib.AsyncExitStack() as stack:
                 stack.callback(ports.release)
-                stack.push_async_callback(self._end, supervisor)  # before another playground can use the data
+                stack.push_async_callback(self._stop_cluster, supervisor)  # before another playground can use the data
                 try:
-                    await self._start(supervisor, before, data, ports, stack)
-                    await self._serve(data)
+                    await self._start(supervisor, previous_topology, data_dir, ports, stack)
+                    await self._serve(data_dir)
                 except YcsbpyError:
                     if self._stopping.is_set() and self._topology.phase is not Phase.RUNNING:
                         raise Interrupted("stopped before the playground was ready") from None
                     if self._owner.failure_logs is not None:
-                        save_logs(data, self._topology.instances, self._owner.failure_logs)
+                        save_logs(data_dir, self._topology.instances, self._owner.failure_logs)
                     raise
 
     async def _start(
         self,
         supervisor: ProcessSupervisor,
-        before: Topology | None,
-        data: Path,
-        ports: PortBook,
+        previous_topology: Topology | None,
+        data_dir: Path,
+        ports: PortRegistry,
         stack: contextlib.AsyncExitStack,
     ) -> None:
-        name, why = await asyncio.to_thread(backends.choose, self._spec)
-        if before is not None and before.backend != name:
+        name, why = await asyncio.to_thread(backends.choose_backend, self._spec)
+        if previous_topology is not None and previous_topology.backend != name:
             raise ClusterError(
-                f"the data in {data} belong to a playground with backend {before.backend}, not {name}; "
-                f"use --backend {before.backend} or another folder"
+                f"the data in {data_dir} belong to a playground with backend {previous_topology.backend}, not {name}; "
+                f"use --backend {previous_topology.backend} or another folder"
             )
         self._notify(f"Playground {self._home.tag} uses {name}: {why}")
         owns = self._topology.owns_data
-        context = BackendContext(self._spec, supervisor, data, self._notify, ports, before, owns, self._stopping)
-        self._backend = backends.make(name, context)
+        context = BackendContext(
+            self._spec, supervisor, data_dir, self._notify, ports, previous_topology, owns, self._stopping
+        )
+        self._backend = backends.create_backend(name, context)
         self._topology = replace(self._topology, backend=name, why=why)
         port = 0
-        if self._spec.monitor and before is not None and before.dashboard:  # if it is in use, nothing is started
-            previous = int(before.dashboard.rpartition(":")[2].partition("/")[0])
-            port = ports.take("the dashboard", self._spec.host, usual_port(STATUS_PORT), before=previous)
+        if (
+            self._spec.monitor and previous_topology is not None and previous_topology.dashboard
+        ):  # if it is in use, nothing is started
+            previous = int(previous_topology.dashboard.rpartition(":")[2].partition("/")[0])
+            port = ports.reserve("the dashboard", self._spec.host, default_port(STATUS_PORT), previous=previous)
         began = time.monotonic()
-        async with self._working:
+        async with self._backend_lock:
             if not self._stopping.is_set():
                 await asyncio.to_thread(self._backend.start)
         if self._stopping.is_set():
             raise ClusterError("stopped")
         self._topology = replace(self._topology, endpoints=tuple(self._backend.endpoints))
         if self._spec.monitor:
-            port = port or ports.take("the dashboard", self._spec.host, usual_port(STATUS_PORT))
+            port = port or ports.reserve("the dashboard", self._spec.host, default_port(STATUS_PORT))
             site_address = await stack.enter_async_context(
-                monitor.status_site(self._spec.host, port, lambda: self._topology, self._benchmarks)
+                monitor.serve_dashboard(self._spec.host, port, lambda: self._topology, self._benchmarks)
             )
             self._topology = replace(self._topology, dashboard=site_address)
         self._topology = replace(self._topology, phase=Phase.RUNNING)
-        self._publish(data)
+        self._publish_topology(data_dir)
         self._keep_data()  # before announcing that the playground is ready
         self._notify_ready(time.monotonic() - began)
         self._owner.send({"ready": self._topology.to_json()})
 
-    async def _serve(self, data: Path) -> None:
+    async def _serve(self, data_dir: Path) -> None:
         """Monitor the processes until the playground is stopped. Raises ``ClusterError`` when all have ended."""
         assert self._backend is not None
-        while not self._stop.is_set():
+        while not self._stop_requested.is_set():
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(self._stop.wait(), CHECK_S)
+                await asyncio.wait_for(self._stop_requested.wait(), PROCESS_CHECK_INTERVAL_S)
                 return
-            if self._working.locked():
+            if self._backend_lock.locked():
                 continue
-            async with self._working:
+            async with self._backend_lock:
                 await asyncio.to_thread(self._backend.check_processes)
                 try:
-                    self._publish(data)
+                    self._publish_topology(data_dir)
                 except ClusterError as error:  # for example a full disk; the cluster itself is not affected
                     self._notify(str(error))
             if self._topology.instances and all(instance.ended for instance in self._topology.instances):
                 raise ClusterError("all processes of the playground have ended")
 
-    async def _end(self, supervisor: ProcessSupervisor) -> None:
+    async def _stop_cluster(self, supervisor: ProcessSupervisor) -> None:
         """Stop the cluster; kill it if a second request to stop arrives."""
         self._stopping.set()
         with contextlib.suppress(ClusterError):
-            self._home.write(replace(self._topology, phase=Phase.STOPPING))
+            self._home.write_topology(replace(self._topology, phase=Phase.STOPPING))
 
         def stop() -> None:
             if self._backend is not None:
-                self._backend.stop(GRACE_S)
+                self._backend.stop(STOP_GRACE_S)
             supervisor.close()
 
         stopping = asyncio.ensure_future(asyncio.to_thread(stop))
-        forced = asyncio.ensure_future(self._forced.wait())
+        forced = asyncio.ensure_future(self._kill_requested.wait())
         await asyncio.wait({stopping, forced}, return_when=asyncio.FIRST_COMPLETED)
         if not stopping.done():
             await asyncio.to_thread(supervisor.kill)
         forced.cancel()
         await stopping
 
-    def _write_final_state(self, data: Path) -> None:
+    def _write_final_state(self, data_dir: Path) -> None:
         """Write the final state for the next start, or remove the folder if nothing is kept."""
-        if not self._keeps or not self._home.path.exists():
+        if not self._keeps_data or not self._home.path.exists():
             self._home.remove()
             return
-        last = statedir.ended(self._topology)
+        last = statedir.mark_stopped(self._topology)
         with contextlib.suppress(ClusterError):
-            self._home.write(last)
+            self._home.write_topology(last)
         if not self._spec.tag:  # its data are in the user's folder, with a marker file
             self._home.remove()
 
     # ---- commands ----
 
-    async def _handle_command(self, do: str, arguments: Mapping[str, Any], notify: Callable[[str], None]) -> Any:
-        if do == "topology":
+    async def _handle_command(self, command: str, arguments: Mapping[str, Any], notify: Callable[[str], None]) -> Any:
+        if command == "topology":
             return self._topology.to_json()
-        if do == "stop":
+        if command == "stop":
             self._notify("Playground received the command to stop")
             self._request_stop()
             return None
-        if do == "benchmark":
+        if command == "benchmark":
             return self._benchmarks.add(arguments)
-        if do == "display":
+        if command == "display":
             return (await self._display()).to_json()
         if self._topology.phase is not Phase.RUNNING or self._backend is None:
             raise ClusterError(f"the playground {self._home.tag} is {self._topology.phase}")
         changes = {"scale-out": self._scale_out, "scale-in": self._scale_in, "restart-store": self._restart_store}
-        if do in changes:
-            return await changes[do](arguments, notify)
-        raise UsageError(f"unknown playground command {do!r}")
+        if command in changes:
+            return await changes[command](arguments, notify)
+        raise UsageError(f"unknown playground command {command!r}")
 
     async def _scale_out(self, arguments: Mapping[str, Any], notify: Callable[[str], None]) -> list[dict[str, Any]]:
         assert self._backend is not None
-        kv = _count(arguments, "kv")
+        kv = _integer_argument(arguments, "kv")
         if kv < 1:
             raise UsageError(f"the number of stores to add must be at least 1, not {kv}")
-        async with self._working:
+        async with self._backend_lock:
             notify(f"Adding {counted(kv, 'store')}")
             try:
                 added = await asyncio.to_thread(self._backend.scale_out, kv)
             finally:
                 if not self._stopping.is_set():
-                    self._publish(Path(self._topology.data_dir))
+                    self._publish_topology(Path(self._topology.data_dir))
                     self._keep_data()
         return [instance.to_json() for instance in added]
 
     async def _scale_in(self, arguments: Mapping[str, Any], notify: Callable[[str], None]) -> str:
         assert self._backend is not None
-        instance = self._find_instance(_count(arguments, "pid"), _count(arguments, "store"))
-        async with self._working:
+        instance = self._find_instance(_integer_argument(arguments, "pid"), _integer_argument(arguments, "store"))
+        async with self._backend_lock:
             reply = await asyncio.to_thread(self._backend.scale_in, instance)
-        wait_s = _number(arguments, "wait_s")
+        wait_s = _number_argument(arguments, "wait_s")
         deadline = time.monotonic() + wait_s
         if wait_s:
             notify(reply)
         while wait_s and any(other.name == instance.name for other in self._topology.instances):
-            if time.monotonic() > deadline or self._stop.is_set():
+            if time.monotonic() > deadline or self._stop_requested.is_set():
                 raise ClusterError(f"{instance.name} did not become Tombstone within {wait_s:g} s")
-            await asyncio.sleep(CHECK_S / 4)
+            await asyncio.sleep(PROCESS_CHECK_INTERVAL_S / 4)
         return f"{instance.name} has left the cluster" if wait_s else reply
 
     async def _restart_store(self, arguments: Mapping[str, Any], _notify: Callable[[str], None]) -> dict[str, Any]:
         assert self._backend is not None
-        instance, down_s = self._find_instance(0, _count(arguments, "store")), _number(arguments, "down_s")
-        async with self._working:
+        instance, down_s = (
+            self._find_instance(0, _integer_argument(arguments, "store")),
+            _number_argument(arguments, "down_s"),
+        )
+        async with self._backend_lock:
             started = await asyncio.to_thread(self._backend.restart_store, instance, down_s)
-            self._publish(Path(self._topology.data_dir))
+            self._publish_topology(Path(self._topology.data_dir))
         return started.to_json()
 
     def _find_instance(self, pid: int, store: int) -> Instance:
@@ -344,28 +370,28 @@ class Host:
                 views = await asyncio.to_thread(PdHttp(topology.endpoints, 2.0).stores)
             except ClusterError as error:
                 problem = str(error)
-        return Display(topology, tuple(_rows(instances, views, time.time())), problem)
+        return Display(topology, tuple(_display_rows(instances, views, time.time())), problem)
 
     # ---- internals ----
 
     def _keep_data(self) -> None:
         """Cancel the removal of existing files at exit, if the playground is configured to keep its data."""
-        if self._keeps:
+        if self._keeps_data:
             self._supervisor.keep_files()
             self._supervisor.remove_on_exit(self._home.socket)
 
-    def _publish(self, data: Path) -> None:
+    def _publish_topology(self, data_dir: Path) -> None:
         """Write the state files if the topology has changed."""
         assert self._backend is not None
         topology = replace(self._topology, instances=tuple(self._backend.instances()))
         if self._spec.monitor:
             config = monitor.write_prometheus(self._home.path / "prometheus", topology)
             topology = replace(topology, prometheus=str(config))
-        if topology == self._topology and read_marker(data) == topology:
+        if topology == self._topology and read_marker(data_dir) == topology:
             return
         self._topology = topology
-        self._home.write(topology)
-        write_marker(data, topology)
+        self._home.write_topology(topology)
+        write_marker(data_dir, topology)
 
     def _notify_ready(self, seconds: float) -> None:
         count = sum(not store.leaving for store in self._topology.stores)
@@ -377,24 +403,24 @@ class Host:
             self._notify(f"Prometheus:     --config.file {self._topology.prometheus}")
 
     def _request_stop(self) -> None:
-        if self._stop.is_set():
-            self._forced.set()
+        if self._stop_requested.is_set():
+            self._kill_requested.set()
         self._stopping.set()
-        self._stop.set()
+        self._stop_requested.set()
 
-    def _signalled(self, number: int) -> None:
-        again = self._stop.is_set()
+    def _on_signal(self, number: int) -> None:
+        again = self._stop_requested.is_set()
         name = signal.strsignal(number) or str(number)
         self._notify(f"Playground received signal: {name.lower()}" if not again else "Killing the remaining processes")
         self._request_stop()
 
-    def _owner_gone(self) -> None:
-        if not self._stop.is_set():
+    def _on_parent_exit(self) -> None:
+        if not self._stop_requested.is_set():
             self._notify("The process that started this playground has ended")
             self._request_stop()
 
 
-def _rows(instances: Sequence[Instance], views: Sequence[StoreView], now: float) -> Iterator[Row]:
+def _display_rows(instances: Sequence[Instance], views: Sequence[StoreView], now: float) -> Iterator[Row]:
     by_address = {view.address: view for view in views}
     for instance in instances:
         view = by_address.get(instance.address) if instance.role is Role.TIKV else None
@@ -413,41 +439,43 @@ def _rows(instances: Sequence[Instance], views: Sequence[StoreView], now: float)
         )
 
 
-def _number(arguments: Mapping[str, Any], name: str) -> float:
+def _number_argument(arguments: Mapping[str, Any], name: str) -> float:
     value = arguments.get(name, 0)
     if not isinstance(value, int | float) or not math.isfinite(value):
         raise UsageError(f"{name} must be a number, not {value!r}")
     return value
 
 
-def _count(arguments: Mapping[str, Any], name: str) -> int:
-    value = _number(arguments, name)
+def _integer_argument(arguments: Mapping[str, Any], name: str) -> int:
+    value = _number_argument(arguments, name)
     if value != int(value):
         raise UsageError(f"{name} must be a whole number, not {value}")
     return int(value)
 
 
 @contextlib.contextmanager
-def _locked_data(data: Path) -> Iterator[None]:
+def _lock_data_dir(data_dir: Path) -> Iterator[None]:
     """Lock a data folder, so that two playgrounds with different tags cannot use it at once."""
     try:
-        with statedir.Home(data, DATA_LOCK).held():
+        with statedir.PlaygroundDir(data_dir, DATA_LOCK).lock():
             yield
     except statedir.AlreadyRunningError:
-        raise ClusterError(f"the data in {data} are in use by another playground") from None
+        raise ClusterError(f"the data in {data_dir} are in use by another playground") from None
 
 
 @contextlib.contextmanager
-def _stop_requests(signalled: Callable[[int], None], gone: Callable[[], None], owner: Owner) -> Iterator[None]:
+def _watch_stop_requests(
+    on_signal: Callable[[int], None], on_parent_exit: Callable[[], None], owner: ParentProcess
+) -> Iterator[None]:
     loop = asyncio.get_running_loop()
     parent = os.getppid()
 
     async def watch_parent() -> None:
         """Poll for the end of the parent, because many builds of Python have no ``os.pidfd_open``."""
         while os.getppid() == parent:  # noqa: ASYNC110
-            await asyncio.sleep(_PARENT_S)
-        await asyncio.sleep(_PARENT_S)  # first read what the parent wrote just before it exited
-        gone()
+            await asyncio.sleep(_PARENT_POLL_S)
+        await asyncio.sleep(_PARENT_POLL_S)  # first read what the parent wrote just before it exited
+        on_parent_exit()
 
     def owner_pipe(fd: int) -> None:
         """Handle input on the parent's pipe: EOF means that the parent exited, and a byte means detach."""
@@ -455,17 +483,17 @@ def _stop_requests(signalled: Callable[[int], None], gone: Callable[[], None], o
         if os.read(fd, 1):
             watching.cancel()
         else:
-            gone()
+            on_parent_exit()
 
     watching = loop.create_task(watch_parent())
     if owner.owner_fd is not None:
         loop.add_reader(owner.owner_fd, owner_pipe, owner.owner_fd)
-    for number in SIGNALS:
-        loop.add_signal_handler(number, signalled, number)
+    for number in STOP_SIGNALS:
+        loop.add_signal_handler(number, on_signal, number)
     try:
         yield
     finally:
-        for number in SIGNALS:
+        for number in STOP_SIGNALS:
             loop.remove_signal_handler(number)
             signal.signal(number, signal.SIG_IGN)  # the remaining steps are short and must not be interrupted
         watching.cancel()
@@ -483,14 +511,19 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument("--ready-fd", type=int, required=True)
     parser.add_argument("--failure-logs", type=Path)
     arguments = parser.parse_args(argv)
-    owner = Owner(arguments.owner_fd, arguments.ready_fd, arguments.failure_logs)
+    owner = ParentProcess(arguments.owner_fd, arguments.ready_fd, arguments.failure_logs)
 
     def notify(line: str) -> None:
         print(line, flush=True)
         owner.send({"message": line})
 
     try:
-        run(Spec.from_json(json.loads(arguments.spec)), notify, statedir.Home(statedir.root() / arguments.tag), owner)
+        run(
+            Spec.from_json(json.loads(arguments.spec)),
+            notify,
+            statedir.PlaygroundDir(statedir.playgrounds_root() / arguments.tag),
+            owner,
+        )
     except YcsbpyError as error:
         print(error, file=sys.stderr)
         owner.send({"error": str(error), "exit_code": error.exit_code})

@@ -15,7 +15,7 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.cluster.ports import usual_port
+from ycsbpy.cluster.ports import default_port
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.observe.grpc_channel import call_problem, open_channel
 
@@ -25,8 +25,8 @@ if TYPE_CHECKING:
     from ycsbpy.config.tls import TlsFiles
 
 __all__ = [
-    "Kind",
-    "Located",
+    "ClusterSource",
+    "LocatedCluster",
     "PdInfo",
     "locate",
     "probe_pd",
@@ -44,7 +44,7 @@ class _NotReadyError(ClusterError):
     """The server is PD, but it cannot be used now, for example because it has no leader."""
 
 
-class Kind(enum.Enum):
+class ClusterSource(enum.Enum):
     """How the cluster was chosen."""
 
     GIVEN = "given"
@@ -63,20 +63,20 @@ class PdInfo:
 
 
 @dataclass(frozen=True)
-class Located:
+class LocatedCluster:
     """The cluster that a command will use.
 
-    ``endpoints`` are PD's addresses, empty for an embedded cluster that has yet to be started. ``why`` explains the
+    ``endpoints`` are PD's addresses, empty for an embedded cluster that has yet to be started. ``reason`` explains the
     choice in one line. ``info`` goes into the report, and has ``cluster_id`` and ``version`` if PD was queried.
     """
 
-    kind: Kind
+    kind: ClusterSource
     endpoints: tuple[str, ...]
-    why: str
+    reason: str
     info: dict[str, Any] = field(default_factory=dict)
 
 
-def running_playground() -> Located | None:
+def running_playground() -> LocatedCluster | None:
     """Return this user's running playground, or ``None``.
 
     Raises ``UsageError`` if several are running, because the choice would be arbitrary, and ``ClusterError`` if the
@@ -85,7 +85,7 @@ def running_playground() -> Located | None:
     from ycsbpy.cluster import statedir
     from ycsbpy.cluster.topology import Phase
 
-    alive = [(home, home.read()) for home in statedir.homes() if home.alive()]
+    alive = [(home, home.read_topology()) for home in statedir.list_playgrounds() if home.is_running()]
     running = [(home.tag, topology) for home, topology in alive if topology is not None and topology.endpoints]
     if len(running) > 1:
         names = ", ".join(f"{tag}: {','.join(topology.endpoints)}" for tag, topology in running)
@@ -100,7 +100,9 @@ def running_playground() -> Located | None:
         info = probe_pd(topology.endpoints, RESPONSE_TIMEOUT_S)
     except ClusterError as error:
         raise ClusterError(f"the playground {tag} ({topology.backend}) is running, but {error}") from None
-    located = _at(Kind.PLAYGROUND, topology.endpoints, info, f"using the playground {tag} (PD {info.leader})")
+    located = _located_cluster(
+        ClusterSource.PLAYGROUND, topology.endpoints, info, f"using the playground {tag} (PD {info.leader})"
+    )
     return dataclasses.replace(located, info={**located.info, "playground": tag, "backend": topology.backend})
 
 
@@ -108,9 +110,9 @@ async def locate(
     pd: Sequence[str],
     *,
     tls: TlsFiles | None = None,
-    playground: Callable[[], Located | None] = running_playground,
+    playground: Callable[[], LocatedCluster | None] = running_playground,
     default: str | None = None,
-) -> Located:
+) -> LocatedCluster:
     """Choose the cluster to use. ``pd`` has the addresses (host:port) that the user gave, if any.
 
     Without an address or a running playground, a PD at ``default`` (127.0.0.1:2379) is used if it responds.
@@ -121,29 +123,29 @@ async def locate(
     """
     if pd:
         info = await asyncio.to_thread(probe_pd, pd, RESPONSE_TIMEOUT_S, tls)
-        return _at(Kind.GIVEN, pd, info, f"PD at {','.join(pd)}")
+        return _located_cluster(ClusterSource.GIVEN, pd, info, f"PD at {','.join(pd)}")
     if tls is not None:
         raise UsageError("TLS needs the address of a cluster: add --pd HOST:PORT")
     located = await asyncio.to_thread(playground)
     if located is not None:
         return located
-    default = default or f"127.0.0.1:{usual_port(DEFAULT_PORT)}"
-    why = f"no --pd given and nothing at {default}"
+    default = default or f"127.0.0.1:{default_port(DEFAULT_PORT)}"
+    reason = f"no --pd given and nothing at {default}"
     if await asyncio.to_thread(_is_listening, default, CONNECT_TIMEOUT_S):
         try:
             info = await asyncio.to_thread(probe_pd, [default], RESPONSE_TIMEOUT_S)
         except _NotReadyError:
             raise
         except ClusterError:
-            why = f"no --pd given and no PD responds at {default}"
+            reason = f"no --pd given and no PD responds at {default}"
         else:
-            return _at(Kind.FOUND, [default], info, f"using the PD at {default}")
-    return Located(Kind.EMBEDDED, (), why)
+            return _located_cluster(ClusterSource.FOUND, [default], info, f"using the PD at {default}")
+    return LocatedCluster(ClusterSource.EMBEDDED, (), reason)
 
 
-def _at(kind: Kind, endpoints: Sequence[str], info: PdInfo, why: str) -> Located:
+def _located_cluster(kind: ClusterSource, endpoints: Sequence[str], info: PdInfo, reason: str) -> LocatedCluster:
     facts = {"cluster_id": info.cluster_id, "version": info.version}
-    return Located(kind, tuple(endpoints), why, facts)
+    return LocatedCluster(kind, tuple(endpoints), reason, facts)
 
 
 def probe_pd(endpoints: Sequence[str], timeout_s: float, tls: TlsFiles | None = None) -> PdInfo:
@@ -185,10 +187,10 @@ def _query_pd(endpoint: str, timeout_s: float, tls: TlsFiles | None) -> PdInfo:
     if not members.header.cluster_id or not members.leader.client_urls:
         raise _NotReadyError(f"{endpoint}: PD has no leader")
     leader = members.leader.client_urls[0].partition("://")[2]
-    return PdInfo(members.header.cluster_id, leader, members.leader.binary_version or _version(endpoint, tls))
+    return PdInfo(members.header.cluster_id, leader, members.leader.binary_version or _fetch_pd_version(endpoint, tls))
 
 
-def _version(endpoint: str, tls: TlsFiles | None) -> str:
+def _fetch_pd_version(endpoint: str, tls: TlsFiles | None) -> str:
     """Fetch PD's version from its HTTP API. Return an empty string on failure."""
     from ycsbpy.observe.pd_http import PdHttp, answer_or
 

@@ -11,7 +11,7 @@ import json
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.cluster.statedir import FOLDER, replace_file
+from ycsbpy.cluster.statedir import FOLDER_FORMAT, replace_file
 from ycsbpy.cluster.topology import Topology
 from ycsbpy.errors import ClusterError
 
@@ -20,17 +20,17 @@ if TYPE_CHECKING:
 
     from ycsbpy.cluster.topology import Instance
 
-__all__ = ["MARKER", "add_store", "read_marker", "write_marker"]
+__all__ = ["MARKER_FILE", "add_store", "read_marker", "write_marker"]
 
-MARKER = "playground.json"
+MARKER_FILE = "playground.json"
 
 
 def read_marker(folder: Path) -> Topology | None:
     """Read the marker file of a data folder. Returns ``None`` if there is none; raises ``ClusterError`` if it is
     invalid, and ``UsageError`` if it is of a newer version."""
     try:
-        stored = json.loads((folder / MARKER).read_text())
-        FOLDER.version_of(stored, str(folder))
+        stored = json.loads((folder / MARKER_FILE).read_text())
+        FOLDER_FORMAT.version_of(stored, str(folder))
         return Topology.from_json(stored)
     except FileNotFoundError:
         return None
@@ -40,13 +40,13 @@ def read_marker(folder: Path) -> Topology | None:
         reason = str(error)
     except (KeyError, TypeError, AttributeError):
         reason = "it does not describe a playground"
-    raise ClusterError(f"{folder / MARKER} cannot be used: {reason}") from None
+    raise ClusterError(f"{folder / MARKER_FILE} cannot be used: {reason}") from None
 
 
 def write_marker(folder: Path, topology: Topology) -> None:
     """Replace the marker file. Raises ``ClusterError`` if that fails."""
     try:
-        replace_file(folder / MARKER, json.dumps(FOLDER.marker | topology.to_json()))
+        replace_file(folder / MARKER_FILE, json.dumps(FOLDER_FORMAT.marker | topology.to_json()))
     except OSError as error:
         raise ClusterError(f"cannot write in {folder}: {error.strerror}") from None
 

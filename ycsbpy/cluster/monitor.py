@@ -21,9 +21,9 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.topology import Topology
     from ycsbpy.observe.benchmarks import Benchmarks
 
-__all__ = ["prometheus_targets", "status_site", "write_prometheus"]
+__all__ = ["prometheus_targets", "serve_dashboard", "write_prometheus"]
 
-SCRAPE = "15s"
+SCRAPE_INTERVAL = "15s"
 
 
 def prometheus_targets(topology: Topology) -> list[dict[str, Any]]:
@@ -46,18 +46,18 @@ def write_prometheus(folder: Path, topology: Topology) -> Path:
     try:
         folder.mkdir(exist_ok=True, mode=0o700)
         if not config.exists():
-            replace_file(config, _config(targets))
+            replace_file(config, _prometheus_config(targets))
         replace_file(targets, json.dumps(prometheus_targets(topology), indent=2) + "\n")
     except OSError as error:
         raise ClusterError(f"cannot write in {folder}: {error.strerror}") from None
     return config
 
 
-def _config(targets: Path) -> str:
+def _prometheus_config(targets: Path) -> str:
     return f"""\
 global:
-  scrape_interval: {SCRAPE}
-  evaluation_interval: {SCRAPE}
+  scrape_interval: {SCRAPE_INTERVAL}
+  evaluation_interval: {SCRAPE_INTERVAL}
 scrape_configs:
   - job_name: cluster
     honor_labels: true
@@ -68,7 +68,7 @@ scrape_configs:
 
 
 @contextlib.asynccontextmanager
-async def status_site(
+async def serve_dashboard(
     host: str, port: int, topology: Callable[[], Topology], benchmarks: Benchmarks
 ) -> AsyncIterator[str]:
     """Serve ``/dashboard`` and ``/topology``; yields the address of the dashboard."""

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Playground"]
 
-STOP_WAIT_S = 60.0
+STOP_TIMEOUT_S = 60.0
 
 
 class Playground:
@@ -48,7 +48,7 @@ class Playground:
         self.spec = dataclasses.replace(spec or Spec(), **wanted)
         self._notify = notify or (lambda _line: None)
         self._host: Child | None = None
-        self._home: statedir.Home | None = None
+        self._home: statedir.PlaygroundDir | None = None
         self._topology: Topology | None = None
         self._failure_logs: Path | None = None
 
@@ -58,11 +58,11 @@ class Playground:
 
         Leaving a ``with`` block does not stop an attached playground.
         """
-        home = statedir.running(tag)
-        made = cls(Spec(tag=home.tag), notify=notify)
-        made._home = home
-        made._refresh()
-        return made
+        home = statedir.find_running(tag)
+        playground = cls(Spec(tag=home.tag), notify=notify)
+        playground._home = home
+        playground._refresh()
+        return playground
 
     def __enter__(self) -> Self:
         return self if self._home is not None else self.start()
@@ -97,7 +97,7 @@ class Playground:
         if self._home is not None:
             raise ClusterError("this playground is already running")
         spec = self.spec
-        home = statedir.prepare(spec)
+        home = statedir.create_playground_dir(spec)
         command = [
             *[sys.executable, "-P", "-m", "ycsbpy.cluster.host", "--tag", home.tag],
             *["--owner-fd", OWNER_FD, "--ready-fd", READY_FD],
@@ -109,14 +109,14 @@ class Playground:
             self._home = home
             ready = self._host.wait_ready(spec.wait_s + 30.0, on_message=self._notify)
         except BaseException:  # Ctrl-C included
-            self._give_up(home, keeps=bool(spec.tag))
+            self._abort_start(home, keeps_data=bool(spec.tag))
             raise
         self._topology = Topology.from_json(ready)
         return self
 
     def scale_out(self, kv: int = 1) -> list[Instance]:
         """Add ``kv`` stores and return them when they are Up. PD then moves Regions to them."""
-        response = self._call("scale-out", kv=kv)
+        response = self._send_command("scale-out", kv=kv)
         return [Instance.from_json(value) for value in response]
 
     def scale_in(self, *, pid: int = 0, store: int = 0, wait_s: float = 0.0) -> str:
@@ -125,18 +125,18 @@ class Playground:
         Returns TiUP's message, ``tikv will be stop when tombstone``. With ``wait_s``, waits until the store is
         Tombstone and its process has exited, and raises ``ClusterError`` on timeout.
         """
-        return str(self._call("scale-in", pid=pid, store=store, wait_s=wait_s))
+        return str(self._send_command("scale-in", pid=pid, store=store, wait_s=wait_s))
 
     def restart_store(self, store: int, *, down_s: float = 0.0) -> Instance:
         """Kill a store to simulate a crash, and restart it with its data after ``down_s`` seconds.
 
         The TiUP backend does not support this.
         """
-        return Instance.from_json(self._call("restart-store", store=store, down_s=down_s))
+        return Instance.from_json(self._send_command("restart-store", store=store, down_s=down_s))
 
     def display(self) -> Display:
         """Return the cluster's processes, and the current state of each store according to PD."""
-        shown = Display.from_json(self._call("display"))
+        shown = Display.from_json(self._send_command("display"))
         self._topology = shown.topology
         return shown
 
@@ -153,29 +153,29 @@ class Playground:
         host, self._host = self._host, None
         self._topology = None
         if host is not None:
-            host.stop(STOP_WAIT_S)
+            host.stop(STOP_TIMEOUT_S)
         if home is not None:
-            control.stop(home, STOP_WAIT_S)
+            control.stop(home, STOP_TIMEOUT_S)
 
     # ---- internals ----
 
-    def _call(self, do: str, **arguments: Any) -> Any:
+    def _send_command(self, command: str, **arguments: Any) -> Any:
         if self._home is None:
             raise ClusterError("this playground is not running")
-        response = control.call(self._home, do, arguments, notify=self._notify)
-        if do != "display":
+        response = control.send_command(self._home, command, arguments, notify=self._notify)
+        if command != "display":
             self._refresh()
         return response
 
     def _refresh(self) -> None:
         if self._home is not None:
-            self._topology = Topology.from_json(control.call(self._home, "topology", {}))
+            self._topology = Topology.from_json(control.send_command(self._home, "topology", {}))
 
-    def _give_up(self, home: statedir.Home, *, keeps: bool) -> None:
+    def _abort_start(self, home: statedir.PlaygroundDir, *, keeps_data: bool) -> None:
         host, self._host, self._home = self._host, None, None
         if host is not None:
-            host.stop(STOP_WAIT_S)
-        if not keeps:
+            host.stop(STOP_TIMEOUT_S)
+        if not keeps_data:
             home.remove_if_dead()
 
 

@@ -21,22 +21,22 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-__all__ = ["PortBook", "is_free", "usual_port"]
+__all__ = ["PortRegistry", "default_port", "is_free"]
 
-OFFSET_VARIABLE = "YCSBPY_PORT_OFFSET"
+PORT_OFFSET_ENV_VAR = "YCSBPY_PORT_OFFSET"
 
-TRIES = 200
+MAX_PORT_ATTEMPTS = 200
 """How many ports above the default are tried before the system chooses any free port."""
 
 
-def usual_port(port: int) -> int:
+def default_port(port: int) -> int:
     """Return a program's default ``port`` plus ``YCSBPY_PORT_OFFSET``, if that is set.
 
     With different offsets, several users or test runs on one machine do not use each other's clusters.
     """
-    text = os.environ.get(OFFSET_VARIABLE) or "0"
+    text = os.environ.get(PORT_OFFSET_ENV_VAR) or "0"
     if not text.isdecimal() or port + int(text) > 65535:
-        raise UsageError(f'{OFFSET_VARIABLE}: "{text}" cannot be added to port {port}')
+        raise UsageError(f'{PORT_OFFSET_ENV_VAR}: "{text}" cannot be added to port {port}')
     return port + int(text)
 
 
@@ -49,49 +49,53 @@ def is_free(host: str, port: int) -> bool:
     return True
 
 
-class PortBook:
+class PortRegistry:
     """Reserves ports for this process. ``file`` is shared by all playgrounds of a user."""
 
     def __init__(self, file: Path) -> None:
         self._file = file
-        self._owner = os.getpid()
-        self._start = reaper.start_time(self._owner)
+        self._pid = os.getpid()
+        self._process_start_time = reaper.start_time(self._pid)
 
-    def take(self, what: str, host: str, usual: int, *, requested: int | None = None, before: int = 0) -> int:
-        """Reserve a port for the server named ``what``.
+    def reserve(
+        self, server_name: str, host: str, default: int, *, requested: int | None = None, previous: int = 0
+    ) -> int:
+        """Reserve a port for the server named ``server_name``.
 
-        The port is ``requested`` if given, else ``before`` (the port of the last start), else the first free port
-        starting at ``usual``. Raises ``ClusterError`` if a requested or previous port is in use.
+        The port is ``requested`` if given, else ``previous`` (the port of the last start), else the first free port
+        starting at ``default``. Raises ``ClusterError`` if a requested or previous port is in use.
         """
-        fixed = requested or before
-        with self._locked() as book:
+        fixed = requested or previous
+        with self._locked_reservations() as reservations:
             if fixed:
-                if fixed in book or not is_free(host, fixed):
+                if fixed in reservations or not is_free(host, fixed):
                     why = "" if requested else ", the port of its last start"
-                    raise ClusterError(f"{what} cannot listen on {host}:{fixed}{why}: the port is in use")
+                    raise ClusterError(f"{server_name} cannot listen on {host}:{fixed}{why}: the port is in use")
                 port = fixed
             else:
-                port = self._find(host, usual, book)
-            book[port] = (self._owner, self._start)
+                port = self._find_free_port(host, default, reservations)
+            reservations[port] = (self._pid, self._process_start_time)
             return port
 
     def release(self) -> None:
         """Release all ports of this process."""
-        with contextlib.suppress(ClusterError), self._locked() as book:
-            for port in [port for port, owner in book.items() if owner == (self._owner, self._start)]:
-                del book[port]
+        with contextlib.suppress(ClusterError), self._locked_reservations() as reservations:
+            for port in [
+                port for port, owner in reservations.items() if owner == (self._pid, self._process_start_time)
+            ]:
+                del reservations[port]
 
     @staticmethod
-    def _find(host: str, usual: int, book: dict[int, tuple[int, str]]) -> int:
-        for port in range(usual, min(usual + TRIES, 65536)):
-            if port not in book and is_free(host, port):
+    def _find_free_port(host: str, default: int, reservations: dict[int, tuple[int, str]]) -> int:
+        for port in range(default, min(default + MAX_PORT_ATTEMPTS, 65536)):
+            if port not in reservations and is_free(host, port):
                 return port
         with contextlib.suppress(OSError), socket.create_server((host, 0)) as found:
             return int(found.getsockname()[1])
         raise ClusterError(f"there is no free port on {host}")
 
     @contextlib.contextmanager
-    def _locked(self) -> Iterator[dict[int, tuple[int, str]]]:
+    def _locked_reservations(self) -> Iterator[dict[int, tuple[int, str]]]:
         try:
             self._file.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
             handle = os.open(self._file, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
@@ -99,18 +103,18 @@ class PortBook:
             raise ClusterError(f"cannot write {self._file}: {error.strerror}") from None
         with os.fdopen(handle, "r+") as file:
             fcntl.flock(file, fcntl.LOCK_EX)  # held for milliseconds only
-            book = _owned(file.read())
-            yield book
+            reservations = _live_reservations(file.read())
+            yield reservations
             file.seek(0)
             file.truncate()
-            json.dump({str(port): owner for port, owner in book.items()}, file)
+            json.dump({str(port): owner for port, owner in reservations.items()}, file)
 
 
-def _owned(text: str) -> dict[int, tuple[int, str]]:
+def _live_reservations(text: str) -> dict[int, tuple[int, str]]:
     """Parse the port reservations, keeping those of running processes. An invalid file counts as empty."""
-    book: dict[int, tuple[int, str]] = {}
+    reservations: dict[int, tuple[int, str]] = {}
     with contextlib.suppress(ValueError, TypeError, AttributeError):
         for port, (pid, start) in json.loads(text or "{}").items():
             if start and reaper.start_time(pid) == start:
-                book[int(port)] = (pid, start)
-    return book
+                reservations[int(port)] = (pid, start)
+    return reservations

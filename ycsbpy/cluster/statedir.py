@@ -39,28 +39,28 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 __all__ = [
-    "FOLDER",
+    "FOLDER_FORMAT",
     "AlreadyRunningError",
-    "Home",
+    "PlaygroundDir",
     "boot_id",
-    "ended",
-    "homes",
-    "identified",
-    "prepare",
+    "create_playground_dir",
+    "find_running",
+    "list_playgrounds",
+    "mark_stopped",
+    "playgrounds_root",
     "read_json",
     "replace_file",
-    "root",
-    "running",
-    "valid_tag",
+    "validate_tag",
+    "with_current_process",
 ]
 
-FOLDER = Format("playground folder")
-TAG = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
+FOLDER_FORMAT = Format("playground folder")
+TAG_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 LOCK_TRIES, LOCK_PAUSE_S = 40, 0.05
 """Retry settings for locking a playground. A liveness check holds the lock briefly, so an attempt can fail."""
 
 
-def root() -> Path:
+def playgrounds_root() -> Path:
     """Return the parent folder of this user's playgrounds. It may not exist yet."""
     return state_folder() / "playgrounds"
 
@@ -73,14 +73,14 @@ def boot_id() -> str:
         return ""
 
 
-def valid_tag(tag: str) -> str:
+def validate_tag(tag: str) -> str:
     """Return ``tag``, or raise ``UsageError`` if it is not a safe folder name."""
-    if not TAG.fullmatch(tag):
+    if not TAG_PATTERN.fullmatch(tag):
         raise UsageError(f"a tag has 1 to 64 letters, digits, dots, dashes or underscores, not {tag[:80]!r}")
     return tag
 
 
-def identified(topology: Topology) -> Topology:
+def with_current_process(topology: Topology) -> Topology:
     """Return the topology with this process as its owner."""
     pid = os.getpid()
     return replace(topology, pid=pid, start=reaper.start_time(pid), boot_id=boot_id(), started_at=time.time())
@@ -112,7 +112,7 @@ class AlreadyRunningError(ClusterError):
 
 
 @dataclass(frozen=True)
-class Home:
+class PlaygroundDir:
     """A playground's state folder. The host process locks the file ``lock_name`` in it while running."""
 
     path: Path
@@ -134,11 +134,11 @@ class Home:
         return self.path / "playground.log"
 
     @property
-    def data(self) -> Path:
+    def data_dir(self) -> Path:
         """The default folder for the processes' files."""
         return self.path / "data"
 
-    def read(self) -> Topology | None:
+    def read_topology(self) -> Topology | None:
         """Read the topology from the state file. Return ``None`` if the file is missing or invalid."""
         try:
             return Topology.from_json(read_json(self.path / "state.json"))
@@ -148,16 +148,18 @@ class Home:
     def check_version(self) -> None:
         """Raise ``UsageError`` if a newer version of ycsbpy created the folder, to avoid modifying it."""
         if isinstance(state := read_json(self.path / "state.json"), dict):
-            FOLDER.version_of(state, str(self.path))
+            FOLDER_FORMAT.version_of(state, str(self.path))
 
-    def write(self, topology: Topology) -> None:
+    def write_topology(self, topology: Topology) -> None:
         """Replace the state file. Raises ``ClusterError`` if that fails."""
         try:
-            replace_file(self.path / "state.json", json.dumps(FOLDER.marker | topology.to_json(), indent=1) + "\n")
+            replace_file(
+                self.path / "state.json", json.dumps(FOLDER_FORMAT.marker | topology.to_json(), indent=1) + "\n"
+            )
         except OSError as error:
             raise ClusterError(f"cannot write the playground's state in {self.path}: {error.strerror}") from None
 
-    def alive(self) -> bool:
+    def is_running(self) -> bool:
         """Return whether the playground's host process is running."""
         handle = self._try_lock(fcntl.LOCK_SH)
         if handle is None:
@@ -166,11 +168,11 @@ class Home:
         return False
 
     @contextlib.contextmanager
-    def held(self) -> Iterator[None]:
+    def lock(self) -> Iterator[None]:
         """Hold the folder's exclusive lock. Raises ``AlreadyRunningError`` if another process holds it."""
         handle = self._try_lock(fcntl.LOCK_EX, LOCK_TRIES)
         if handle is None:
-            owner = self.read()
+            owner = self.read_topology()
             who = f" (process {owner.pid})" if owner is not None and owner.pid else ""
             raise AlreadyRunningError(f"the playground {self.tag} is already running{who}")
         try:
@@ -186,7 +188,7 @@ class Home:
 
     def remove_if_dead(self) -> None:
         """Remove the folder unless a running process holds its lock."""
-        with contextlib.suppress(ClusterError), self.held():
+        with contextlib.suppress(ClusterError), self.lock():
             self.remove()
 
     def _try_lock(self, kind: int, tries: int = 1) -> int | None:
@@ -213,50 +215,54 @@ class Home:
         return None
 
 
-def homes() -> list[Home]:
+def list_playgrounds() -> list[PlaygroundDir]:
     """Return the state folders of all this user's playgrounds, running or not, sorted by name."""
     try:
-        return [Home(path) for path in sorted(root().iterdir()) if path.is_dir() and TAG.fullmatch(path.name)]
+        return [
+            PlaygroundDir(path)
+            for path in sorted(playgrounds_root().iterdir())
+            if path.is_dir() and TAG_PATTERN.fullmatch(path.name)
+        ]
     except OSError:
         return []
 
 
-def prepare(spec: Spec) -> Home:
+def create_playground_dir(spec: Spec) -> PlaygroundDir:
     """Create the folder for a playground, with a random name if it has no tag.
 
     Raises ``UsageError`` for an invalid tag, and ``ClusterError`` if the playground is already running or the folder
     cannot be written.
     """
-    tag = valid_tag(spec.tag) if spec.tag else _new_tag()
-    home = Home(root() / tag)
+    tag = validate_tag(spec.tag) if spec.tag else _new_tag()
+    home = PlaygroundDir(playgrounds_root() / tag)
     home.check_version()
     make_writable(home.path)
-    if home.alive():
-        with home.held():  # raises an error that names the owner
+    if home.is_running():
+        with home.lock():  # raises an error that names the owner
             pass
     return home
 
 
-def running(tag: str = "") -> Home:
+def find_running(tag: str = "") -> PlaygroundDir:
     """Return the running playground ``tag``, or the only running one if no tag is given.
 
     Raises ``ClusterError`` if there is none, and ``UsageError`` if several are running and no tag is given.
     """
     if tag:
-        home = Home(root() / valid_tag(tag))
-        if not home.alive():
-            what_is = "; its data exist (see ycsbpy playground ps)" if home.path.is_dir() else ""
-            raise ClusterError(f"playground {tag} is not running{what_is}")
+        home = PlaygroundDir(playgrounds_root() / validate_tag(tag))
+        if not home.is_running():
+            hint = "; its data exist (see ycsbpy playground ps)" if home.path.is_dir() else ""
+            raise ClusterError(f"playground {tag} is not running{hint}")
         home.check_version()
         return home
-    existing = homes()
-    alive = [home for home in existing if home.alive()]
+    existing = list_playgrounds()
+    alive = [home for home in existing if home.is_running()]
     if not alive:
         names = ", ".join(home.tag for home in existing)
-        what_is = (
+        hint = (
             f"; data exist for {names} (see ycsbpy playground ps)" if existing else "; ycsbpy playground -d starts one"
         )
-        raise ClusterError(f"no playground is running{what_is}")
+        raise ClusterError(f"no playground is running{hint}")
     if len(alive) > 1:
         names = ", ".join(home.tag for home in alive)
         raise UsageError(f"several playgrounds are running ({names}): choose one with --tag")
@@ -269,10 +275,10 @@ def _new_tag() -> str:
     letters = string.ascii_letters + string.digits
     while True:
         tag = "".join(secrets.choice(letters) for _ in range(7))
-        if not (root() / tag).exists():
+        if not (playgrounds_root() / tag).exists():
             return tag
 
 
-def ended(topology: Topology) -> Topology:
+def mark_stopped(topology: Topology) -> Topology:
     """Return the topology marked as stopped."""
     return replace(topology, phase=Phase.STOPPED, pid=0, start="")

@@ -33,12 +33,12 @@ if TYPE_CHECKING:
 
 __all__ = [
     "ServerLayout",
-    "merged",
-    "parse_size",
+    "format_size",
+    "merge_configs",
+    "parse_region_size",
     "pd_command",
     "pd_config",
     "read_toml",
-    "shown_size",
     "size_in_bytes",
     "tikv_command",
     "tikv_config",
@@ -46,7 +46,7 @@ __all__ = [
 ]
 
 KIB, MIB, GIB = 1 << 10, 1 << 20, 1 << 30
-UNITS = {"": 1, "B": 1} | {
+SIZE_UNITS = {"": 1, "B": 1} | {
     letter + more: KIB**power for power, letter in enumerate("KMGTP", 1) for more in ("", "B", "IB")
 }
 MIN_REGION_BYTES = 4 * KIB
@@ -70,13 +70,13 @@ TIKV_CONFIG: dict[str, Any] = {
 
 @dataclass(frozen=True, slots=True)
 class ServerLayout:
-    """A process's name, folder, host and ports. ``other_port`` is PD's peer port or TiKV's status port."""
+    """A process's name, folder, host and ports. ``secondary_port`` is PD's peer port or TiKV's status port."""
 
     name: str
     folder: Path
     host: str
     port: int
-    other_port: int = 0
+    secondary_port: int = 0
 
     @property
     def address(self) -> str:
@@ -84,31 +84,31 @@ class ServerLayout:
         return f"{self.host}:{self.port}"
 
     @property
-    def other_address(self) -> str:
+    def secondary_address(self) -> str:
         """PD's peer address or TiKV's status address, as host:port; empty if there is none."""
-        return f"{self.host}:{self.other_port}" if self.other_port else ""
+        return f"{self.host}:{self.secondary_port}" if self.secondary_port else ""
 
 
 def size_in_bytes(text: str) -> int | None:
     """Parse a size in TiKV's format: ``16MB`` and ``16MiB`` are both 16 · 2^20. Return ``None`` if it is invalid."""
     match = re.fullmatch(r"\s*(\d+(?:\.\d+)?)\s*([A-Za-z]*)\s*", text)
-    unit = UNITS.get(match[2].upper()) if match else None
+    unit = SIZE_UNITS.get(match[2].upper()) if match else None
     if match is None or unit is None:
         return None
     return int(float(match[1]) * unit)
 
 
-def parse_size(text: str) -> int:
+def parse_region_size(text: str) -> int:
     """Parse the size of a Region. Raises ``UsageError`` if the text is invalid or the size is too small."""
     size = size_in_bytes(text)
     if size is None:
         raise UsageError(f"expected a size such as 16MB, not {text[:40]!r}")
     if size < MIN_REGION_BYTES:
-        raise UsageError(f"the smallest Region size is {shown_size(MIN_REGION_BYTES)}, not {text.strip()}")
+        raise UsageError(f"the smallest Region size is {format_size(MIN_REGION_BYTES)}, not {text.strip()}")
     return size
 
 
-def shown_size(size: int) -> str:
+def format_size(size: int) -> str:
     """Format a size for TiKV, in the largest unit that divides it."""
     for unit, name in ((GIB, "GiB"), (MIB, "MiB"), (KIB, "KiB")):
         if size and size % unit == 0:
@@ -118,7 +118,7 @@ def shown_size(size: int) -> str:
 
 def pd_command(program: Path, layout: ServerLayout, config: Path) -> list[str]:
     """Build the command line of a single-node pd-server."""
-    client, peer = f"http://{layout.address}", f"http://{layout.other_address}"
+    client, peer = f"http://{layout.address}", f"http://{layout.secondary_address}"
     return [
         str(program),
         f"--name={layout.name}",
@@ -139,7 +139,7 @@ def tikv_command(program: Path, layout: ServerLayout, endpoints: tuple[str, ...]
         str(program),
         f"--addr={layout.address}",
         f"--advertise-addr={layout.address}",
-        f"--status-addr={layout.other_address}",
+        f"--status-addr={layout.secondary_address}",
         f"--pd-endpoints={','.join(f'http://{endpoint}' for endpoint in endpoints)}",
         f"--config={config}",
         f"--data-dir={layout.folder / 'data'}",
@@ -147,33 +147,33 @@ def tikv_command(program: Path, layout: ServerLayout, endpoints: tuple[str, ...]
     ]
 
 
-def pd_config(user: Mapping[str, Any]) -> dict[str, Any]:
+def pd_config(user_config: Mapping[str, Any]) -> dict[str, Any]:
     """Build the content of pd.toml from the playground defaults and the user's settings."""
-    config = merged(PD_CONFIG, user)
+    config = merge_configs(PD_CONFIG, user_config)
     with suppress(TypeError):  # leave it to PD to report a setting of the wrong type
         high_space_ratio = 0.99999 * config["schedule"]["low-space-ratio"]  # must be below low-space-ratio
-        config = merged({"schedule": {"high-space-ratio": high_space_ratio}}, config)
+        config = merge_configs({"schedule": {"high-space-ratio": high_space_ratio}}, config)
     return config
 
 
-def tikv_config(user: Mapping[str, Any], region_split_size: int) -> dict[str, Any]:
+def tikv_config(user_config: Mapping[str, Any], region_split_size: int) -> dict[str, Any]:
     """Build the content of tikv.toml. ``region_split_size`` is in bytes; 0 keeps TiKV's default."""
-    config = merged(TIKV_CONFIG, user)
+    config = merge_configs(TIKV_CONFIG, user_config)
     if not region_split_size:
         return config
     quick = {"raftstore": {"split-region-check-tick-interval": "1s", "pd-heartbeat-tick-interval": "5s"}}
     largest = region_split_size + region_split_size // 2  # the same ratio as TiKV's defaults
-    sizes = {"region-split-size": shown_size(region_split_size), "region-max-size": shown_size(largest)}
-    return merged(merged(quick, config), {"coprocessor": sizes})
+    sizes = {"region-split-size": format_size(region_split_size), "region-max-size": format_size(largest)}
+    return merge_configs(merge_configs(quick, config), {"coprocessor": sizes})
 
 
-def merged(below: Mapping[str, Any], above: Mapping[str, Any]) -> dict[str, Any]:
-    """Merge two configurations recursively. ``above`` takes precedence."""
-    result = dict(below)
-    for name, value in above.items():
+def merge_configs(base: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:
+    """Merge two configurations recursively. ``overrides`` takes precedence."""
+    result = dict(base)
+    for name, value in overrides.items():
         old = result.get(name)
         both = isinstance(old, dict) and isinstance(value, dict)
-        result[name] = merged(old, value) if both and isinstance(old, dict) else value
+        result[name] = merge_configs(old, value) if both and isinstance(old, dict) else value
     return result
 
 

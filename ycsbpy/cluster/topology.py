@@ -32,7 +32,7 @@ class Role(enum.StrEnum):
 
 
 class Phase(enum.StrEnum):
-    """The lifecycle phase of a playground. It is stale if the host process was killed; check with ``Home.alive``."""
+    """The lifecycle phase of a playground. It is stale if the host process was killed; check with ``Home.is_running``."""
 
     STARTING = "starting"
     RUNNING = "running"
@@ -70,13 +70,13 @@ class Spec:
 
     def to_json(self) -> dict[str, Any]:
         """Return the settings as a JSON-compatible dict, with paths as strings."""
-        return {name: str(value) if isinstance(value, Path) else value for name, value in _fields(self).items()}
+        return {name: str(value) if isinstance(value, Path) else value for name, value in _fields_as_dict(self).items()}
 
     @classmethod
     def from_json(cls, value: Mapping[str, Any]) -> Self:
         """Parse the result of ``to_json``."""
         paths = {"kv_config", "pd_config", "data_dir", "bin_dir", "pd_binpath", "kv_binpath"}
-        known = _known(cls, value)
+        known = _known_fields(cls, value)
         values: dict[str, Any] = {
             name: Path(field_value) if name in paths and field_value is not None else field_value
             for name, field_value in known.items()
@@ -110,7 +110,7 @@ class Instance:
 
     def to_json(self) -> dict[str, Any]:
         """Return the fields as a JSON-compatible dict."""
-        return _fields(self)
+        return _fields_as_dict(self)
 
     @classmethod
     def from_json(cls, value: Mapping[str, Any]) -> Self:
@@ -118,14 +118,14 @@ class Instance:
 
         Names are checked strictly because folders are named after processes.
         """
-        made = _with_role(cls, value)
-        _check_types(made)
-        if not made.role.names(made.name):
-            raise ValueError(f"{made.name[:80]!r} is not the name of a {made.role} process")
-        for address in (made.address, made.status_address, made.peer_address):
+        parsed = _from_json_with_role(cls, value)
+        _check_types(parsed)
+        if not parsed.role.names(parsed.name):
+            raise ValueError(f"{parsed.name[:80]!r} is not the name of a {parsed.role} process")
+        for address in (parsed.address, parsed.status_address, parsed.peer_address):
             if not re.fullmatch(r"(.+:[0-9]{1,5})?", address):
                 raise ValueError(f"{address[:80]!r} is not an address")
-        return made
+        return parsed
 
 
 @dataclass(frozen=True, slots=True)
@@ -162,13 +162,13 @@ class Topology:
 
     def to_json(self) -> dict[str, Any]:
         """Return the topology as a JSON-compatible dict."""
-        return {**_fields(self), "instances": [instance.to_json() for instance in self.instances]}
+        return {**_fields_as_dict(self), "instances": [instance.to_json() for instance in self.instances]}
 
     @classmethod
     def from_json(cls, value: Mapping[str, Any]) -> Self:
         """Parse the result of ``to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for anything else."""
-        known = _known(cls, value)
-        made = cls(
+        known = _known_fields(cls, value)
+        parsed = cls(
             **{
                 **known,
                 "phase": Phase(known["phase"]),
@@ -176,8 +176,8 @@ class Topology:
                 "instances": tuple(Instance.from_json(instance) for instance in known["instances"]),
             }
         )
-        _check_types(made)
-        return made
+        _check_types(parsed)
+        return parsed
 
 
 @dataclass(frozen=True, slots=True)
@@ -198,12 +198,12 @@ class Row:
 
     def to_json(self) -> dict[str, Any]:
         """Return the row as a JSON-compatible dict."""
-        return _fields(self)
+        return _fields_as_dict(self)
 
     @classmethod
     def from_json(cls, value: Mapping[str, Any]) -> Self:
         """Parse the result of ``to_json``."""
-        return _with_role(cls, value)
+        return _from_json_with_role(cls, value)
 
 
 @dataclass(frozen=True, slots=True)
@@ -229,28 +229,28 @@ class Display:
         return cls(Topology.from_json(value["topology"]), rows, value["problem"])
 
 
-Made = TypeVar("Made")
-PLAIN = {"str": str, "int": int, "float": int | float, "bool": bool}
+DataclassT = TypeVar("DataclassT")
+PRIMITIVE_TYPES = {"str": str, "int": int, "float": int | float, "bool": bool}
 """Field types that are checked when a file is read."""
 
 
-def _fields(value: Any) -> dict[str, Any]:
+def _fields_as_dict(value: Any) -> dict[str, Any]:
     return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
 
 
-def _with_role(cls: type[Made], value: Mapping[str, Any]) -> Made:
-    known = _known(cls, value)
+def _from_json_with_role(cls: type[DataclassT], value: Mapping[str, Any]) -> DataclassT:
+    known = _known_fields(cls, value)
     return cls(**{**known, "role": Role(known["role"])})
 
 
-def _check_types(made: Any) -> None:
+def _check_types(parsed: Any) -> None:
     """Raise ``ValueError`` if a field has a value of the wrong type."""
-    for name, kind in ((item.name, PLAIN.get(str(item.type))) for item in dataclasses.fields(made)):
-        if kind is not None and not isinstance(getattr(made, name), kind):
-            raise ValueError(f"{name} is {getattr(made, name)!r:.80}")
+    for name, kind in ((item.name, PRIMITIVE_TYPES.get(str(item.type))) for item in dataclasses.fields(parsed)):
+        if kind is not None and not isinstance(getattr(parsed, name), kind):
+            raise ValueError(f"{name} is {getattr(parsed, name)!r:.80}")
 
 
-def _known(cls: type[Any], value: Mapping[str, Any]) -> dict[str, Any]:
+def _known_fields(cls: type[Any], value: Mapping[str, Any]) -> dict[str, Any]:
     """Return the entries that are fields of ``cls``, ignoring fields that a newer version added to the state file."""
     names = {field.name for field in dataclasses.fields(cls)}
     return {name: item for name, item in value.items() if name in names}

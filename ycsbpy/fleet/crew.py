@@ -273,11 +273,11 @@ class WorkerPool:
                 worker.lost_s = worker.heard_s
                 self._changed()
 
-    def _lose(self, worker: WorkerState, why: str) -> None:
+    def _lose(self, worker: WorkerState, reason: str) -> None:
         """Mark a worker as lost, abort it, and continue with the others."""
         if worker.has_ended:
             return
-        worker.lost, worker.has_ended, worker.pending_request = why, True, None
+        worker.lost, worker.has_ended, worker.pending_request = reason, True, None
         worker.link.give_up()
         worker.lost_s = self._now_s()
         if self._live is not None and self.has_started:

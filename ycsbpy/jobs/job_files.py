@@ -66,12 +66,12 @@ def _is_used(config: Config, name: str) -> bool:
 
 def playground_files(spec: Spec) -> list[NamedFile]:
     """Return the programs, configuration files and state file of a playground that the command starts."""
-    from ycsbpy.cluster.marker import MARKER
+    from ycsbpy.cluster.marker import MARKER_FILE
 
     programs = named("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
     if spec.bin_dir:
         programs += named("a program", spec.bin_dir / "pd-server", spec.bin_dir / "tikv-server")
-    state = named("the state of the playground", spec.data_dir and spec.data_dir / MARKER)
+    state = named("the state of the playground", spec.data_dir and spec.data_dir / MARKER_FILE)
     return [*named("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
 
 

@@ -185,13 +185,13 @@ def _config_for_records(config: Config, records: range, table: Table) -> Config:
     return config
 
 
-async def after_deletes(driver: Driver | SyncDriver, workload: Workload, before: Workload) -> Workload:
+async def after_deletes(driver: Driver | SyncDriver, workload: Workload, previous: Workload) -> Workload:
     """Restrict the workload to the records that the previous phase did not delete. Raises ``RunError`` if none is
     left."""
-    if not (isinstance(workload, CoreWorkload) and isinstance(before, CoreWorkload) and deletes(workload)):
+    if not (isinstance(workload, CoreWorkload) and isinstance(previous, CoreWorkload) and deletes(workload)):
         return workload
-    oldest = before.source.oldest
-    records = range(oldest, await first_free(driver, workload, max(oldest, records_of(before).stop)))
+    oldest = previous.source.oldest
+    records = range(oldest, await first_free(driver, workload, max(oldest, records_of(previous).stop)))
     gaps = await narrow_gaps(driver, workload, records, _MAX_GAP_READS)
     if gaps.count_outside(records):
         return on_records(workload, records, gaps)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 import pytest
 
-from ycsbpy.cluster.locate import Kind, Located, PdInfo, locate, probe_pd
+from ycsbpy.cluster.locate import ClusterSource, LocatedCluster, PdInfo, locate, probe_pd
 from ycsbpy.config.tls import TlsFiles
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.proto import pdpb_pb2 as pdpb
@@ -69,28 +69,28 @@ def grpc_server(answer: pdpb.GetMembersResponse | str | None) -> Iterator[str]:
 
 
 def test_what_the_user_says_wins(cluster: MiniCluster) -> None:
-    never = Located(Kind.PLAYGROUND, ("x:1",), "not asked")
+    never = LocatedCluster(ClusterSource.PLAYGROUND, ("x:1",), "not asked")
     found = asyncio.run(locate([cluster.pd_address], playground=lambda: never))
-    assert (found.kind, found.endpoints) == (Kind.GIVEN, (cluster.pd_address,))
+    assert (found.kind, found.endpoints) == (ClusterSource.GIVEN, (cluster.pd_address,))
     assert found.info["cluster_id"] == cluster.cluster_id
     assert found.info["version"].startswith("v8.5.0")
 
 
 def test_then_a_playground() -> None:
-    playground = Located(Kind.PLAYGROUND, ("127.0.0.1:1",), "the playground t1")
+    playground = LocatedCluster(ClusterSource.PLAYGROUND, ("127.0.0.1:1",), "the playground t1")
     assert asyncio.run(locate([], playground=lambda: playground)) is playground
 
 
 def test_then_a_pd_where_go_ycsb_would_look(cluster: MiniCluster) -> None:
     found = asyncio.run(locate([], default=cluster.pd_address))
-    assert (found.kind, found.endpoints) == (Kind.FOUND, (cluster.pd_address,))
-    assert cluster.pd_address in found.why
+    assert (found.kind, found.endpoints) == (ClusterSource.FOUND, (cluster.pd_address,))
+    assert cluster.pd_address in found.reason
     assert found.info["cluster_id"] == cluster.cluster_id
 
 
 def test_else_none_is_there() -> None:
     found = asyncio.run(locate([], default=CLOSED))
-    assert found == Located(Kind.EMBEDDED, (), f"no --pd given and nothing at {CLOSED}")
+    assert found == LocatedCluster(ClusterSource.EMBEDDED, (), f"no --pd given and nothing at {CLOSED}")
 
 
 def test_a_server_that_is_not_pd_is_not_used(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -98,7 +98,7 @@ def test_a_server_that_is_not_pd_is_not_used(monkeypatch: pytest.MonkeyPatch) ->
     with listener() as silent, grpc_server(None) as etcd:
         for address in (silent, etcd):
             found = asyncio.run(locate([], default=address))
-            assert found == Located(Kind.EMBEDDED, (), f"no --pd given and no PD responds at {address}")
+            assert found == LocatedCluster(ClusterSource.EMBEDDED, (), f"no --pd given and no PD responds at {address}")
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.cluster import Playground, control, statedir
 from ycsbpy.cluster.backends.tiup import tiup_home
 from ycsbpy.cluster.cleanup import clean
-from ycsbpy.cluster.locate import Kind, running_playground
+from ycsbpy.cluster.locate import ClusterSource, running_playground
 from ycsbpy.cluster.topology import Topology
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.processes import reaper
@@ -46,7 +46,7 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     if not os.environ.get("YCSBPY_TIUP"):
         monkeypatch.setenv("TIUP_HOME", str(tmp_path / "tiup-home"))
     yield tmp_path
-    alive = [home for home in statedir.homes() if home.alive()]
+    alive = [home for home in statedir.list_playgrounds() if home.is_running()]
     for home in alive:  # of a test that failed
         clean(home, print)
     assert not alive
@@ -112,12 +112,12 @@ class Left:
     """The processes, ports and folders of all playgrounds, to check later that they are gone."""
 
     def __init__(self) -> None:
-        found = [home.read() for home in statedir.homes()]
+        found = [home.read_topology() for home in statedir.list_playgrounds()]
         self.topologies = [one for one in found if isinstance(one, Topology)]
         self.pids = {one.pid: one.start for top in self.topologies for one in top.instances}
         self.pids |= {top.pid: top.start for top in self.topologies}
         self.addresses = [one.address for top in self.topologies for one in top.instances]
-        self.folders = [home.path for home in statedir.homes()]
+        self.folders = [home.path for home in statedir.list_playgrounds()]
         assert all(reaper.start_time(pid) == start for pid, start in self.pids.items())
 
     def anything(self, *, folders: bool = True) -> list[str]:
@@ -157,7 +157,7 @@ def test_the_whole_life_over_every_backend(flags: list[str]) -> None:
 
     found = running_playground()
     assert found is not None
-    assert (found.kind, found.endpoints) == (Kind.PLAYGROUND, tuple(shown["topology"]["endpoints"]))
+    assert (found.kind, found.endpoints) == (ClusterSource.PLAYGROUND, tuple(shown["topology"]["endpoints"]))
     loaded = here("load", "-P", "workloada", "-p", "recordcount=50")
     assert loaded.exit_code == 0, loaded.stderr
     assert "using the playground" in loaded.stderr
@@ -242,7 +242,7 @@ def test_ctrl_c_while_it_starts_in_the_background(state: Path, stage: str) -> No
         assert ycsbpy("clean", "t1").returncode == 0
     else:
         assert (status, errors) == (130, "ycsbpy: interrupted\n")
-    assert statedir.homes() == []
+    assert statedir.list_playgrounds() == []
 
 
 @pytest.mark.release
@@ -301,7 +301,7 @@ def test_a_port_in_use_with_a_playground_in_the_background(flags: list[str]) -> 
     assert done.returncode == 4
     assert "the port is in use" in done.stderr
     assert done.stderr.count("\n") == 1
-    assert not statedir.homes()
+    assert not statedir.list_playgrounds()
 
 
 def test_a_state_folder_that_cannot_be_written(state: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -324,7 +324,7 @@ def test_stores_that_do_not_come(state: Path) -> None:
     assert done.returncode == 4
     assert "ended (exit status 1); its log ends: [FATAL] failed to open the engine" in done.stderr
     assert done.stderr.count("\n") == 1
-    assert not statedir.homes()
+    assert not statedir.list_playgrounds()
 
     (folder / "no-more-stores").unlink()
     assert ycsbpy("playground", *flags, "--kv", "1", "-d").returncode == 0
@@ -362,7 +362,7 @@ def test_processes_that_die_are_reported_and_a_dead_pd_is_named(state: Path) -> 
     assert running.process.returncode == 4
     assert running.process.communicate()[1] == "ycsbpy: all processes of the playground have ended\n"
     assert left() == []
-    assert not statedir.homes()
+    assert not statedir.list_playgrounds()
 
 
 @pytest.mark.release
@@ -424,10 +424,10 @@ def test_two_at_once_and_which_is_meant(state: Path) -> None:
         assert len(tags) == 2
     assert one.end()[0] == 0
     assert two is None
-    assert [home.tag for home in statedir.homes()] == ["second"]
+    assert [home.tag for home in statedir.list_playgrounds()] == ["second"]
     assert "stopped" in ycsbpy("playground", "ps").stdout
     assert ycsbpy("clean", "--all").returncode == 0
-    assert statedir.homes() == []
+    assert statedir.list_playgrounds() == []
     assert ycsbpy("clean", "second").returncode == 4
 
 
@@ -447,7 +447,7 @@ def test_one_that_was_killed_is_stale_and_can_be_cleaned(state: Path) -> None:
     assert running_playground() is None
     assert ycsbpy("clean", "t1").returncode == 0
     assert [path.name for path in data.iterdir()] == ["own"]
-    assert statedir.homes() == []
+    assert statedir.list_playgrounds() == []
 
 
 @pytest.mark.release
@@ -525,7 +525,7 @@ def test_from_a_program_it_goes_when_the_program_does(state: Path) -> None:
         [sys.executable, "-c", source], stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=python_environment()
     )
     assert program.stdout is not None
-    assert program.stdout.readline().strip().decode() == statedir.running().tag
+    assert program.stdout.readline().strip().decode() == statedir.find_running().tag
     left = Left()
     program.kill()
     program.communicate()
@@ -535,16 +535,16 @@ def test_from_a_program_it_goes_when_the_program_does(state: Path) -> None:
 @pytest.mark.release
 def test_invalid_calls(state: Path) -> None:
     with Playground(kv=1, backend="minicluster", pd_port=free_port()) as playground:
-        home = statedir.running(playground.tag)
+        home = statedir.find_running(playground.tag)
         assert home.socket.stat().st_mode & 0o777 == 0o600
         with pytest.raises(UsageError, match="unknown playground command 'dance'"):
-            playground._call("dance")
+            playground._send_command("dance")
         with pytest.raises(UsageError, match="kv must be a number"):
-            playground._call("scale-out", kv="x")
+            playground._send_command("scale-out", kv="x")
         with pytest.raises(UsageError, match="the number of stores to add must be at least 1, not 0"):
             playground.scale_out(0)
 
-        with control._connected(home) as line:
+        with control._connect(home) as line:
             line.sendall(b"[]\n")
             assert b"invalid command" in line.recv(1000)
         targets = json.loads((home.path / "prometheus" / "targets.json").read_text())

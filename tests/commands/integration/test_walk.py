@@ -120,7 +120,7 @@ def test_all_steps_and_the_cluster_is_as_they_say(tmp_path: Path, playground_fla
         subprocess.run(
             [sys.executable, "-P", "-m", "ycsbpy", "clean", "walked"], check=True, timeout=60, env=python_environment()
         )
-    assert statedir.homes() == []
+    assert statedir.list_playgrounds() == []
 
 
 def check_replicas(data: Path, regions: set[int]) -> None:
@@ -168,7 +168,7 @@ def test_a_signal_in_the_middle_leaves_nothing(number: int) -> None:
         # The first word depends on whether the load has begun.
         assert errors.splitlines()[-1].lower().startswith("ycsbpy: walk: load more: interrupted"), errors
     assert until(lambda: not any(start_time(pid) == start for pid, start in pids.items()), 60)
-    assert until(lambda: statedir.homes() == [], 60)
+    assert until(lambda: statedir.list_playgrounds() == [], 60)
 
 
 @pytest.mark.parametrize(
@@ -189,7 +189,7 @@ def test_bad_input_is_one_line(flags: list[str], code: int, line: str) -> None:
     assert done.returncode == code, done.stderr
     assert line in done.stderr
     assert "Traceback" not in done.stderr
-    assert statedir.homes() == []
+    assert statedir.list_playgrounds() == []
 
 
 def test_the_first_step_that_fails_is_named_and_ends_it(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -210,7 +210,7 @@ def test_the_first_step_that_fails_is_named_and_ends_it(monkeypatch: pytest.Monk
     assert isinstance(proof.error, ClusterError)
     assert proof.steps[-1].saw == str(proof.error)
     assert proof.steps[-1].facts["good"] is False
-    assert statedir.homes() == []
+    assert statedir.list_playgrounds() == []
     logs = Path(proof.steps[-1].facts["logs"]).iterdir()
     assert {log.name.partition(".")[0] for log in logs} == {"pd-0", "tikv-0", "tikv-1", "tikv-2"}
 
@@ -221,7 +221,7 @@ def test_the_log_of_a_server_that_does_not_start_is_kept(tmp_path: Path) -> None
     program.chmod(0o755)
     [step] = walk(Plan(spec=Spec(backend="binaries", pd_binpath=program, kv_binpath=program))).steps
     assert "the cause" in Path(step.facts["logs"], "pd-0.output.log").read_text()
-    assert statedir.homes() == []
+    assert statedir.list_playgrounds() == []
 
 
 def test_a_balance_that_does_not_last_is_a_failure(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -260,7 +260,7 @@ def test_pd_dies(monkeypatch: pytest.MonkeyPatch, after: str, fails: str) -> Non
     assert isinstance(proof.error, ClusterError)
     assert "PD" in str(proof.error) or "pd" in str(proof.error)
     assert not [pid for pid, start in pids.items() if start_time(pid) == start]
-    assert statedir.homes() == []
+    assert statedir.list_playgrounds() == []
 
 
 @pytest.mark.parametrize(

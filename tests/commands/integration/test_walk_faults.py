@@ -106,7 +106,7 @@ def test_a_signal_as_a_step_begins(step: str, number: int, tmp_path: Path) -> No
     assert "Traceback" not in done.stderr
     pids = json.loads(note.read_text())
     assert len(pids) == {"start": 0, "data": 6, "clean up": 6}.get(step, 4)
-    assert until(lambda: statedir.homes() == [], 60)
+    assert until(lambda: statedir.list_playgrounds() == [], 60)
     assert until(lambda: not any(Path(f"/proc/{pid}").exists() for pid in pids), 60)
 
 
@@ -153,7 +153,7 @@ def test_a_store_dies(after: str, fails: str, monkeypatch: pytest.MonkeyPatch) -
         assert any(killed[0] in one["stores"] for one in missed)
     else:
         assert {step.name: step.facts for step in proof.steps}["data"]["records"] == 5000
-    assert statedir.homes() == []
+    assert statedir.list_playgrounds() == []
 
 
 @pytest.mark.usefixtures("quick")
@@ -168,7 +168,7 @@ def test_stores_that_do_not_come(tmp_path: Path) -> None:
     proof = walk(plan(spec=Spec(backend="binaries", bin_dir=folder), more_records=50), done=done)
     assert proof.steps[-1].name == "scale out", proof.error
     assert str(proof.error).startswith("only 0 of 2 new stores joined: tikv-")
-    assert statedir.homes() == []
+    assert statedir.list_playgrounds() == []
 
 
 @pytest.mark.usefixtures("quick")
@@ -189,7 +189,7 @@ def test_a_port_that_is_taken() -> None:
     assert [step.name for step in proof.steps] == ["start"]
     assert str(port) in str(proof.error)
     assert isinstance(proof.error, ClusterError)
-    assert statedir.homes() == []
+    assert statedir.list_playgrounds() == []
 
 
 @pytest.mark.ondemand  # operations have to run into their deadlines
@@ -212,7 +212,7 @@ def test_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert proof.steps[-1].name == "load", proof.error
     assert isinstance(proof.error, RunError)
     assert str(proof.error).startswith("Gave up: nothing succeeded for 2 s; ")
-    assert statedir.homes() == []
+    assert statedir.list_playgrounds() == []
 
 
 def test_pids_of_others_are_not_waited_for() -> None:

@@ -15,11 +15,11 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import Backend, BackendContext
     from ycsbpy.cluster.topology import Spec
 
-__all__ = ["AUTO", "NAMES", "choose", "make"]
+__all__ = ["AUTO_BACKEND", "BACKEND_NAMES", "choose_backend", "create_backend"]
 
-AUTO = "auto"
-NAMES = ("tiup", "binaries", "minicluster")
-WHICH_TIKV: dict[str, tuple[str, tuple[str, ...]]] = {
+AUTO_BACKEND = "auto"
+BACKEND_NAMES = ("tiup", "binaries", "minicluster")
+TIKV_SELECTION_FLAGS: dict[str, tuple[str, tuple[str, ...]]] = {
     "--version": ("version", ("tiup",)),
     "--tiup": ("tiup", ("tiup",)),
     "--bin-dir": ("bin_dir", ("binaries",)),
@@ -31,48 +31,50 @@ WHICH_TIKV: dict[str, tuple[str, tuple[str, ...]]] = {
 ``auto`` only chooses a backend that supports all given flags.
 """
 
-WHERE = {
+BACKEND_IMPORT_PATHS = {
     "tiup": "ycsbpy.cluster.backends.tiup:TiupBackend",
     "binaries": "ycsbpy.cluster.backends.binaries:BinariesBackend",
     "minicluster": "ycsbpy.cluster.backends.minicluster:MiniClusterBackend",
 }
 
 
-def choose(spec: Spec) -> tuple[str, str]:
+def choose_backend(spec: Spec) -> tuple[str, str]:
     """Return the name of the backend to use, and the reason in one line.
 
     Raises ``UsageError`` for an unknown backend or an unsupported version flag, and ``ClusterError`` if no suitable
     backend is available.
     """
-    if spec.version and spec.backend in NAMES and spec.backend not in WHICH_TIKV["--version"][1]:
+    if spec.version and spec.backend in BACKEND_NAMES and spec.backend not in TIKV_SELECTION_FLAGS["--version"][1]:
         raise UsageError(f"the backend {spec.backend} cannot choose a version ({spec.version}): use --backend tiup")
-    if spec.backend in NAMES:
-        availability = _class(spec.backend).availability(spec)
+    if spec.backend in BACKEND_NAMES:
+        availability = _backend_class(spec.backend).availability(spec)
         if not availability.available:
-            raise ClusterError(f"the backend {spec.backend} cannot be used: {availability.why}")
-        return spec.backend, availability.why
-    if spec.backend != AUTO:
-        near = did_you_mean(spec.backend, (AUTO, *NAMES))
-        raise UsageError(f'unknown backend "{spec.backend}" (choose from {AUTO}, {", ".join(NAMES)}){near}')
-    given = {flag: supporting for flag, (field, supporting) in WHICH_TIKV.items() if getattr(spec, field)}
-    without: list[str] = []
+            raise ClusterError(f"the backend {spec.backend} cannot be used: {availability.reason}")
+        return spec.backend, availability.reason
+    if spec.backend != AUTO_BACKEND:
+        near = did_you_mean(spec.backend, (AUTO_BACKEND, *BACKEND_NAMES))
+        raise UsageError(
+            f'unknown backend "{spec.backend}" (choose from {AUTO_BACKEND}, {", ".join(BACKEND_NAMES)}){near}'
+        )
+    given = {flag: supporting for flag, (field, supporting) in TIKV_SELECTION_FLAGS.items() if getattr(spec, field)}
+    unavailable_reasons: list[str] = []
     named = not given.keys().isdisjoint({"--pd.binpath", "--kv.binpath"})
-    order = sorted(NAMES, key="binaries".__ne__) if named else NAMES
+    order = sorted(BACKEND_NAMES, key="binaries".__ne__) if named else BACKEND_NAMES
     for name in [name for name in order if all(name in supporting for supporting in given.values())]:
-        availability = _class(name).availability(spec)
+        availability = _backend_class(name).availability(spec)
         if availability.available:
-            return name, "; ".join([availability.why, *without])
-        without.append(availability.why)
-    why = "; ".join(without) or "no backend supports all of them"
+            return name, "; ".join([availability.reason, *unavailable_reasons])
+        unavailable_reasons.append(availability.reason)
+    why = "; ".join(unavailable_reasons) or "no backend supports all of them"
     raise ClusterError(f"{' and '.join(given)}: need a real TiKV, and none is available: {why}")
 
 
-def make(name: str, context: BackendContext) -> Backend:
+def create_backend(name: str, context: BackendContext) -> Backend:
     """Create the named backend."""
-    made: Backend = _class(name)(context)
-    return made
+    backend: Backend = _backend_class(name)(context)
+    return backend
 
 
-def _class(name: str) -> Any:
-    module, _, attribute = WHERE[name].partition(":")
+def _backend_class(name: str) -> Any:
+    module, _, attribute = BACKEND_IMPORT_PATHS[name].partition(":")
     return getattr(import_module(module), attribute)

@@ -14,14 +14,14 @@ import threading
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Protocol
 
-from ycsbpy.cluster.marker import MARKER
+from ycsbpy.cluster.marker import MARKER_FILE
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from pathlib import Path
 
-    from ycsbpy.cluster.ports import PortBook
+    from ycsbpy.cluster.ports import PortRegistry
     from ycsbpy.cluster.topology import Instance, Spec, Topology
     from ycsbpy.processes.child import ProcessSupervisor
 
@@ -33,14 +33,14 @@ class Availability:
     """Whether a backend can be used on this machine, and the reason in one line."""
 
     available: bool
-    why: str
+    reason: str
 
 
 @dataclass(frozen=True)
 class BackendContext:
     """The settings and services that the playground's host process passes to a backend.
 
-    ``data`` is the existing folder for the processes' files. ``before`` is the topology of the previous run, whose
+    ``data_dir`` is the existing folder for the processes' files. ``previous_topology`` is the topology of the previous run, whose
     ports are reused; it is ``None`` at the first start. ``owns_data`` is true if this playground created the data, and
     so may delete a store's folder. ``ports`` reserves ports. ``notify`` shows a message to the user. ``stopping`` is
     set when shutdown is requested; code that waits must check it.
@@ -48,22 +48,22 @@ class BackendContext:
 
     spec: Spec
     supervisor: ProcessSupervisor
-    data: Path
+    data_dir: Path
     notify: Callable[[str], None]
-    ports: PortBook
-    before: Topology | None = None
+    ports: PortRegistry
+    previous_topology: Topology | None = None
     owns_data: bool = True
     stopping: threading.Event = field(default_factory=threading.Event)
 
-    def folder(self, name: str) -> Path:
+    def create_folder(self, name: str) -> Path:
         """Create a subfolder of the data folder for a process or for the backend, and return its path.
 
         The folder is removed if the playground's first start fails. Raises ``ClusterError`` if it cannot be created, is
         a symbolic link, or does not belong to this playground.
         """
-        path = self.data / name
-        before = self.before
-        known = before is not None and name in {before.backend, *(instance.name for instance in before.instances)}
+        path = self.data_dir / name
+        previous = self.previous_topology
+        known = previous is not None and name in {previous.backend, *(instance.name for instance in previous.instances)}
         try:
             path.mkdir(mode=0o700)
         except FileExistsError:
@@ -74,18 +74,18 @@ class BackendContext:
                     f"{path} contains symbolic links, which could point outside the data folder"
                 ) from None
         except OSError as error:
-            raise ClusterError(f"cannot write in {self.data}: {error.strerror}") from None
+            raise ClusterError(f"cannot write in {self.data_dir}: {error.strerror}") from None
         else:
-            if not (self.data / MARKER).exists():
+            if not (self.data_dir / MARKER_FILE).exists():
                 self.supervisor.remove_on_exit(path)
         return path
 
-    def remove(self, folder: Path) -> None:
+    def remove_store_folder(self, folder: Path) -> None:
         """Remove the folder of a store that has left the cluster, if this playground created the data."""
         if self.owns_data:
             shutil.rmtree(folder, ignore_errors=True)
         else:
-            self.notify(f"{folder} was kept: this playground did not create the data in {self.data}")
+            self.notify(f"{folder} was kept: this playground did not create the data in {self.data_dir}")
 
 
 class Backend(Protocol):
@@ -103,7 +103,7 @@ class Backend(Protocol):
         If it fails, the caller must still call ``stop``.
         """
 
-    def scale_out(self, kv: int) -> Sequence[Instance]:
+    def scale_out(self, store_count: int) -> Sequence[Instance]:
         """Add stores and return them when they are Up.
 
         If some fail to join, raises ``ClusterError`` with the number that joined. Joined stores remain. The others are

@@ -17,7 +17,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.cluster import marker
-from ycsbpy.cluster.ports import usual_port
+from ycsbpy.cluster.ports import default_port
 from ycsbpy.cluster.tikv import ServerLayout
 from ycsbpy.cluster.topology import Instance, Role
 from ycsbpy.errors import ClusterError
@@ -31,18 +31,18 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import BackendContext
     from ycsbpy.processes.child import Child
 
-__all__ = ["Launch", "ProcessBackend", "describe_exit_status", "ended_with", "local_environment"]
+__all__ = ["LaunchSpec", "ProcessBackend", "describe_exit_status", "format_exit_message", "local_environment"]
 
-POLL_S = 0.1
+POLL_INTERVAL_S = 0.1
 PD_PORT, KV_PORT = 2379, 20160
-STATUS_ABOVE_KV = 20
+STATUS_PORT_OFFSET = 20
 """Difference between TiKV's status port (20180) and its main port (20160)."""
 
 LOG_TAIL_CHARACTERS = 300
 
 
 @dataclass(frozen=True)
-class Launch:
+class LaunchSpec:
     """The command, log file and environment of a server process. See ``Child`` for ``stop_signal``."""
 
     command: list[str]
@@ -52,16 +52,16 @@ class Launch:
 
 
 @dataclass
-class _Running:
+class _ServerProcess:
     """A PD or store process that this backend has started."""
 
     instance: Instance
     layout: ServerLayout
     child: Child
-    reported: bool = False
+    exit_reported: bool = False
 
 
-def ended_with(name: str, exit_status: str, last_line: str) -> str:
+def format_exit_message(name: str, exit_status: str, last_line: str) -> str:
     """Format the error message for a required process that has exited, including the last line of its log."""
     ending = f"; its log ends: {' '.join(last_line.split())[-LOG_TAIL_CHARACTERS:]}" if last_line.strip() else ""
     return f"{name} ended ({exit_status}){ending}"
@@ -88,19 +88,19 @@ class ProcessBackend(ABC):
 
     def __init__(self, context: BackendContext) -> None:
         self._context = context
-        self._pd: _Running | None = None
-        self._stores: list[_Running] = []
-        self._next = 0
+        self._pd: _ServerProcess | None = None
+        self._stores: list[_ServerProcess] = []
+        self._next_store_number = 0
 
     # ---- implemented by each backend ----
 
     @abstractmethod
-    def _launch_pd(self, layout: ServerLayout) -> Launch: ...
+    def _pd_launch_spec(self, layout: ServerLayout) -> LaunchSpec: ...
 
     @abstractmethod
-    def _launch_store(self, layout: ServerLayout) -> Launch: ...
+    def _store_launch_spec(self, layout: ServerLayout) -> LaunchSpec: ...
 
-    def _label(self, role: Role) -> str:
+    def _program_label(self, role: Role) -> str:
         """Return the program's name for the message ``Start tikv instance: …``."""
         return self.name
 
@@ -112,43 +112,43 @@ class ProcessBackend(ABC):
 
     def start(self) -> None:
         deadline = time.monotonic() + self._context.spec.wait_s
-        before = (
-            {instance.name: instance for instance in self._context.before.instances}
-            if self._context.before is not None
+        previous = (
+            {instance.name: instance for instance in self._context.previous_topology.instances}
+            if self._context.previous_topology is not None
             else {}
         )
-        self._pd = self._start(self._allocate_pd(before.get("pd-0")), Role.PD)
+        self._pd = self._start_server(self._allocate_pd(previous.get("pd-0")), Role.PD)
         pd = PdHttp(self.endpoints)
-        self._wait(pd.healthy, [self._pd], deadline, "PD has no leader")
-        self._start_old([instance for instance in before.values() if instance.role is Role.TIKV], pd)
+        self._wait_until(pd.healthy, [self._pd], deadline, "PD has no leader")
+        self._restart_previous_stores([instance for instance in previous.values() if instance.role is Role.TIKV], pd)
         staying = [running for running in self._stores if not running.instance.leaving]
         while len(staying) < self._context.spec.kv:
-            staying.append(self._start(self._allocate_store(None), Role.TIKV))
+            staying.append(self._start_server(self._allocate_store(None), Role.TIKV))
             self._stores.append(staying[-1])
-        self._wait_up(staying, deadline)
-        self._wait(
+        self._wait_for_stores_up(staying, deadline)
+        self._wait_until(
             lambda: answer_or(pd.leaderless, 1) == 0,
             [self._pd, *staying],
             deadline,
             "some Regions have no leader",
         )
 
-    def scale_out(self, kv: int) -> Sequence[Instance]:
+    def scale_out(self, store_count: int) -> Sequence[Instance]:
         deadline = time.monotonic() + self._context.spec.wait_s
         PdHttp(self.endpoints).stores()  # fails early if PD does not answer
-        new: list[_Running] = []
+        new: list[_ServerProcess] = []
         try:
-            for _ in range(kv):
-                running = self._start(self._allocate_store(None), Role.TIKV)
+            for _ in range(store_count):
+                running = self._start_server(self._allocate_store(None), Role.TIKV)
                 new.append(running)
                 self._stores.append(running)
-            self._wait_up(new, deadline)
+            self._wait_for_stores_up(new, deadline)
         except ClusterError as error:
             up = sum(running.instance.store_id != 0 for running in new)
             for running in new:
                 if not running.instance.store_id and self._never_joined(running):
-                    self._discard(running)
-            raise ClusterError(f"only {up} of {kv} new stores joined: {error}") from None
+                    self._discard_store(running)
+            raise ClusterError(f"only {up} of {store_count} new stores joined: {error}") from None
         return [running.instance for running in new]
 
     def scale_in(self, instance: Instance) -> str:
@@ -164,12 +164,12 @@ class ProcessBackend(ABC):
         if index is None:
             raise ClusterError(f"{instance.name} is not a store of this cluster")
         killed = self._stores[index]
-        killed.reported = True
+        killed.exit_reported = True
         killed.child.kill()
         self._context.supervisor.ended(killed.child)
         self._context.stopping.wait(down_s)
-        self._stores[index] = running = self._start(killed.layout, Role.TIKV)
-        self._wait_up([running], time.monotonic() + self._context.spec.wait_s)
+        self._stores[index] = running = self._start_server(killed.layout, Role.TIKV)
+        self._wait_for_stores_up([running], time.monotonic() + self._context.spec.wait_s)
         return running.instance
 
     def instances(self) -> Sequence[Instance]:
@@ -178,8 +178,8 @@ class ProcessBackend(ABC):
     def check_processes(self) -> None:
         for running in self._processes():
             status = running.child.returncode
-            if status is not None and not running.reported:
-                running.reported = True
+            if status is not None and not running.exit_reported:
+                running.exit_reported = True
                 self._context.notify(f"{running.instance.name} quit: {describe_exit_status(status)}")
                 for line in log_tail(running.child.log).splitlines():
                     self._context.notify(f"  {line}")
@@ -188,7 +188,7 @@ class ProcessBackend(ABC):
             with contextlib.suppress(ClusterError):  # tried again at the next call
                 if running.instance.store_id not in {view.id for view in PdHttp(self.endpoints).stores()}:
                     self._context.notify(f"stop tombstone tikv {running.instance.address}")
-                    self._discard(running)
+                    self._discard_store(running)
 
     def stop(self, grace_s: float) -> None:
         """Stop the stores in parallel, then PD, which the stores need until they end."""
@@ -206,64 +206,66 @@ class ProcessBackend(ABC):
 
     # ---- internals ----
 
-    def _processes(self) -> list[_Running]:
+    def _processes(self) -> list[_ServerProcess]:
         return [*([self._pd] if self._pd is not None else []), *self._stores]
 
-    def _start_old(self, stores: Sequence[Instance], pd: PdHttp) -> None:
+    def _restart_previous_stores(self, stores: Sequence[Instance], pd: PdHttp) -> None:
         """Restart the stores of the previous run, except those whose removal from the cluster has completed."""
-        self._next = max((int(instance.name.rpartition("-")[2]) + 1 for instance in stores), default=0)
+        self._next_store_number = max((int(instance.name.rpartition("-")[2]) + 1 for instance in stores), default=0)
         for instance in stores:
             view = answer_or(partial(pd.store, instance.store_id), None) if instance.store_id else None
             state = view.state if view is not None and view.address == instance.address else ""
             if state == "Tombstone":
                 self._context.notify(f"{instance.name} has left the cluster")
-                self._context.remove(self._context.data / instance.name)
+                self._context.remove_store_folder(self._context.data_dir / instance.name)
                 continue
-            running = self._start(self._allocate_store(instance), Role.TIKV)
+            running = self._start_server(self._allocate_store(instance), Role.TIKV)
             if state == "Offline":
                 self._context.notify(f"{instance.name} is still being removed")
                 running.instance = replace(running.instance, store_id=instance.store_id, leaving=True)
             self._stores.append(running)
 
-    def _allocate_pd(self, before: Instance | None) -> ServerLayout:
+    def _allocate_pd(self, previous: Instance | None) -> ServerLayout:
         spec, ports = self._context.spec, self._context.ports
-        old_port, old_peer = (_port(before.address), _port(before.peer_address)) if before is not None else (0, 0)
-        port = ports.take("PD", spec.host, usual_port(PD_PORT), requested=spec.pd_port, before=old_port)
-        peer = ports.take("PD", spec.host, port + 1, before=old_peer)
-        return ServerLayout("pd-0", self._context.folder("pd-0"), spec.host, port, peer)
+        old_port, old_peer = (
+            (_parse_port(previous.address), _parse_port(previous.peer_address)) if previous is not None else (0, 0)
+        )
+        port = ports.reserve("PD", spec.host, default_port(PD_PORT), requested=spec.pd_port, previous=old_port)
+        peer = ports.reserve("PD", spec.host, port + 1, previous=old_peer)
+        return ServerLayout("pd-0", self._context.create_folder("pd-0"), spec.host, port, peer)
 
-    def _allocate_store(self, before: Instance | None) -> ServerLayout:
+    def _allocate_store(self, previous: Instance | None) -> ServerLayout:
         spec, ports = self._context.spec, self._context.ports
-        if before is None:
-            while (self._context.data / f"tikv-{self._next}").exists():  # kept from a removed store
-                self._next += 1
+        if previous is None:
+            while (self._context.data_dir / f"tikv-{self._next_store_number}").exists():  # kept from a removed store
+                self._next_store_number += 1
             name, requested, old_port, old_status = (
-                f"tikv-{self._next}",
-                spec.kv_port if self._next == 0 else None,
+                f"tikv-{self._next_store_number}",
+                spec.kv_port if self._next_store_number == 0 else None,
                 0,
                 0,
             )
-            self._next += 1
+            self._next_store_number += 1
         else:
             name, requested, old_port, old_status = (
-                before.name,
+                previous.name,
                 None,
-                _port(before.address),
-                _port(before.status_address),
+                _parse_port(previous.address),
+                _parse_port(previous.status_address),
             )
-        usual = spec.kv_port or usual_port(KV_PORT)
-        port = ports.take(name, spec.host, usual, requested=requested, before=old_port)
-        status = ports.take(name, spec.host, usual + STATUS_ABOVE_KV, before=old_status)
-        layout = ServerLayout(name, self._context.data / name, spec.host, port, status)
-        if before is None:
-            marker.add_store(self._context.data, _instance(layout, Role.TIKV))
-        self._context.folder(name)
+        usual = spec.kv_port or default_port(KV_PORT)
+        port = ports.reserve(name, spec.host, usual, requested=requested, previous=old_port)
+        status = ports.reserve(name, spec.host, usual + STATUS_PORT_OFFSET, previous=old_status)
+        layout = ServerLayout(name, self._context.data_dir / name, spec.host, port, status)
+        if previous is None:
+            marker.add_store(self._context.data_dir, _unstarted_instance(layout, Role.TIKV))
+        self._context.create_folder(name)
         return layout
 
-    def _start(self, layout: ServerLayout, role: Role) -> _Running:
+    def _start_server(self, layout: ServerLayout, role: Role) -> _ServerProcess:
         self._check_stopping()
-        self._context.notify(f"Start {role} instance: {self._label(role)}")
-        launch = self._launch_pd(layout) if role is Role.PD else self._launch_store(layout)
+        self._context.notify(f"Start {role} instance: {self._program_label(role)}")
+        launch = self._pd_launch_spec(layout) if role is Role.PD else self._store_launch_spec(layout)
         started_at = time.time()
         child = self._context.supervisor.start(
             layout.name,
@@ -273,15 +275,15 @@ class ProcessBackend(ABC):
             stop_signal=launch.stop_signal,
         )
         instance = replace(
-            _instance(layout, role),
+            _unstarted_instance(layout, role),
             pid=child.pid,
             start=reaper.start_time(child.pid),
             started_at=started_at,
             log=launch.log,
         )
-        return _Running(instance, layout, child)
+        return _ServerProcess(instance, layout, child)
 
-    def _wait_up(self, wanted: list[_Running], deadline: float) -> None:
+    def _wait_for_stores_up(self, stores: list[_ServerProcess], deadline: float) -> None:
         """Wait until PD reports the stores as Up.
 
         PD still reports a dead store as Up for a few seconds, so the store's start time is checked too.
@@ -290,18 +292,20 @@ class ProcessBackend(ABC):
 
         def up() -> bool:
             views = {view.address: view for view in answer_or(pd.stores, ())}
-            for running in wanted:
+            for running in stores:
                 view = views.get(running.instance.address)
                 if view is not None and view.state == "Up" and view.started_at >= int(running.instance.started_at):
                     running.instance = replace(running.instance, store_id=view.id)
-            return all(running.instance.store_id for running in wanted)
+            return all(running.instance.store_id for running in stores)
 
-        for running in wanted:
+        for running in stores:
             running.instance = replace(running.instance, store_id=0)
         assert self._pd is not None
-        self._wait(up, [self._pd, *wanted], deadline, "not every store is Up")
+        self._wait_until(up, [self._pd, *stores], deadline, "not every store is Up")
 
-    def _wait(self, condition: Callable[[], bool], needed: Sequence[_Running], deadline: float, problem: str) -> None:
+    def _wait_until(
+        self, condition: Callable[[], bool], needed: Sequence[_ServerProcess], deadline: float, timeout_message: str
+    ) -> None:
         """Wait until ``condition()`` is true. Raises ``ClusterError`` at the deadline or if a ``needed`` process has
         ended."""
         while True:
@@ -309,31 +313,31 @@ class ProcessBackend(ABC):
             for running in needed:
                 status = running.child.returncode
                 if status is not None:
-                    raise ClusterError(self._why(running, status))
+                    raise ClusterError(self._exit_reason(running, status))
             if condition():
                 return
             if time.monotonic() > deadline:
-                raise ClusterError(f"{problem} after {self._context.spec.wait_s:g} s")
-            self._context.stopping.wait(POLL_S)
+                raise ClusterError(f"{timeout_message} after {self._context.spec.wait_s:g} s")
+            self._context.stopping.wait(POLL_INTERVAL_S)
 
     def _check_stopping(self) -> None:
         if self._context.stopping.is_set():
             raise ClusterError("the start was cancelled before the cluster was ready")
 
-    def _why(self, running: _Running, status: int) -> str:
+    def _exit_reason(self, running: _ServerProcess, status: int) -> str:
         """Describe why a process exited, in one line, using its error message or the end of its log."""
-        running.reported = True
-        reason = self._reported_problem(running.child)
+        running.exit_reported = True
+        reason = self._startup_error(running.child)
         if reason:
             return f"{running.instance.name}: {reason}"
         tail = log_tail(running.child.log, 1) or log_tail(running.layout.folder / f"{running.instance.role}.log", 1)
-        return ended_with(running.instance.name, describe_exit_status(status), tail)
+        return format_exit_message(running.instance.name, describe_exit_status(status), tail)
 
-    def _reported_problem(self, child: Child) -> str:
+    def _startup_error(self, child: Child) -> str:
         """Return the startup error that the child reported, or an empty string if its program reports none."""
         return ""
 
-    def _never_joined(self, running: _Running) -> bool:
+    def _never_joined(self, running: _ServerProcess) -> bool:
         """Return whether PD confirms that the store is not registered. Otherwise, the store may already hold
         replicas."""
         if self._context.stopping.is_set():
@@ -341,35 +345,35 @@ class ProcessBackend(ABC):
         views = answer_or(PdHttp(self.endpoints).stores, None)
         return views is not None and running.instance.address not in {view.address for view in views}
 
-    def _discard(self, running: _Running) -> None:
+    def _discard_store(self, running: _ServerProcess) -> None:
         """Stop a store that is not part of the cluster, and remove its data."""
         running.child.stop()
         self._context.supervisor.ended(running.child)
         if self._never_joined(running):  # it may have joined just before it ended
             self._stores.remove(running)
-            self._context.remove(running.layout.folder)
+            self._context.remove_store_folder(running.layout.folder)
 
 
-def _port(address: str) -> int:
+def _parse_port(address: str) -> int:
     return int(address.rpartition(":")[2]) if address else 0
 
 
-def _instance(layout: ServerLayout, role: Role) -> Instance:
+def _unstarted_instance(layout: ServerLayout, role: Role) -> Instance:
     """Build the ``Instance`` record for a process that has not started yet."""
     return Instance(
         name=layout.name,
         role=role,
         pid=0,
         address=layout.address,
-        status_address=layout.address if role is Role.PD else layout.other_address,
-        peer_address=layout.other_address if role is Role.PD else layout.address,
+        status_address=layout.address if role is Role.PD else layout.secondary_address,
+        peer_address=layout.secondary_address if role is Role.PD else layout.address,
     )
 
 
-def _current_instance(running: _Running) -> Instance:
+def _current_instance(running: _ServerProcess) -> Instance:
     status = running.child.returncode
     return running.instance if status is None else replace(running.instance, ended=describe_exit_status(status))
 
 
-GRACEFUL = signal.SIGTERM
+SHUTDOWN_SIGNAL = signal.SIGTERM
 """The signal that makes pd-server and tikv-server shut down cleanly."""

@@ -9,8 +9,8 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster.backends.base import Availability
-from ycsbpy.cluster.backends.local_processes import Launch, ProcessBackend
-from ycsbpy.cluster.tikv import parse_size, read_toml
+from ycsbpy.cluster.backends.local_processes import LaunchSpec, ProcessBackend
+from ycsbpy.cluster.tikv import parse_region_size, read_toml
 from ycsbpy.cluster.topology import Role
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.minicluster import check_data_folder
@@ -31,33 +31,33 @@ class MiniClusterBackend(ProcessBackend):
     name = "minicluster"
 
     def __init__(self, context: BackendContext) -> None:
-        check_data_folder(context.data)
+        check_data_folder(context.data_dir)
         super().__init__(context)
         self._store_flags = _store_flags(context)
 
     @staticmethod
     def availability(_spec: Spec) -> Availability:
         """Report the backend as available, because the embedded cluster needs no installation."""
-        return Availability(available=True, why="an embedded cluster for learning and tests, not for benchmarks")
+        return Availability(available=True, reason="an embedded cluster for learning and tests, not for benchmarks")
 
-    def _launch_pd(self, layout: ServerLayout) -> Launch:
-        return self._launch("pd", layout, [f"--name={layout.name}"])
+    def _pd_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
+        return self._launch_spec("pd", layout, [f"--name={layout.name}"])
 
-    def _launch_store(self, layout: ServerLayout) -> Launch:
-        flags = ["--pd", ",".join(self.endpoints), "--status-addr", layout.other_address, *self._store_flags]
-        return self._launch("store", layout, flags)
+    def _store_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
+        flags = ["--pd", ",".join(self.endpoints), "--status-addr", layout.secondary_address, *self._store_flags]
+        return self._launch_spec("store", layout, flags)
 
-    def _launch(self, role: str, layout: ServerLayout, more: list[str]) -> Launch:
+    def _launch_spec(self, role: str, layout: ServerLayout, extra_args: list[str]) -> LaunchSpec:
         command = [
             *[sys.executable, "-P", "-m", "ycsbpy.minicluster", role, "--dir", str(layout.folder)],
-            *["--addr", layout.address, "--owner-fd", OWNER_FD, "--ready-fd", READY_FD, *more],
+            *["--addr", layout.address, "--owner-fd", OWNER_FD, "--ready-fd", READY_FD, *extra_args],
         ]
-        return Launch(command, str(layout.folder / "output.log"), python_environment())
+        return LaunchSpec(command, str(layout.folder / "output.log"), python_environment())
 
-    def _label(self, role: Role) -> str:
+    def _program_label(self, role: Role) -> str:
         return "the embedded PD" if role is Role.PD else "an embedded store"
 
-    def _reported_problem(self, child: Child) -> str:
+    def _startup_error(self, child: Child) -> str:
         try:
             child.wait_ready(0.0)
         except ClusterError as error:
@@ -75,13 +75,13 @@ def _store_flags(context: BackendContext) -> list[str]:
     split = spec.region_split_size
     given = _pop_setting(config, "coprocessor", "region-split-size")
     if given is not None and not split:
-        split = parse_size(str(given))
+        split = parse_region_size(str(given))
     if split:
         flags += [f"--region-split-size={split}", "--split-check=1"]
-    left = [f"{table}.{name}" for table, values in config.items() if isinstance(values, dict) for name in values]
-    left += [name for name, value in config.items() if not isinstance(value, dict)]
-    if left:
-        context.notify(f"The embedded cluster ignores these settings: {', '.join(left)} ({spec.kv_config})")
+    ignored = [f"{table}.{name}" for table, values in config.items() if isinstance(values, dict) for name in values]
+    ignored += [name for name, value in config.items() if not isinstance(value, dict)]
+    if ignored:
+        context.notify(f"The embedded cluster ignores these settings: {', '.join(ignored)} ({spec.kv_config})")
     if spec.pd_config is not None:
         raise UsageError("the embedded cluster does not support --pd.config")
     return flags

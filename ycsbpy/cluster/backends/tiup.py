@@ -30,8 +30,8 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.backends.base import Availability
-from ycsbpy.cluster.backends.local_processes import KV_PORT, PD_PORT, describe_exit_status, ended_with
-from ycsbpy.cluster.ports import usual_port
+from ycsbpy.cluster.backends.local_processes import KV_PORT, PD_PORT, describe_exit_status, format_exit_message
+from ycsbpy.cluster.ports import default_port
 from ycsbpy.cluster.tikv import pd_config, read_toml, tikv_config, write_toml
 from ycsbpy.cluster.topology import Instance, Role
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
@@ -48,42 +48,42 @@ if TYPE_CHECKING:
     from ycsbpy.observe.pd_http import StoreView
     from ycsbpy.processes.child import Child
 
-__all__ = ["TiupBackend", "clean_instance", "command_body", "new_lines", "parse_display", "parse_endpoints"]
+__all__ = ["TiupBackend", "command_body", "new_output_lines", "parse_display", "parse_endpoints", "remove_tiup_data"]
 
-PREFIX = "ycsbpy-"
-POLL_S = 0.2
-CALL_S = 60.0
-CLEAN_S = 60.0
-ANSI = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|\x1b\][^\x07]*\x07")
-ENDPOINTS = re.compile(r"^PD (?:API )?Endpoints:\s*(\S+)\s*$", re.MULTILINE)
-LEFT_OUT = re.compile(r"PD .*Endpoints:|Grafana:|receive command:")
-QUIT = re.compile(r"^(?P<name>(?:pd|tikv)(?:-\d+)?) quit: (?P<how>.+)$", re.MULTILINE)
-LOG_OF_QUIT = re.compile(r"(?P<last_line>.*)\n\.\.\.\ncheck detail log from: ")
-ROW = re.compile(r"^\s*(\d+)\s+(\S+)\s+(\S.*?)\s*$")
+TAG_PREFIX = "ycsbpy-"
+POLL_INTERVAL_S = 0.2
+COMMAND_TIMEOUT_S = 60.0
+CLEAN_TIMEOUT_S = 60.0
+ANSI_ESCAPE_PATTERN = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]|\x1b\][^\x07]*\x07")
+ENDPOINTS_PATTERN = re.compile(r"^PD (?:API )?Endpoints:\s*(\S+)\s*$", re.MULTILINE)
+SKIPPED_LINE_PATTERN = re.compile(r"PD .*Endpoints:|Grafana:|receive command:")
+PROCESS_EXIT_PATTERN = re.compile(r"^(?P<name>(?:pd|tikv)(?:-\d+)?) quit: (?P<how>.+)$", re.MULTILINE)
+EXIT_LOG_PATTERN = re.compile(r"(?P<last_line>.*)\n\.\.\.\ncheck detail log from: ")
+DISPLAY_ROW_PATTERN = re.compile(r"^\s*(\d+)\s+(\S+)\s+(\S.*?)\s*$")
 
 
 def parse_endpoints(output: str) -> tuple[str, ...]:
     """Parse PD's addresses from TiUP's output. Return an empty tuple if TiUP has not printed them yet."""
-    match = ENDPOINTS.search(ANSI.sub("", output))
+    match = ENDPOINTS_PATTERN.search(ANSI_ESCAPE_PATTERN.sub("", output))
     return tuple(match[1].split(",")) if match else ()
 
 
 def parse_display(text: str) -> list[tuple[int, str, str]]:
     """Parse the rows of ``tiup playground display`` into (pid, role, uptime or exit status)."""
-    rows = [ROW.match(line) for line in ANSI.sub("", text).splitlines()]
+    rows = [DISPLAY_ROW_PATTERN.match(line) for line in ANSI_ESCAPE_PATTERN.sub("", text).splitlines()]
     return [(int(row[1]), row[2], row[3]) for row in rows if row]
 
 
 def _first_failure(output: str) -> str:
     """Describe the first process exit in TiUP's output, with its last log line. Return "" if no process has exited."""
-    plain = ANSI.sub("", output)
-    if (ended := QUIT.search(plain)) is None:
+    plain = ANSI_ESCAPE_PATTERN.sub("", output)
+    if (ended := PROCESS_EXIT_PATTERN.search(plain)) is None:
         return ""
-    log = LOG_OF_QUIT.search(plain, ended.end())
-    return ended_with(ended["name"], ended["how"], log["last_line"] if log else "")
+    log = EXIT_LOG_PATTERN.search(plain, ended.end())
+    return format_exit_message(ended["name"], ended["how"], log["last_line"] if log else "")
 
 
-def new_lines(output: str, start: int) -> tuple[list[str], int]:
+def new_output_lines(output: str, start: int) -> tuple[list[str], int]:
     """Return the complete lines of TiUP's output from offset ``start``, without terminal codes, and the next offset.
 
     Address lines are skipped, because the host process prints them when the cluster is ready. Echoes of the commands
@@ -92,8 +92,10 @@ def new_lines(output: str, start: int) -> tuple[list[str], int]:
     end = output.rfind("\n") + 1
     if end <= start:
         return [], start
-    lines = (ANSI.sub("", line).rstrip().rpartition("\r")[2].strip() for line in output[start:end].split("\n"))
-    return [line for line in lines if line and not LEFT_OUT.match(line)], end
+    lines = (
+        ANSI_ESCAPE_PATTERN.sub("", line).rstrip().rpartition("\r")[2].strip() for line in output[start:end].split("\n")
+    )
+    return [line for line in lines if line and not SKIPPED_LINE_PATTERN.match(line)], end
 
 
 def command_body(kind: str, **fields: Any) -> dict[str, Any]:
@@ -108,48 +110,48 @@ class TiupBackend:
 
     def __init__(self, context: BackendContext) -> None:
         self._context = context
-        self._program = _program(context.spec)
-        self._tag = PREFIX + (context.spec.tag or context.data.parent.name)
+        self._program = _find_tiup(context.spec)
+        self._tag = TAG_PREFIX + (context.spec.tag or context.data_dir.parent.name)
         self._folder = tiup_home() / "data" / self._tag
         self._child: Child | None = None
         self._endpoints: tuple[str, ...] = ()
         self._instances: dict[int, Instance] = {}
-        self._watched: set[int] = set()
-        self._reported = False
-        self._read_to = 0
-        self._change_from = 0
+        self._watched_pids: set[int] = set()
+        self._exit_reported = False
+        self._forwarded_offset = 0
+        self._command_output_offset = 0
         """The offset in TiUP's output at which the current start or scale-out began."""
 
     @staticmethod
     def availability(spec: Spec) -> Availability:
         """Check that tiup is installed and usable. Raises ``UsageError`` if a given path is not executable."""
         if spec.data_dir is not None:
-            return Availability(available=False, why="tiup does not support --data-dir")
+            return Availability(available=False, reason="tiup does not support --data-dir")
         if not spec.tiup and shutil.which("tiup") is None:
-            return Availability(available=False, why="no tiup in PATH")
-        program = _program(spec)
+            return Availability(available=False, reason="no tiup in PATH")
+        program = _find_tiup(spec)
         try:
             completed = subprocess.run([program, "--version"], capture_output=True, timeout=30, check=False, text=True)
         except (OSError, subprocess.TimeoutExpired) as error:
-            return Availability(available=False, why=f"{program} cannot be run: {error}")
+            return Availability(available=False, reason=f"{program} cannot be run: {error}")
         if completed.returncode:
             return Availability(
-                available=False, why=f"{program} --version: {describe_exit_status(completed.returncode)}"
+                available=False, reason=f"{program} --version: {describe_exit_status(completed.returncode)}"
             )
         version = (completed.stdout.split() or ["?"])[0]
-        return Availability(available=True, why=f"{program}, version {version}")
+        return Availability(available=True, reason=f"{program}, version {version}")
 
     @property
     def endpoints(self) -> tuple[str, ...]:
         return self._endpoints
 
     def start(self) -> None:
-        with _only_start():
+        with _startup_lock():
             self._start()
 
     def _start(self) -> None:
         deadline = time.monotonic() + self._context.spec.wait_s
-        if self._context.before is None:
+        if self._context.previous_topology is None:
             if self._folder.exists():
                 raise ClusterError(
                     f"TiUP already has a playground {self._tag} ({self._folder}); "
@@ -158,7 +160,7 @@ class TiupBackend:
             make_writable(self._folder)
             self._context.supervisor.remove_on_exit(self._folder)
         (self._folder / "port").unlink(missing_ok=True)  # from the last run
-        folder = self._context.folder("tiup")
+        folder = self._context.create_folder("tiup")
         (folder / "output.log").unlink(missing_ok=True)  # contains the addresses of the last run
         self._context.notify(f"Start tiup playground: {self._tag}")
         self._context.notify(
@@ -175,19 +177,19 @@ class TiupBackend:
             group=True,
         )
         hint = "; a download may need a longer --wait"
-        self._wait(self._printed_endpoints, deadline, "TiUP has not printed the PD endpoints", hint)
+        self._wait_until(self._poll_endpoints, deadline, "TiUP has not printed the PD endpoints", hint)
         pd = PdHttp(self._endpoints)
-        self._wait(lambda: _count_up(pd) >= self._kv(), deadline, "not every store is Up")
-        self._wait(lambda: answer_or(pd.leaderless, 1) == 0, deadline, "some Regions have no leader")
+        self._wait_until(lambda: _count_up_stores(pd) >= self._store_count(), deadline, "not every store is Up")
+        self._wait_until(lambda: answer_or(pd.leaderless, 1) == 0, deadline, "some Regions have no leader")
         self._forward_output()
         self._refresh()
 
-    def scale_out(self, kv: int) -> Sequence[Instance]:
+    def scale_out(self, store_count: int) -> Sequence[Instance]:
         deadline = time.monotonic() + self._context.spec.wait_s
         pd = PdHttp(self._endpoints)
         before = {view.id for view in pd.stores()}
-        self._change_from = len(self._output())
-        config = self._context.data / "tiup" / "tikv.toml"
+        self._command_output_offset = len(self._read_output())
+        config = self._context.data_dir / "tiup" / "tikv.toml"
         fields: dict[str, Any] = {"ConfigPath": str(config), "Num": 1}
         if self._context.spec.kv_binpath is not None:
             fields["BinPath"] = str(self._context.spec.kv_binpath.absolute())
@@ -195,15 +197,15 @@ class TiupBackend:
 
         def joined() -> bool:
             added.update(view.id for view in answer_or(pd.stores, ()) if view.id not in before and view.state == "Up")
-            return len(added) >= kv
+            return len(added) >= store_count
 
         try:
-            for _ in range(kv):  # one request per store, as tiup does
+            for _ in range(store_count):  # one request per store, as tiup does
                 self._post(command_body("scale-out", ComponentID="tikv", **fields))
-            self._wait(joined, deadline, "TiUP's new stores are not Up")
+            self._wait_until(joined, deadline, "TiUP's new stores are not Up")
         except ClusterError as error:
             self._refresh()
-            raise ClusterError(f"only {len(added)} of {kv} new stores joined: {error}") from None
+            raise ClusterError(f"only {len(added)} of {store_count} new stores joined: {error}") from None
         self._refresh()
         return [instance for instance in self._instances.values() if instance.store_id in added]
 
@@ -219,7 +221,7 @@ class TiupBackend:
         raise NotSupportedError("tiup playground cannot restart a store")
 
     def instances(self) -> Sequence[Instance]:
-        ended = describe_exit_status(status) if (status := self._status()) is not None else ""
+        ended = describe_exit_status(status) if (status := self._exit_status()) is not None else ""
         ordered = sorted(
             self._instances.values(),
             key=lambda instance: (instance.role is not Role.PD, instance.store_id, instance.pid),
@@ -227,11 +229,11 @@ class TiupBackend:
         return [replace(instance, ended=instance.ended or ended) for instance in ordered]
 
     def check_processes(self) -> None:
-        status = self._status()
+        status = self._exit_status()
         if status is None:
             answer_or(self._refresh, None)
-        elif not self._reported and self._child is not None:
-            self._reported = True
+        elif not self._exit_reported and self._child is not None:
+            self._exit_reported = True
             self._context.notify(f"tiup quit: {describe_exit_status(status)}")
             self._context.notify(log_tail(self._child.log))
 
@@ -239,14 +241,14 @@ class TiupBackend:
         if self._child is None:
             return
         self._context.notify(f"Wait tiup({self._child.pid}) to quit...")
-        self._child.stop(grace_s + CALL_S / 6)  # TiUP waits up to 10 s for each process
+        self._child.stop(grace_s + COMMAND_TIMEOUT_S / 6)  # TiUP waits up to 10 s for each process
         for instance in self._instances.values():
             reaper.end(instance.pid, instance.start)
         self._context.supervisor.ended(self._child)
         self._context.notify("tiup quit")
         spec = self._context.spec
         if not spec.tag and spec.data_dir is None:
-            clean_tag(self._program, self._tag, self._context.notify)
+            run_tiup_clean(self._program, self._tag, self._context.notify)
 
     # ---- internals ----
 
@@ -255,56 +257,58 @@ class TiupBackend:
         kv = write_toml(folder / "tikv.toml", tikv_config(read_toml(spec.kv_config), spec.region_split_size))
         pd = write_toml(folder / "pd.toml", pd_config(read_toml(spec.pd_config)))
         command = [self._program, "playground", *([spec.version] if spec.version else []), "--tag", self._tag]
-        command += ["--mode", "tikv-slim", "--kv", str(self._kv()), "--pd", "1", "--host", spec.host]
+        command += ["--mode", "tikv-slim", "--kv", str(self._store_count()), "--pd", "1", "--host", spec.host]
         command += ["--kv.config", str(kv), "--pd.config", str(pd), "--without-monitor"]
-        command += ["--pd.port", self._port("pd-0", usual_port(PD_PORT), spec.pd_port)]
-        command += ["--kv.port", self._port("tikv-0", usual_port(KV_PORT), spec.kv_port)]
+        command += ["--pd.port", self._reserve_port("pd-0", default_port(PD_PORT), spec.pd_port)]
+        command += ["--kv.port", self._reserve_port("tikv-0", default_port(KV_PORT), spec.kv_port)]
         for flag, path in (("--pd.binpath", spec.pd_binpath), ("--kv.binpath", spec.kv_binpath)):
             command += [flag, str(path.absolute())] if path is not None else []
         return command
 
-    def _port(self, name: str, usual: int, requested: int | None) -> str:
+    def _reserve_port(self, name: str, default: int, requested: int | None) -> str:
         """Reserve a free port for a server. Given a busy port, TiUP would silently choose another."""
-        instances = self._context.before.instances if self._context.before is not None else ()
+        instances = self._context.previous_topology.instances if self._context.previous_topology is not None else ()
         before = next((int(one.address.rpartition(":")[2] or 0) for one in instances if one.name == name), 0)
-        return str(self._context.ports.take(name, self._context.spec.host, usual, requested=requested, before=before))
+        return str(
+            self._context.ports.reserve(name, self._context.spec.host, default, requested=requested, previous=before)
+        )
 
-    def _kv(self) -> int:
+    def _store_count(self) -> int:
         """Return the requested number of stores, or the number of stores that already have data if that is larger."""
         return max(self._context.spec.kv, len(list(self._folder.glob("tikv-*"))))
 
-    def _printed_endpoints(self) -> bool:
-        self._endpoints = parse_endpoints(self._output())
+    def _poll_endpoints(self) -> bool:
+        self._endpoints = parse_endpoints(self._read_output())
         return bool(self._endpoints) and (self._folder / "port").exists()
 
-    def _output(self) -> str:
+    def _read_output(self) -> str:
         assert self._child is not None
         return self._child.log.read_text(errors="replace")
 
-    def _status(self) -> int | None:
+    def _exit_status(self) -> int | None:
         return self._child.returncode if self._child is not None else None
 
-    def _wait(self, condition: Callable[[], bool], deadline: float, problem: str, hint: str = "") -> None:
+    def _wait_until(self, condition: Callable[[], bool], deadline: float, timeout_message: str, hint: str = "") -> None:
         assert self._child is not None
         while not condition():
             self._forward_output()
             if self._context.stopping.is_set():
                 raise ClusterError("the start was cancelled before the cluster was ready")
             # TiUP keeps running when one of its processes exits
-            if _first_failure(self._output()[self._change_from :]):
-                self._context.stopping.wait(POLL_S)  # let TiUP print the process's log
-                raise ClusterError(_first_failure(self._output()[self._change_from :]))
-            status = self._status()
+            if _first_failure(self._read_output()[self._command_output_offset :]):
+                self._context.stopping.wait(POLL_INTERVAL_S)  # let TiUP print the process's log
+                raise ClusterError(_first_failure(self._read_output()[self._command_output_offset :]))
+            status = self._exit_status()
             if status is not None:
-                tail = " | ".join(ANSI.sub("", log_tail(self._child.log, 3)).split("\n"))
+                tail = " | ".join(ANSI_ESCAPE_PATTERN.sub("", log_tail(self._child.log, 3)).split("\n"))
                 raise ClusterError(f"tiup ended ({describe_exit_status(status)}); its output ends: {tail}")
             if time.monotonic() > deadline:
-                raise ClusterError(f"{problem} after {self._context.spec.wait_s:g} s{hint}")
-            self._context.stopping.wait(POLL_S)
+                raise ClusterError(f"{timeout_message} after {self._context.spec.wait_s:g} s{hint}")
+            self._context.stopping.wait(POLL_INTERVAL_S)
 
     def _forward_output(self) -> None:
         """Forward TiUP's output to the user, because a download can take minutes."""
-        lines, self._read_to = new_lines(self._output(), self._read_to)
+        lines, self._forwarded_offset = new_output_lines(self._read_output(), self._forwarded_offset)
         for line in lines:
             self._context.notify(line)
 
@@ -318,7 +322,7 @@ class TiupBackend:
         )
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
-            with opener.open(request, timeout=CALL_S) as response:
+            with opener.open(request, timeout=COMMAND_TIMEOUT_S) as response:
                 return str(response.read().decode(errors="replace"))
         except urllib.error.HTTPError as error:
             with error:
@@ -337,7 +341,7 @@ class TiupBackend:
                 continue
             start = reaper.start_time(pid)
             ended = uptime if " " in uptime else ""  # "exit status 1" or "signal: killed"; "35m22.9s" while it runs
-            instance = known.get(pid) or self._new(pid, start, Role(role))
+            instance = known.get(pid) or self._inspect_process(pid, start, Role(role))
             if ended and not instance.ended and pid in known:
                 self._context.notify(f"{instance.name} quit: {ended}")
                 self._context.notify(f"check detail log from: {instance.log}")
@@ -347,18 +351,18 @@ class TiupBackend:
                     instance, store_id=view.id, status_address=view.status_address or instance.status_address
                 )
             instances[pid] = replace(instance, ended=ended)
-            if start and pid not in self._watched:
-                self._watched.add(pid)
+            if start and pid not in self._watched_pids:
+                self._watched_pids.add(pid)
                 self._context.supervisor.watch(pid)
-        self._instances = _in_order(instances, list(views.values()))
+        self._instances = _assign_remaining_addresses(instances, list(views.values()))
 
-    def _new(self, pid: int, start: str, role: Role) -> Instance:
+    def _inspect_process(self, pid: int, start: str, role: Role) -> Instance:
         assert self._child is not None
-        if start and _session(pid) not in (None, self._child.pid):
+        if start and _session_id(pid) not in (None, self._child.pid):
             raise ClusterError(
                 "TiUP's port for commands is used by another TiUP playground; start them one after the other"
             )
-        flags = _flags(pid)
+        flags = _process_flags(pid)
         name = Path(flags.get("--data-dir", "")).parent.name
         name = name if role.names(name) else f"{role}-{pid}"
         if role is Role.PD:
@@ -373,7 +377,7 @@ class TiupBackend:
         )  # fmt: skip
 
 
-def _in_order(instances: dict[int, Instance], views: Sequence[StoreView]) -> dict[int, Instance]:
+def _assign_remaining_addresses(instances: dict[int, Instance], views: Sequence[StoreView]) -> dict[int, Instance]:
     """Assign the remaining addresses, in order of the store ids, to stores whose command line cannot be read."""
     taken = {instance.address for instance in instances.values()}
     left = iter(sorted((view for view in views if view.address not in taken), key=lambda view: view.id))
@@ -395,10 +399,10 @@ def _in_order(instances: dict[int, Instance], views: Sequence[StoreView]) -> dic
 
 
 @contextlib.contextmanager
-def _only_start() -> Iterator[None]:
+def _startup_lock() -> Iterator[None]:
     """Hold a per-user lock while TiUP starts, because concurrent starts would choose the same ports."""
     try:
-        with statedir.Home(statedir.root().parent, "tiup.lock").held():
+        with statedir.PlaygroundDir(statedir.playgrounds_root().parent, "tiup.lock").lock():
             yield
     except statedir.AlreadyRunningError:
         raise ClusterError(
@@ -407,7 +411,7 @@ def _only_start() -> Iterator[None]:
         ) from None
 
 
-def _session(pid: int) -> int | None:
+def _session_id(pid: int) -> int | None:
     """Return a process's session id, or None if the process has exited.
 
     In a container, the id is 0 if the session was started outside.
@@ -423,17 +427,17 @@ def tiup_home() -> Path:
     return Path(os.environ.get("TIUP_HOME") or Path.home() / ".tiup")
 
 
-def clean_instance(topology: Topology, notify: Callable[[str], None]) -> None:
+def remove_tiup_data(topology: Topology, notify: Callable[[str], None]) -> None:
     """Remove TiUP's data for a stopped playground."""
     program = shutil.which("tiup")
-    tag = PREFIX + topology.tag
+    tag = TAG_PREFIX + topology.tag
     if program is not None:
-        clean_tag(program, tag, notify)
+        run_tiup_clean(program, tag, notify)
     elif (tiup_home() / "data" / tag).is_dir():
         shutil.rmtree(tiup_home() / "data" / tag, ignore_errors=True)
 
 
-def clean_tag(program: str, tag: str, notify: Callable[[str], None]) -> None:
+def run_tiup_clean(program: str, tag: str, notify: Callable[[str], None]) -> None:
     """Run ``tiup clean`` for one playground, and remove what remains of its folder."""
     folder = tiup_home() / "data" / tag
     if not folder.is_dir():
@@ -442,7 +446,7 @@ def clean_tag(program: str, tag: str, notify: Callable[[str], None]) -> None:
         completed = subprocess.run(
             [program, "clean", tag],
             capture_output=True,
-            timeout=CLEAN_S,
+            timeout=CLEAN_TIMEOUT_S,
             check=False,
             text=True,
             stdin=subprocess.DEVNULL,
@@ -454,7 +458,7 @@ def clean_tag(program: str, tag: str, notify: Callable[[str], None]) -> None:
     shutil.rmtree(folder, ignore_errors=True)
 
 
-def _program(spec: Spec) -> str:
+def _find_tiup(spec: Spec) -> str:
     path = shutil.which(spec.tiup or "tiup")
     if path is None:
         if spec.tiup:
@@ -467,7 +471,7 @@ def _no_proxy() -> str:
     return ",".join(filter(None, ["127.0.0.1,localhost", os.environ.get("NO_PROXY") or os.environ.get("no_proxy")]))
 
 
-def _flags(pid: int) -> dict[str, str]:
+def _process_flags(pid: int) -> dict[str, str]:
     """Return the command-line flags of a process, or an empty dict if it has exited."""
     if (reaper.PROC / "self").is_dir():
         try:
@@ -486,5 +490,5 @@ def _flags(pid: int) -> dict[str, str]:
     return flags
 
 
-def _count_up(pd: PdHttp) -> int:
+def _count_up_stores(pd: PdHttp) -> int:
     return sum(view.state == "Up" for view in answer_or(pd.stores, ()))

@@ -191,7 +191,7 @@ class MongoCatalog(Catalog):
 
         async def send() -> Document:
             try:
-                return await self._databases.usual.on_primary.client[database].command(command)
+                return await self._databases.default.on_primary.client[database].command(command)
             except OperationFailure:
                 return {}
 

@@ -51,13 +51,13 @@ class Databases:
 
     def __init__(self, config: Config, client: AsyncMongoClient[Document]) -> None:
         try:
-            self.usual = _home(client, config.text("mongodb.db"))
+            self.default = _home(client, config.text("mongodb.db"))
         except InvalidName as error:
             raise config.error("mongodb.db", one_line(error)) from None
         self._admin = _home(client, ADMIN)
-        self._of_url = client.get_default_database(self.usual.name).name
+        self._of_url = client.get_default_database(self.default.name).name
         self._was_chosen = config.was_set("mongodb.db")
-        self.must_search = self._of_url == ADMIN != self.usual.name and config.origin("mongodb.url") == IN_URL
+        self.must_search = self._of_url == ADMIN != self.default.name and config.origin("mongodb.url") == IN_URL
         self._tables_in_admin: set[str] = set()
         self._privileges: list[Document] = []
         self._homes: dict[str, Home] = {}
@@ -82,30 +82,30 @@ class Databases:
     def home_of(self, table: str) -> Home:
         if table not in self._homes:
             is_in_admin = table in self._tables_in_admin or self._is_allowed_only_in_admin(table)
-            self._homes[table] = self._admin if is_in_admin else self.usual
+            self._homes[table] = self._admin if is_in_admin else self.default
         return self._homes[table]
 
     def _is_allowed_only_in_admin(self, table: str) -> bool:
         may_insert_in_admin = "insert" in granted_actions(self._privileges, ADMIN, table)
-        return may_insert_in_admin and "insert" not in granted_actions(self._privileges, self.usual.name, table)
+        return may_insert_in_admin and "insert" not in granted_actions(self._privileges, self.default.name, table)
 
     def unused_database(self) -> str:
         """Return a warning if the URL names a database that is not used, otherwise an empty string."""
-        if self._was_chosen or self._of_url in (self.usual.name, ADMIN):
+        if self._was_chosen or self._of_url in (self.default.name, ADMIN):
             return ""
         return (
-            f"as in go-ycsb, the table is in the database {self.usual.name}; "
+            f"as in go-ycsb, the table is in the database {self.default.name}; "
             f"for that of mongodb.url, write -p mongodb.db={printable(self._of_url)}"
         )
 
     def why_in_admin(self, table: str) -> str:
         """Return a warning if the table is in ``admin`` instead of ``mongodb.db``, otherwise an empty string."""
-        if self.home_of(table) is self.usual:
+        if self.home_of(table) is self.default:
             return ""
         remark = f"the table {printable(table)} is in the database admin, which MongoDB never shards"
         if self._is_allowed_only_in_admin(table):
-            return f"{remark}, because the user may not write to {self.usual.name}"
-        return f"{remark}; for one in {self.usual.name}, write /{self.usual.name}?authSource=admin in the URL"
+            return f"{remark}, because the user may not write to {self.default.name}"
+        return f"{remark}; for one in {self.default.name}, write /{self.default.name}?authSource=admin in the URL"
 
 
 def _home(client: AsyncMongoClient[Document], name: str) -> Home:

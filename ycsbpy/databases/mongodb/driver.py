@@ -89,7 +89,7 @@ class MongoDriver(Driver):
         self.databases = Databases(config, self._client)
         self._table = config.text("table")
         try:
-            self.databases.usual.as_workload.get_collection(self._table)
+            self.databases.default.as_workload.get_collection(self._table)
         except InvalidName as error:
             raise config.error("table", one_line(error)) from None
         if _record_id(b"", [f"{config.text('fieldnameprefix')}0"]) is None:

@@ -42,27 +42,27 @@ async def cluster_for(
     config: Config, tikv: TikvSettings, notify: Notify, *, may_start: bool = True
 ) -> AsyncIterator[Cluster]:
     """Find the cluster that the user names or that runs on this machine, or start one for the job."""
-    from ycsbpy.cluster.locate import Kind, locate
+    from ycsbpy.cluster.locate import ClusterSource, locate
 
     located = await locate(tikv.pd, tls=tikv.tls_files)
-    info = {"kind": located.kind.value, "why": located.why, "pd": ",".join(located.endpoints)}
+    info = {"kind": located.kind.value, "why": located.reason, "pd": ",".join(located.endpoints)}
     info |= {name: str(fact) for name, fact in located.info.items()}
-    if located.kind is not Kind.EMBEDDED:
-        if located.kind is not Kind.GIVEN:
-            notify(located.why)
+    if located.kind is not ClusterSource.EMBEDDED:
+        if located.kind is not ClusterSource.GIVEN:
+            notify(located.reason)
         config = config.with_value("tikv.pd", ",".join(located.endpoints), located.kind.value)
         yield Cluster(info, config, replace(tikv, pd=located.endpoints))
         return
     if not may_start:
-        raise NoClusterError(f"{located.why}; name yours with --pd HOST:PORT")
+        raise NoClusterError(f"{located.reason}; name yours with --pd HOST:PORT")
     if tikv.apiversion == "V2":
         reason = "the embedded cluster has no keyspaces; set -p tikv.pd= to a cluster with API V2"
-        raise NotSupportedError(f"tikv.apiversion=V2: {located.why}, and {reason}")
+        raise NotSupportedError(f"tikv.apiversion=V2: {located.reason}, and {reason}")
     from ycsbpy.minicluster import MiniCluster
 
     async with MiniCluster() as cluster:
         await asyncio.to_thread(cluster.wait_replicated)
-        notify(f"{located.why}: started {cluster.describe()} (not a benchmark)")
+        notify(f"{located.reason}: started {cluster.describe()} (not a benchmark)")
         config = config.with_value("tikv.pd", ",".join(cluster.endpoints), located.kind.value)
         info |= {"pd": ",".join(cluster.endpoints), "stores": str(len(cluster.stores)), "note": "not a benchmark"}
         yield Cluster(info, config, replace(tikv, pd=tuple(cluster.endpoints)), fresh=True)
