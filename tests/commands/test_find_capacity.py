@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 from phasekit import OK, SECOND, Numbered, Scripted
 
-from ycsbpy.commands.find_capacity import RateSearch, capacity_search, search_job, validate_slos
+from ycsbpy.commands.find_capacity import RateSearch, build_search_job, capacity_search, validate_slos
 from ycsbpy.config import make_config
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.job import Job
@@ -92,7 +92,7 @@ def search(
     ids=str,
 )
 def test_a_search_names_the_settings_that_it_replaces(setting):
-    job = search_job("memory", make_config({"recordcount": 10, "slo": "p99<5ms", **setting}), minutes=1)
+    job = build_search_job("memory", make_config({"recordcount": 10, "slo": "p99<5ms", **setting}), minutes=1)
     assert [warning.split(": ")[1] for warning in job.warnings] == list(setting)
 
 

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.commands import chaos
-from ycsbpy.commands.chaos import Fault, Injector, planned_faults
+from ycsbpy.commands.chaos import Fault, FaultInjector, planned_faults
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.observe.pd_http import PdHttp
@@ -46,7 +46,7 @@ class Cluster:
         monkeypatch.setattr(PdHttp, "start_operator", self.start_operator)
         self.refused: set[int] = set()
         self.said: list[str] = []
-        self.injector = Injector(cast("Any", playground), ("usertable", "history"), KeyCodec(), self.said.append)
+        self.injector = FaultInjector(cast("Any", playground), ("usertable", "history"), KeyCodec(), self.said.append)
 
     def start_operator(self, name: str, region: int, **arguments: object) -> None:
         if region in self.refused:

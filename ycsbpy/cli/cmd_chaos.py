@@ -14,7 +14,7 @@ from ycsbpy.cli.job_report import run_and_report
 from ycsbpy.cli.options import FILE_TYPE, BenchArguments, playground_options, report_option
 from ycsbpy.cli.time_flags import DurationRange
 from ycsbpy.cluster.topology import Spec
-from ycsbpy.commands.chaos_plan import Chaos
+from ycsbpy.commands.chaos_plan import ChaosPlan
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job_files import playground_files
 from ycsbpy.report.distinct_files import check_files, named, report_files
@@ -68,16 +68,16 @@ def chaos(
         [*named("the scenario", scenario), *playground_files(spec)],
         [*report_files(json_file, html_file), *named("the history", history)],
     )
-    plan = Chaos(spec, seconds, threads, seed, transactions, records, history)
+    plan = ChaosPlan(spec, seconds, threads, seed, transactions, records, history)
     outputs = BenchArguments(json_file=json_file or "", html_file=html_file or "")
     if scenario:
         config = BenchArguments(property_files=(scenario,), properties=given, flags=plan.scenario_flags()).config()
-        prepared = plan.of_scenario(config, echo.notify)
+        prepared = plan.prepare_scenario(config, echo.notify)
     elif given:
         raise UsageError("-p: only a scenario takes properties here")
     else:
-        prepared = plan.of_built_in(
+        prepared = plan.prepare_built_in(
             lambda config, logs: verify_logged_writes(config, BenchArguments(), logs), echo.notify, echo.print_result
         )
     with prepared as run:
-        run_and_report(run.job, outputs, executor=run.executor, checked=run.checked)
+        run_and_report(run.job, outputs, executor=run.executor, add_checks=run.add_checks)

@@ -219,13 +219,13 @@ def economy(arguments: BenchArguments) -> None:
     The exit code is 3 if the total has changed. With the operations of all runs in -p operationcount=N, you also get
     YCSB+T's anomaly score: the missing or added money per operation. This command never starts a cluster.
     """
-    from ycsbpy.commands.verify_economy import count_money
+    from ycsbpy.commands.verify_economy import verify_total_balance
     from ycsbpy.jobs.event_loop import run_blocking
     from ycsbpy.jobs.existing_table import fetch_table_config
 
     config = fetch_table_config(arguments.database, arguments.config())
     with sigterm_as_interrupt():
-        line = run_blocking(count_money(arguments.database, config, echo.notify))
+        line = run_blocking(verify_total_balance(arguments.database, config, echo.notify))
     echo.print_result(f"economy: {line}")
 
 

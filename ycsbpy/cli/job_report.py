@@ -132,13 +132,13 @@ def run_and_report(
     arguments: BenchArguments,
     executor: JobExecutor | None = None,
     baseline: Baseline | None = None,
-    checked: Callable[[Document], Document] = lambda document: document,
+    add_checks: Callable[[Document], Document] = lambda document: document,
     junit_file: str = "",
     first_line: Callable[[Job], str] | None = None,
 ) -> None:
     """Run a job, show its progress and result, and write its reports.
 
-    ``executor`` executes the job, for example on workers. ``checked`` adds the results of post-run checks to the report.
+    ``executor`` executes the job, for example on workers. ``add_checks`` adds the results of post-run checks to the report.
     Raises the job's most severe problem, which may be a regression against ``baseline``.
     """
     job = with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
@@ -173,7 +173,7 @@ def run_and_report(
     with sigterm_as_interrupt(), tolerate_output_errors(on_lost_output):
         with line or nullcontext(), _print_warnings_on_failure(unprinted_warnings, printer.notify):
             document = run_job(job, observer=printer, notify=printer.notify, stop=stop, executor=executor)
-        document = checked(document)
+        document = add_checks(document)
         is_long = sum(len(phase.windows) for phase in document.phases) > _LONG_RUN_WINDOWS
         document = _save_and_show(job, document, printer, show_before_saving=is_long)
         if not (script_errors := _script_errors_if_sole_cause(document)):

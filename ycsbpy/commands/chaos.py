@@ -39,82 +39,92 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import RegionFacts
     from ycsbpy.report.document import Document
 
-__all__ = ["REPLICATED", "Fault", "disturbed", "planned_faults", "together", "with_proofs"]
+__all__ = [
+    "REPLICATED_MESSAGE",
+    "Fault",
+    "inject_faults",
+    "planned_faults",
+    "run_jobs_under_faults",
+    "with_check_results",
+]
 
-REPLICATED = "every Region has its replicas and a leader"
+REPLICATED_MESSAGE = "every Region has its replicas and a leader"
 """The message that a successful replication check returns."""
 
-_KINDS = ("pause", "kill", "cut connections", "move leaders", "split")
-_FIRST_S = 2.0
+_FAULT_KINDS = ("pause", "kill", "cut connections", "move leaders", "split")
+_FIRST_FAULT_AT_S = 2.0
 _MAX_DOWNTIME_S = 5.0
-_PAUSE_S = 2.0
+_MIN_FAULT_GAP_S = 2.0
 """The minimum gap between faults, in seconds, so that the cluster can recover."""
 
 
 class Fault(NamedTuple):
     """A planned fault.
 
-    ``at_s`` is its start time and ``seconds`` is the store's downtime. ``choice`` is a random number that selects the
+    ``at_s`` is its start time and ``seconds`` is the store's downtime. ``target_selector`` is a random number that selects the
     store, the new leaders or the split key.
     """
 
     at_s: float
     kind: str
     seconds: float
-    choice: int
+    target_selector: int
 
 
 def planned_faults(seed: int, seconds: float) -> list[Fault]:
     """Generate the fault schedule for a run of this duration. Every kind of fault occurs before any kind repeats."""
     rng = random.Random(seed)  # noqa: S311  not for secrets
     faults: list[Fault] = []
-    at_s, kinds = _FIRST_S, list[str]()
-    while at_s < seconds - _PAUSE_S:
-        kinds = kinds or rng.sample(_KINDS, len(_KINDS))
+    at_s, kinds = _FIRST_FAULT_AT_S, list[str]()
+    while at_s < seconds - _MIN_FAULT_GAP_S:
+        kinds = kinds or rng.sample(_FAULT_KINDS, len(_FAULT_KINDS))
         kind = kinds.pop()
-        away_s = rng.uniform(1, _MAX_DOWNTIME_S) if kind in ("pause", "kill") else 0.0
-        faults.append(Fault(at_s, kind, away_s, rng.randrange(2**32)))
-        at_s += away_s + _PAUSE_S + rng.uniform(0, _PAUSE_S)
+        downtime_s = rng.uniform(1, _MAX_DOWNTIME_S) if kind in ("pause", "kill") else 0.0
+        faults.append(Fault(at_s, kind, downtime_s, rng.randrange(2**32)))
+        at_s += downtime_s + _MIN_FAULT_GAP_S + rng.uniform(0, _MIN_FAULT_GAP_S)
     return faults
 
 
 @contextmanager
-def disturbed(
+def inject_faults(
     playground: Playground,
     faults: list[Fault],
     tables: Sequence[str],
     codec: KeyCodec,
     notify: Notify,
     keys: Sequence[bytes] = (),
-) -> Iterator[Injector]:
+) -> Iterator[FaultInjector]:
     """Inject the faults from a background thread while the block runs. Paused stores are always resumed.
 
     ``codec`` encodes the tables' keys. ``keys`` are the candidate split points in the first table; the default suits
     the core workload.
     """
-    injector = Injector(playground, tables, codec, notify, keys)
+    injector = FaultInjector(playground, tables, codec, notify, keys)
     thread = threading.Thread(target=injector.run, args=(faults,), name="ycsbpy-chaos")
     thread.start()
     try:
         yield injector
     finally:
-        injector.over.set()
+        injector.stop_event.set()
         thread.join()
 
 
-async def together(
-    others: Sequence[Job], disturb: Callable[[Notify], AbstractContextManager[Injector]], job: Job, **watchers: Any
+async def run_jobs_under_faults(
+    other_jobs: Sequence[Job],
+    inject: Callable[[Notify], AbstractContextManager[FaultInjector]],
+    job: Job,
+    **job_options: Any,
 ) -> Document:
-    """Run ``job`` and ``others`` concurrently while injecting faults. Return the report of ``job``, with the faults."""
-    with disturb(watchers["notify"]) as injector:
+    """Run ``job`` and ``other_jobs`` concurrently while injecting faults. Return the report of ``job``, with the faults."""
+    with inject(job_options["notify"]) as injector:
         document, *_ = await asyncio.gather(
-            run_job_async(job, **watchers), *(run_job_async(other, stop=watchers["stop"]) for other in others)
+            run_job_async(job, **job_options), *(run_job_async(other, stop=job_options["stop"]) for other in other_jobs)
         )
     events = sorted((*document.events, *injector.faults), key=lambda event: event.wall_ns)
     return replace(document, events=tuple(events), warnings=(*document.warnings, *dict.fromkeys(injector.failures)))
 
 
-def with_proofs(checks: Iterable[Callable[[], str]], document: Document) -> Document:
+def with_check_results(checks: Iterable[Callable[[], str]], document: Document) -> Document:
     """Run the checks and add their results to a run's report. An interrupted run is not checked."""
     if not document.phases or document.phases[-1].stopped_by == INTERRUPT:
         return document
@@ -129,11 +139,11 @@ def with_proofs(checks: Iterable[Callable[[], str]], document: Document) -> Docu
             problems.append(make_problem(Kind.NOT_PROVEN, str(error), code))
         else:
             proofs.append(f"after {faults}, {proof}")
-            document = _replicated(document) if proof == REPLICATED else document
+            document = _mark_replicas_recovered(document) if proof == REPLICATED_MESSAGE else document
     return replace(document, proofs=tuple(proofs), problems=(*document.problems, *problems))
 
 
-def _replicated(document: Document) -> Document:
+def _mark_replicas_recovered(document: Document) -> Document:
     """Record in the report that replication has recovered, if replicas were still missing when the workload ended."""
     *earlier, phase = document.phases
     if phase.recovery is None or not phase.recovery.replicas_missing:
@@ -144,8 +154,8 @@ def _replicated(document: Document) -> Document:
     return replace(document, phases=(*earlier, phase), events=(*document.events, event))
 
 
-class Injector:
-    """Injects faults into the playground stores that lead the tables' Regions, until ``over`` is set.
+class FaultInjector:
+    """Injects faults into the playground stores that lead the tables' Regions, until ``stop_event`` is set.
 
     ``faults`` lists the injected faults, and ``failures`` has a message for each one that failed.
     """
@@ -153,13 +163,13 @@ class Injector:
     def __init__(
         self, playground: Playground, tables: Sequence[str], codec: KeyCodec, notify: Notify, keys: Sequence[bytes] = ()
     ) -> None:
-        self._keys = keys or [b"user%d" % number for number in range(10, 100)]
-        self.over = threading.Event()
+        self._split_keys = keys or [b"user%d" % number for number in range(10, 100)]
+        self.stop_event = threading.Event()
         self.faults: list[ClusterEvent] = []
         self.failures: list[str] = []
         self._playground = playground
         self._tables = tables
-        self._turns = cycle(tables)
+        self._table_cycle = cycle(tables)
         self._codec = codec
         self._notify = notify
         self._pd = PdHttp(playground.endpoints)
@@ -178,55 +188,57 @@ class Injector:
         }
         elapsed_s = 0.0
         for fault in faults:
-            if self.over.wait(max(0.0, fault.at_s - elapsed_s)):
+            if self.stop_event.wait(max(0.0, fault.at_s - elapsed_s)):
                 return
             elapsed_s, before = fault.at_s + fault.seconds, len(self.faults)
             try:
                 methods[fault.kind](fault)
             except (UsageError, ProcessLookupError) as error:  # nothing was done
                 del self.faults[before:]
-                self._failed(f"could not {fault.kind}: {error}")
+                self._record_failure(f"could not {fault.kind}: {error}")
             except ClusterError as error:
-                self._failed(f"{fault.kind}: {error}")
+                self._record_failure(f"{fault.kind}: {error}")
 
-    def _failed(self, text: str) -> None:
+    def _record_failure(self, text: str) -> None:
         self.failures.append(f"chaos: {text}")
         self._notify(f"warning: {self.failures[-1]}")
 
-    def _begins(self, text: str, store_id: int = 0) -> None:
+    def _record_fault(self, text: str, store_id: int = 0) -> None:
         self.faults.append(ClusterEvent(time.time_ns(), "fault", f"chaos: {text}", store_id))
         self._notify(self.faults[-1].text)
 
-    def _store(self, fault: Fault) -> Instance:
+    def _choose_store(self, fault: Fault) -> Instance:
         """Choose a store that leads one of a table's Regions, so that the fault affects clients.
 
         Successive calls rotate through the tables.
         """
         stores = {store.store_id: store for store in self._playground.display().topology.instances if store.store_id}
-        leaders = [region.leader for region in self._regions(next(self._turns)) if region.leader in stores]
+        leaders = [region.leader for region in self._regions(next(self._table_cycle)) if region.leader in stores]
         candidates = leaders or list(stores)
-        return stores[candidates[fault.choice % len(candidates)]]
+        return stores[candidates[fault.target_selector % len(candidates)]]
 
     def _pause(self, fault: Fault) -> None:
-        store = self._store(fault)
-        self._begins(f"pause store {store.store_id} for {fault.seconds:.1f} s", store.store_id)
+        store = self._choose_store(fault)
+        self._record_fault(f"pause store {store.store_id} for {fault.seconds:.1f} s", store.store_id)
         os.kill(store.pid, signal.SIGSTOP)
         try:
-            self.over.wait(fault.seconds)
+            self.stop_event.wait(fault.seconds)
         finally:
             os.kill(store.pid, signal.SIGCONT)
 
     def _kill(self, fault: Fault) -> None:
         if self._playground.display().topology.backend == "tiup":
             raise UsageError("TiUP cannot restart a store")
-        store = self._store(fault)
-        self._begins(f"kill store {store.store_id}, and start it again after {fault.seconds:.1f} s", store.store_id)
+        store = self._choose_store(fault)
+        self._record_fault(
+            f"kill store {store.store_id}, and start it again after {fault.seconds:.1f} s", store.store_id
+        )
         self._playground.restart_store(store.store_id, down_s=fault.seconds)
 
     def _cut_connections(self, fault: Fault) -> None:
-        store = self._store(fault)
+        store = self._choose_store(fault)
         cut = cut_connections(store.pid)
-        self._begins(f"cut {counted(cut, 'connection')} of store {store.store_id}", store.store_id)
+        self._record_fault(f"cut {counted(cut, 'connection')} of store {store.store_id}", store.store_id)
 
     def _move_leaders(self, fault: Fault) -> None:
         moved, refused = 0, list[ClusterError]()
@@ -235,23 +247,25 @@ class Injector:
             if not others:
                 continue
             try:
-                self._pd.start_operator("transfer-leader", region.id, to_store_id=others[fault.choice % len(others)])
+                self._pd.start_operator(
+                    "transfer-leader", region.id, to_store_id=others[fault.target_selector % len(others)]
+                )
                 moved += 1
             except ClusterError as error:
                 refused.append(error)
         if moved:
-            self._begins(f"move the leaders of {counted(moved, 'Region')}")
+            self._record_fault(f"move the leaders of {counted(moved, 'Region')}")
         if refused:
             raise ClusterError(f"not possible for {counted(len(refused), 'Region')}: {refused[0]}")
 
     def _split(self, fault: Fault) -> None:
         table = self._tables[0]
-        whole = f"{table}:".encode() + self._keys[fault.choice % len(self._keys)]
+        whole = f"{table}:".encode() + self._split_keys[fault.target_selector % len(self._split_keys)]
         name, key = repr(whole)[2:-1], self._codec.to_pd(whole)
         for region in self._regions(table):
             if region.start <= key and (key < region.end or not region.end):
                 self._pd.start_operator("split-region", region.id, policy="usekey", keys=[key.hex()])
-                self._begins(f"split Region {region.id} at {name}")
+                self._record_fault(f"split Region {region.id} at {name}")
                 return
         raise ClusterError(f"PD lists no Region with {name}")
 

@@ -11,9 +11,15 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.cluster.playground import Playground
-from ycsbpy.commands.chaos import REPLICATED, disturbed, planned_faults, together, with_proofs
+from ycsbpy.commands.chaos import (
+    REPLICATED_MESSAGE,
+    inject_faults,
+    planned_faults,
+    run_jobs_under_faults,
+    with_check_results,
+)
 from ycsbpy.commands.chaos_scenario import require_checks, with_scenario_checks
-from ycsbpy.commands.verify_economy import count_money
+from ycsbpy.commands.verify_economy import verify_total_balance
 from ycsbpy.commands.verify_history import check_history
 from ycsbpy.config import load_config
 from ycsbpy.databases.tikv.keyspace import KeyCodec
@@ -32,26 +38,26 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import JobExecutor, Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["Chaos", "DisturbedRun"]
+__all__ = ["ChaosPlan", "ChaosRun"]
 
 _REPLICATION_TIMEOUT_S = 120.0
 _HISTORY_TABLE = {"table": "history", "recordcount": "10"}
 _ECONOMY_TABLE = {"table": "economy", "recordcount": "100"}
-_TRANSACTIONS = {"tikv.type": "txn", "txn.retries": "1000"}
+_TRANSACTION_PROPERTIES = {"tikv.type": "txn", "txn.retries": "1000"}
 
 
-class DisturbedRun(NamedTuple):
+class ChaosRun(NamedTuple):
     """A prepared chaos run: the measured job, a function that runs it under faults, and one that adds check results."""
 
     job: Job
     executor: JobExecutor
-    checked: Callable[[Document], Document]
+    add_checks: Callable[[Document], Document]
 
 
-class Chaos:
+class ChaosPlan:
     """Prepares the playground, workloads and fault schedule for ``ycsbpy chaos``.
 
-    The playground runs inside the ``with`` block of ``of_built_in`` or ``of_scenario``.
+    The playground runs inside the ``with`` block of ``prepare_built_in`` or ``prepare_scenario``.
     """
 
     def __init__(
@@ -67,33 +73,33 @@ class Chaos:
         seed = secrets.randbits(32) if seed is None else seed
         self._spec, self._transactions, self._records, self._history = spec, transactions, records, history
         self._faults = planned_faults(seed, seconds)
-        self._tolerant = {"maxexecutiontime": str(seconds), "allowerrors": "100%", "giveupafter": "0"}
-        self._common = {
+        self._error_tolerant_properties = {"maxexecutiontime": str(seconds), "allowerrors": "100%", "giveupafter": "0"}
+        self._common_properties = {
             "operationcount": "0",
             "threadcount": str(threads),
             "seed": str(seed),
             "diagnosis": "false",  # the causes are known, and each workload would see the others as foreign traffic
-            **(_TRANSACTIONS if transactions else {}),
+            **(_TRANSACTION_PROPERTIES if transactions else {}),
         }
 
     @contextmanager
-    def of_built_in(
+    def prepare_built_in(
         self, check_logs: Callable[[Config, Sequence[str]], str], notify: Notify, show: Notify
-    ) -> Iterator[DisturbedRun]:
+    ) -> Iterator[ChaosRun]:
         """Start a playground, load the built-in workloads, and yield the prepared run.
 
         ``check_logs`` verifies that a table contains all logged writes.
         """
-        tolerant = self._tolerant
+        tolerant = self._error_tolerant_properties
         with TemporaryDirectory(prefix="ycsbpy-") as folder, Playground(self._spec, notify=notify) as playground:
             file = self._history or Path(folder) / "history"
             logs = [str(Path(folder) / name) for name in ("load", "run")]
-            properties = {"tikv.pd": ",".join(playground.endpoints), **self._common}
+            properties = {"tikv.pd": ",".join(playground.endpoints), **self._common_properties}
             strict = {"recordcount": str(self._records or 1000), "dataintegrity": "strict"}
             config = load_config(["workloada"], flags=properties | strict)
-            _load(_with(config, writelog=logs[0]))
+            _load(_with_properties(config, writelog=logs[0]))
             recorded = load_config(["workloada"], flags=properties | _HISTORY_TABLE)
-            others = [Job.of("run", "tikv", _with(recorded, **tolerant, history=str(file)))]
+            others = [Job.of("run", "tikv", _with_properties(recorded, **tolerant, history=str(file)))]
             checks: list[Callable[[], str]] = [
                 partial(_check_replication, playground),
                 partial(check_logs, config, logs),
@@ -102,35 +108,35 @@ class Chaos:
             if self._transactions:
                 economy = load_config(["closedeconomy"], flags=properties | _ECONOMY_TABLE)
                 _load(economy)
-                others.append(Job.of("run", "tikv", _with(economy, **tolerant)))
-                checks.append(lambda: asyncio.run(count_money("tikv", economy)))
+                others.append(Job.of("run", "tikv", _with_properties(economy, **tolerant)))
+                checks.append(lambda: asyncio.run(verify_total_balance("tikv", economy)))
             tables = [config.text("table"), *(other.config.text("table") for other in others)]
-            faults = partial(disturbed, playground, self._faults, tables, KeyCodec(is_txn=self._transactions))
-            job = Job.of("run", "tikv", _with(config, **tolerant, writelog=logs[1]))
-            yield DisturbedRun(job, partial(together, others, faults), partial(with_proofs, checks))
+            faults = partial(inject_faults, playground, self._faults, tables, KeyCodec(is_txn=self._transactions))
+            job = Job.of("run", "tikv", _with_properties(config, **tolerant, writelog=logs[1]))
+            yield ChaosRun(job, partial(run_jobs_under_faults, others, faults), partial(with_check_results, checks))
 
     def scenario_flags(self) -> dict[str, str]:
         """Return the property overrides that a scenario needs for a chaos run."""
         given = (("recordcount", self._records), ("history", self._history))
-        return self._common | {name: str(value) for name, value in given if value}
+        return self._common_properties | {name: str(value) for name, value in given if value}
 
     @contextmanager
-    def of_scenario(self, config: Config, notify: Notify) -> Iterator[DisturbedRun]:
+    def prepare_scenario(self, config: Config, notify: Notify) -> Iterator[ChaosRun]:
         """Start a playground, load a scenario, and yield the prepared run.
 
         Raises ``UsageError`` if the scenario has no checks.
         """
-        require_checks(_with(config, **self._tolerant))
+        require_checks(_with_properties(config, **self._error_tolerant_properties))
         with Playground(self._spec, notify=notify) as playground:
             config = config.with_value("tikv.pd", ",".join(playground.endpoints), "chaos")
-            job = Job.of("run", "tikv", _with(config, **self._tolerant))
+            job = Job.of("run", "tikv", _with_properties(config, **self._error_tolerant_properties))
             if job.workload.operation_names(Phase.LOAD):
                 notify("loading the records …")
                 _load(config.without("target", "slo"))
             codec, keys = KeyCodec(is_txn=config.text("tikv.type") == "txn"), sorted(job.workload.load_keys())
-            disturb = partial(disturbed, playground, self._faults, [job.workload.table], codec, keys=keys)
+            inject = partial(inject_faults, playground, self._faults, [job.workload.table], codec, keys=keys)
             checked = partial(with_scenario_checks, config, partial(_check_replication, playground))
-            yield DisturbedRun(job, partial(together, (), disturb), checked)
+            yield ChaosRun(job, partial(run_jobs_under_faults, (), inject), checked)
 
 
 def _load(config: Config) -> None:
@@ -138,7 +144,7 @@ def _load(config: Config) -> None:
         raise problem
 
 
-def _with(config: Config, **properties: str) -> Config:
+def _with_properties(config: Config, **properties: str) -> Config:
     for name, text in properties.items():
         config = config.with_value(name, text, "chaos")
     return config
@@ -148,4 +154,4 @@ def _check_replication(playground: Playground) -> str:
     result = verify_replication(PdHttp(playground.endpoints), timeout_s=_REPLICATION_TIMEOUT_S)
     if not result.good:
         raise ClusterError(f"the cluster has not recovered: {result.why}")
-    return REPLICATED
+    return REPLICATED_MESSAGE

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.commands.chaos import with_proofs
+from ycsbpy.commands.chaos import with_check_results
 from ycsbpy.commands.verify_data import check_table
 from ycsbpy.config import Rank
 from ycsbpy.errors import RunError, UsageError
@@ -29,12 +29,12 @@ def require_checks(config: Config) -> None:
         raise UsageError("this workload has no check of its data; name a scenario that has a function with @NAME.check")
 
 
-def with_scenario_checks(config: Config, recovered: Callable[[], str], document: Document) -> Document:
+def with_scenario_checks(config: Config, wait_for_recovery: Callable[[], str], document: Document) -> Document:
     """Wait for the cluster to recover, run the scenario's checks, and add their results to the report."""
-    return with_proofs([recovered, partial(_checked, config, document)], document)
+    return with_check_results([wait_for_recovery, partial(_run_scenario_checks, config, document)], document)
 
 
-def _checked(config: Config, document: Document) -> str:
+def _run_scenario_checks(config: Config, document: Document) -> str:
     """Run the scenario's data checks and return their summary.
 
     Raises ``RunError`` if an operation raised an exception, because faults only justify failed database calls. Also

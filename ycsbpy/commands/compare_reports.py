@@ -65,18 +65,18 @@ def compare(
     Raises ``UsageError`` if the runs cannot be compared.
     """
     conditions = conditions_of(fail_on)
-    old_reports, theirs = list(read_reports(old, "old")), list(read_reports(new, "new"))
-    documents = named("the JSON report", *(each.name for each in (*old_reports, *theirs)))
+    old_reports, new_reports = list(read_reports(old, "old")), list(read_reports(new, "new"))
+    documents = named("the JSON report", *(each.name for each in (*old_reports, *new_reports)))
     check_files(documents, report_files(json_file, html_file, junit_file))
-    if not old_reports or not theirs:
+    if not old_reports or not new_reports:
         raise UsageError("a comparison needs an old run and a new one")
-    old_reports, theirs = old_runs(old_reports, theirs, last), distinct(theirs)
-    found = compare_documents(old_reports, theirs, conditions, fail_inconclusive=fail_inconclusive)
-    private = any(each.document.is_private for each in (*old_reports, *theirs))
+    old_reports, new_reports = old_runs(old_reports, new_reports, last), distinct(new_reports)
+    found = compare_documents(old_reports, new_reports, conditions, fail_inconclusive=fail_inconclusive)
+    private = any(each.document.is_private for each in (*old_reports, *new_reports))
     if json_file:
         write_whole(os.fspath(json_file), [json.dumps(comparison_json(found), indent=1), "\n"], private=private)
     if html_file:
-        write_whole(os.fspath(html_file), [comparison_report(found, old_reports, theirs)], private=private)
+        write_whole(os.fspath(html_file), [comparison_report(found, old_reports, new_reports)], private=private)
     if junit_file:
         write_whole(os.fspath(junit_file), [comparison_junit(found)], private=private)
     return ComparisonResult(*(getattr(found, each.name) for each in fields(found)))

@@ -39,18 +39,18 @@ def drop(
     """
     database = database_of(name, config.without("ignoremanifest"), driver)
     if not database.capabilities.has_catalog:
-        raise _no_tables(database)
+        raise _drop_unsupported_error(database)
     if config.text("table").partition(":")[0] == _METADATA_TABLE:
         raise config.error("table", "is reserved for ycsbpy's metadata; drop the tables that it describes")
     if isinstance(config, ConfigWithWorkload):
         config.check_drop()
-    run_blocking(_check(database, notify))
+    run_blocking(_check_can_drop(database, notify))
     if confirm is not None:
         confirm(run_blocking(_confirmation_prompt(database, notify, all_keys=all_keys)))
     return run_blocking(_drop(database, notify, all_keys=all_keys))
 
 
-async def _check(database: Database, notify: Notify) -> None:
+async def _check_can_drop(database: Database, notify: Notify) -> None:
     async with database.found(notify, may_start=False):
         await database.check_drop(notify)
 
@@ -68,10 +68,10 @@ async def _confirmation_prompt(database: Database, notify: Notify, *, all_keys: 
 async def _drop(database: Database, notify: Notify, *, all_keys: bool) -> Dropped:
     async with database.ready_to_drop(notify) as (driver, config):
         if (table := open_table(driver, config)) is None:
-            raise _no_tables(database)
+            raise _drop_unsupported_error(database)
         await table.refresh()
         return await Deletion(table, config, notify, all_keys=all_keys).run()
 
 
-def _no_tables(database: Database) -> NotSupportedError:
+def _drop_unsupported_error(database: Database) -> NotSupportedError:
     return NotSupportedError(f"drop: the driver {database.choice.name} cannot delete tables")

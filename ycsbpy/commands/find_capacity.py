@@ -64,26 +64,26 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.capacity_search import SearchResult, Step
     from ycsbpy.workload.base import Workload
 
-__all__ = ["RateSearch", "capacity_job", "capacity_search", "search_job", "validate_slos"]
+__all__ = ["RateSearch", "build_search_job", "capacity_job", "capacity_search", "validate_slos"]
 
 _PROBE_SECONDS = 2
-_SPARE = 4
+_CLIENT_HEADROOM_FACTOR = 4
 """The headroom factor over the client count needed at low load. Clients are cheap, and latency grows with load."""
 _MIN_CLIENTS, _MAX_CLIENTS, _MAX_THREADS = 64, 4096, 256
-_ALL_BUSY, _AS_FAST = 0.95, 1.2
-_SAME_RATE = 1.005
-_WIDE = 1.12
+_SATURATED_UTILIZATION, _MAX_SLOWDOWN_RATIO = 0.95, 1.2
+_SAME_RATE_RATIO = 1.005
+_WIDE_INTERVAL_RATIO = 1.12
 """The high/low ratio of the result's confidence interval above which a warning is issued."""
 _MAX_SLO_LATENCY_NS = NS_PER_SECOND
 """The highest latency limit that a search supports. Under overload, queueing must exceed it within one short step."""
-_CHOSEN_BY_SEARCH = {
+_OVERRIDDEN_PROPERTIES = {
     **dict.fromkeys(("maxexecutiontime", "operationcount"), "--minutes limits its duration"),
     **dict.fromkeys(("target", "stages"), "--max-rate limits its rates"),
     "catchup": "late operations are always sent",
     "slo.abort": "it has to try rates that miss the SLOs",
 }
 """The run properties that a capacity search overrides, each with a reason or the flag to use instead."""
-_NOTHING_TESTED = make_problem(Kind.INTERRUPTED, "no rate was tested to its end", Interrupted.exit_code)
+_NO_RATE_TESTED_PROBLEM = make_problem(Kind.INTERRUPTED, "no rate was tested to its end", Interrupted.exit_code)
 
 
 def capacity_job(
@@ -95,17 +95,17 @@ def capacity_job(
     workload: Workload | None = None,
 ) -> Job:
     """Build a capacity search job. Properties that the user did not set are read from the table's manifest."""
-    make = partial(search_job, database, minutes=minutes, driver=driver, workload=workload)
+    make = partial(build_search_job, database, minutes=minutes, driver=driver, workload=workload)
     return build_run_job(make, database, config, driver) if workload is None else make(config)
 
 
-def search_job(
+def build_search_job(
     database: str, config: Config, minutes: float, *, driver: DriverBase | None = None, workload: Workload | None = None
 ) -> Job:
     """Build a capacity search job from the configuration alone. Raises ``UsageError`` for invalid settings."""
     if not 0 < minutes < math.inf:
         raise UsageError(f"minutes: {minutes} is not a valid duration for a search; write for example 3")
-    for name, advice in _CHOSEN_BY_SEARCH.items():
+    for name, advice in _OVERRIDDEN_PROPERTIES.items():
         is_usual = name == "operationcount" and config.rank(name) <= Rank.FILE  # every workload file sets it
         if not config.is_default(name) and not is_usual:
             config = config.with_warning(f"{config.origin(name)}: {name}: has no effect in a search; {advice}")
@@ -149,7 +149,7 @@ def _without_result(document: Document) -> Document:
     """
     problems = document.headlines
     if document.exit_code == Interrupted.exit_code:
-        problems = (_NOTHING_TESTED,)
+        problems = (_NO_RATE_TESTED_PROBLEM,)
     return replace(document, phases=(), problems=problems)
 
 
@@ -172,22 +172,22 @@ def validate_slos(slos: Sequence[Objective]) -> tuple[Objective, ...]:
 
 
 @dataclass(slots=True, eq=False)
-class _Counted:
+class _StepMeasurements:
     """The measurements of one search step, at one target rate.
 
-    ``late`` counts the violations of each SLO. The step's initial settling period is excluded; ``settling`` has the
+    ``violations`` counts the violations of each SLO. The step's initial settling period is excluded; ``settling_counts`` has the
     counts at the end of that period.
     """
 
     rate: float
-    late: list[Late]
+    violations: list[Late]
     seconds: int = 0
     series: Mapping[str, Series] = field(default_factory=dict)
-    inner: Mapping[str, Series] = field(default_factory=dict)
-    settling: PhaseCounts = field(default_factory=PhaseCounts)
+    inner_series: Mapping[str, Series] = field(default_factory=dict)
+    settling_counts: PhaseCounts = field(default_factory=PhaseCounts)
 
     def add(self, late: Sequence[Late], seconds: int, series: Mapping[str, Series]) -> None:
-        self.late = [Late(a.late + b.late, a.total + b.total) for a, b in zip(self.late, late, strict=True)]
+        self.violations = [Late(a.late + b.late, a.total + b.total) for a, b in zip(self.violations, late, strict=True)]
         self.seconds += seconds
         self.series = added((self.series, series))
 
@@ -203,30 +203,30 @@ class _Counted:
         rank = float(slo.figure[1:])
         return self.percentiles(slo.kind, [rank])[rank]
 
-    def missed(self, slos: Sequence[Objective]) -> dict[Objective, Late]:
+    def missed_slos(self, slos: Sequence[Objective]) -> dict[Objective, Late]:
         """Return the SLOs that this step missed, with their violation counts."""
-        pairs = zip(slos, self.late, strict=True)
+        pairs = zip(slos, self.violations, strict=True)
         return {slo: late for slo, late in pairs if late.late > (slo.allowed or 0) * late.total}
 
-    def reason(self, slos: Sequence[Objective], shown: Objective) -> str:
+    def miss_reason(self, slos: Sequence[Objective], displayed_slo: Objective) -> str:
         """Explain why the step missed its SLOs. Return "" if it met them, or if the displayed latency makes it
         obvious."""
         reasons = []
-        for slo, (late, total) in self.missed(slos).items():
+        for slo, (late, total) in self.missed_slos(slos).items():
             count = f"{late:,} of {total:,} {'operations' if slo.kind == TOTAL else slo.kind}"
             if slo.figure == "errors":
                 reasons.append(f"{count} failed")
             elif duration(max(self.latency(slo), slo.limit)) == duration(slo.limit):
                 failed = total - self.latencies(slo.kind).total
                 reasons.append(f"{count} {'failed or ' * bool(failed)}took over {duration(slo.limit)}")
-            elif slo == shown:
+            elif slo == displayed_slo:
                 return ""
             else:
                 reasons.append(f"{slo.name} was {duration(self.latency(slo))}")
         return reasons[0] if reasons else ""
 
 
-def _late(slos: Sequence[Objective], series: Mapping[str, Series]) -> list[Late]:
+def _count_slo_violations(slos: Sequence[Objective], series: Mapping[str, Series]) -> list[Late]:
     """Count the operations that violate each SLO.
 
     Failed operations also count against latency SLOs, unless an error SLO covers them.
@@ -239,7 +239,7 @@ class _StepCounter(NullObserver):
     """Feeds a step's per-second counts to the capacity search, and stops the step once there is enough data."""
 
     def __init__(self, step: Step, search: CapacitySearch, slos: Sequence[Objective]) -> None:
-        self.counted = _Counted(step.rate, [Late(0, 0)] * len(slos))
+        self.measurements = _StepMeasurements(step.rate, [Late(0, 0)] * len(slos))
         self.stop = StopSignal()
         self._begin_ns = step.settle * NS_PER_SECOND
         self._search, self._slos = search, slos
@@ -255,9 +255,9 @@ class _StepCounter(NullObserver):
         if (start_ns + end_ns) // 2 < self._begin_ns:
             return
         is_whole = end_ns - start_ns > NS_PER_SECOND // 2
-        late = _late(self._slos, series)
-        self.counted.add(late, int(is_whole), series)
-        self.counted.inner = added((self.counted.inner, inner))
+        late = _count_slo_violations(self._slos, series)
+        self.measurements.add(late, int(is_whole), series)
+        self.measurements.inner_series = added((self.measurements.inner_series, inner))
         if not is_whole and not any(part.late for part in late):
             return
         is_over = self._search.add_second([(part.total, part.late) for part in late])
@@ -268,10 +268,10 @@ class _StepCounter(NullObserver):
         """Save the running counts during the settling period, to subtract them later. Called after each ``window``."""
         window = progress.window
         if window is not None and (window.start_ns + window.end_ns) // 2 < self._begin_ns:
-            self.counted.settling = replace(progress.counts, elapsed_ns=window.end_ns)
+            self.measurements.settling_counts = replace(progress.counts, elapsed_ns=window.end_ns)
 
 
-class _OnlyProgress(NullObserver):
+class _ProgressOnlyObserver(NullObserver):
     """An observer that forwards only progress. Problems are dropped, because a search overloads on purpose."""
 
     def __init__(self, observer: Observer) -> None:
@@ -281,14 +281,14 @@ class _OnlyProgress(NullObserver):
         self._observer.progress(progress)
 
 
-class _Steps:
+class _StepRunner:
     """Runs the initial probe and the fixed-rate steps of a capacity search."""
 
     def __init__(self, run: PhaseRunner, order: PhaseOrder, notify: Notify) -> None:
         plan, driver = order.plan, order.driver
         self.stop = order.stop
         self._notify = notify
-        self._accepted = plan.clients
+        self._accepted_clients = plan.clients
         """The highest client count that the database has accepted; initially the configured count."""
         self._run = run
         self.clients = max(plan.clients, _MIN_CLIENTS)
@@ -301,42 +301,45 @@ class _Steps:
             abort_after=0.0,
             allowed_errors=AllowedErrors(percent=100),  # errors count as SLO violations instead
         )
-        self._workload = self._last = order.workload
+        self._workload = self._previous_workload = order.workload
         self._driver = driver
-        self._order = replace(order, observer=_OnlyProgress(order.observer), sinks=Sinks(), start=None)
+        self._order = replace(order, observer=_ProgressOnlyObserver(order.observer), sinks=Sinks(), start=None)
         self._max_clients = max(plan.clients, _MAX_THREADS if isinstance(driver, SyncDriver) else _MAX_CLIENTS)
-        self._service_ns = 0.0
+        self._min_service_ns = 0.0
         """The lowest mean service time of any phase so far, used as the service time at low load."""
-        self._begun = 0
+        self._steps_started = 0
 
     async def probe(self, max_rate: float | None) -> Summary:
         """Estimate peak throughput with a short run at full speed, or at ``max_rate`` if given."""
         plan = replace(self._plan, target=max_rate, seconds=_PROBE_SECONDS, clients=self.clients, arrival_seed=None)
-        return await self._phase(replace(self._order, plan=plan))
+        return await self._run_phase(replace(self._order, plan=plan))
 
     async def run(self, step: Step, counter: _StepCounter) -> Summary:
         """Run a step until its end, or until the counter or the user stops it."""
-        self._begun += 1
+        self._steps_started += 1
         seed = self._plan.arrival_seed
         self.clients = max(
-            self.clients, min(self._max_clients, _SPARE * needed(step.rate / self._plan.batch, self._service_ns))
+            self.clients,
+            min(
+                self._max_clients, _CLIENT_HEADROOM_FACTOR * needed(step.rate / self._plan.batch, self._min_service_ns)
+            ),
         )
         plan = replace(
             self._plan,
             target=step.rate,
             seconds=step.settle + step.seconds,
             clients=self.clients,
-            arrival_seed=None if seed is None else seed + self._begun,
+            arrival_seed=None if seed is None else seed + self._steps_started,
         )
-        workload = await self._with_other_keys()
+        workload = await self._reseeded_workload()
         with self.stop.listening(lambda: counter.stop.request(self.stop.reason)):
             order = replace(
                 self._order, plan=plan, workload=workload, stop=counter.stop, sinks=Sinks(windows=(counter,))
             )
-            summary = await self._phase(order.with_observer(counter))
+            summary = await self._run_phase(order.with_observer(counter))
         return summary if self.stop.reason else replace(summary, stopped_by="")  # stopping early is normal
 
-    def clients_are_limit(self, summary: Summary) -> bool:
+    def is_limited_by_client_count(self, summary: Summary) -> bool:
         """Return whether the number of clients limited the throughput.
 
         This is the case if the count is at its maximum, all clients were busy, and service times were as at low load.
@@ -344,27 +347,27 @@ class _Steps:
         total = summary.series.get(TOTAL)
         if total is None or self.clients < self._max_clients or not total.service.total:
             return False
-        is_fast = total.service.sum_ns / total.service.total < _AS_FAST * self._service_ns
-        return is_fast and total.service.sum_ns > _ALL_BUSY * self.clients * summary.elapsed_ns
+        is_fast = total.service.sum_ns / total.service.total < _MAX_SLOWDOWN_RATIO * self._min_service_ns
+        return is_fast and total.service.sum_ns > _SATURATED_UTILIZATION * self.clients * summary.elapsed_ns
 
-    async def _phase(self, order: PhaseOrder) -> Summary:
+    async def _run_phase(self, order: PhaseOrder) -> Summary:
         plan = order.plan
         try:
             summary = await self._run(order)
         except ClusterError as error:  # SQL servers limit their connections
-            if plan.clients <= self._accepted:
+            if plan.clients <= self._accepted_clients:
                 raise
-            self.clients = self._max_clients = self._accepted
+            self.clients = self._max_clients = self._accepted_clients
             self._notify(f"warning: {error}; the search goes on with {counted(self.clients, 'client')} (--threads)")
-            return await self._phase(replace(order, plan=replace(plan, clients=self.clients)))
-        self._accepted = plan.clients
+            return await self._run_phase(replace(order, plan=replace(plan, clients=self.clients)))
+        self._accepted_clients = plan.clients
         total = summary.series.get(TOTAL)
         if total is not None and total.service.total:
             mean_ns = total.service.sum_ns / total.service.total
-            self._service_ns = min(mean_ns, self._service_ns or mean_ns)
+            self._min_service_ns = min(mean_ns, self._min_service_ns or mean_ns)
         return summary
 
-    async def _with_other_keys(self) -> Workload:
+    async def _reseeded_workload(self) -> Workload:
         """Return the workload with a new seed, so that a step does not benefit from keys cached by the previous one.
 
         Inserts continue after all existing records.
@@ -372,13 +375,13 @@ class _Steps:
         workload = self._workload
         fresh = workload
         if workload.seed is not None:
-            fresh = keep_given_table(workload, workload.with_seed(workload.seed + self._begun))
+            fresh = keep_given_table(workload, workload.with_seed(workload.seed + self._steps_started))
         if self._driver is not None:
-            fresh = await after_deletes(self._driver, fresh, self._last)
+            fresh = await after_deletes(self._driver, fresh, self._previous_workload)
             if fresh.appends_from:
                 free = await first_free(self._driver, fresh, fresh.appends_from)
                 fresh = keep_given_table(workload, fresh.with_inserts_from(free))
-        self._last = fresh
+        self._previous_workload = fresh
         return fresh
 
 
@@ -394,16 +397,16 @@ class RateSearch:
         self._seconds = seconds
         self._notify = notify
         self._max_rate = max_rate
-        self._done: list[tuple[_Counted, Summary]] = []
+        self._completed_steps: list[tuple[_StepMeasurements, Summary]] = []
 
     async def __call__(self, run: PhaseRunner, order: PhaseOrder) -> Summary:
         plan, stop = order.plan, order.stop
-        steps = _Steps(run, order, self._notify)
+        steps = _StepRunner(run, order, self._notify)
         summary = _with_script_errors(await steps.probe(self._max_rate), plan)
-        if _is_worthless(summary):
+        if _has_fatal_problem(summary):
             return summary
         if not summary.accounting.ok:
-            self.problems = (_nothing_succeeded(summary),)
+            self.problems = (_no_success_problem(summary),)
             return summary
         for slo in self._slos:
             if not slo.late(summary.series).total:
@@ -417,27 +420,31 @@ class RateSearch:
             summary = await steps.run(step, counter)
             if stop.reason:
                 limit = Limit.INTERRUPT
-            elif _is_worthless(summary):
+            elif _has_fatal_problem(summary):
                 return summary
-            elif not self._is_met(counter.counted) and (client_is_limit(summary) or steps.clients_are_limit(summary)):
+            elif not self._meets_slos(counter.measurements) and (
+                client_is_limit(summary) or steps.is_limited_by_client_count(summary)
+            ):
                 limit, client_rate = Limit.CLIENT, summary.throughput
             else:
-                self._done.append((counter.counted, summary))
-                self._notify(self._line(counter.counted))
+                self._completed_steps.append((counter.measurements, summary))
+                self._notify(self._format_step(counter.measurements))
         if limit is not Limit.CLUSTER:
             search.repeat_step()  # discard the last step's counts, which did not measure the cluster
         if limit is Limit.CLIENT:  # also discard earlier steps that were too fast for the client
             search.forget_misses_above(client_rate)
-            self._done = [done for done in self._done if done[0].rate <= client_rate or self._is_met(done[0])]
-        if not self._done:
-            self.problems = (_no_result(limit, summary),)
+            self._completed_steps = [
+                done for done in self._completed_steps if done[0].rate <= client_rate or self._meets_slos(done[0])
+            ]
+        if not self._completed_steps:
+            self.problems = (_no_result_problem(limit, summary),)
             return summary
         estimate = search.result()
-        nearest, whole_step = min(reversed(self._done), key=lambda done: abs(done[0].rate - estimate.rate))
-        self.capacity = self._result(estimate, limit, client_rate, steps.clients, nearest)
-        self.problems = tuple(_problems(self.capacity, estimate, self._seconds / 60, summary))
-        limiting = summary if limit is Limit.CLIENT else self._lowest_missed(estimate.rate)
-        result = self._summary_of(nearest, whole_step, plan)
+        nearest, whole_step = min(reversed(self._completed_steps), key=lambda done: abs(done[0].rate - estimate.rate))
+        self.capacity = self._build_result(estimate, limit, client_rate, steps.clients, nearest)
+        self.problems = tuple(_result_problems(self.capacity, estimate, self._seconds / 60, summary))
+        limiting = summary if limit is Limit.CLIENT else self._slowest_failing_step(estimate.rate)
+        result = self._summarize_step(nearest, whole_step, plan)
         return result if limiting is None else replace(result, diagnosis=self._diagnosis(limiting))
 
     def _diagnosis(self, step: Summary) -> Diagnosis | None:
@@ -448,23 +455,25 @@ class RateSearch:
         judged = replace(step, objectives=tuple(slo.judge(step) for slo in self._slos))
         return diagnose_recorded(judged, known)
 
-    def _lowest_missed(self, rate: float) -> Summary | None:
+    def _slowest_failing_step(self, rate: float) -> Summary | None:
         """Return the slowest step at or above ``rate`` that missed an SLO. That step reveals the bottleneck."""
-        missed = [done for done in self._done if done[0].rate >= rate and not self._is_met(done[0])]
+        missed = [done for done in self._completed_steps if done[0].rate >= rate and not self._meets_slos(done[0])]
         return min(missed, key=lambda done: done[0].rate)[1] if missed else None
 
-    def _is_met(self, step: _Counted) -> bool:
-        return not step.missed(self._slos)
+    def _meets_slos(self, step: _StepMeasurements) -> bool:
+        return not step.missed_slos(self._slos)
 
-    def _line(self, step: _Counted) -> str:
+    def _format_step(self, step: _StepMeasurements) -> str:
         """Format a step's progress line: its rate, its latency, and whether it met the SLOs."""
-        shown = _shown(self._slos)
-        reason = step.reason(self._slos, shown)
-        result = "met" if self._is_met(step) else "missed" + f": {reason}" * bool(reason)
-        return f"{step.rate:>11,.0f} ops/s   {shown.figure} {duration(step.latency(shown)):>6}   {result}"
+        displayed_slo = _displayed_slo(self._slos)
+        reason = step.miss_reason(self._slos, displayed_slo)
+        result = "met" if self._meets_slos(step) else "missed" + f": {reason}" * bool(reason)
+        return (
+            f"{step.rate:>11,.0f} ops/s   {displayed_slo.figure} {duration(step.latency(displayed_slo)):>6}   {result}"
+        )
 
-    def _result(
-        self, estimate: SearchResult, limit: Limit, client_rate: float, clients: int, nearest: _Counted
+    def _build_result(
+        self, estimate: SearchResult, limit: Limit, client_rate: float, clients: int, nearest: _StepMeasurements
     ) -> Capacity:
         if estimate.ending is Ending.TOO_LOW:
             limit = Limit.TOO_STRICT
@@ -478,63 +487,63 @@ class RateSearch:
             limit=limit,
             objectives=tuple(map(str, self._slos)),
             objective=str(slo),
-            kind=_shown(self._slos, estimate.slo_index).kind,
-            points=self._points(estimate.slo_index, nearest),
+            kind=_displayed_slo(self._slos, estimate.slo_index).kind,
+            points=self._curve_points(estimate.slo_index, nearest),
             held=estimate.ending in (Ending.HELD, Ending.MAX_RATE_REACHED),
             stalls=estimate.stalls,
             clients=clients,
             client_rate=client_rate,
         )
 
-    def _points(self, slo: int, nearest: _Counted) -> tuple[CapacityPoint, ...]:
+    def _curve_points(self, slo: int, nearest: _StepMeasurements) -> tuple[CapacityPoint, ...]:
         """Build the points of the latency-versus-rate curve, sorted by rate.
 
         Steps with nearly the same rate and the same outcome are merged. The ``nearest`` step alone defines its point,
         because the report also shows it as the run, and the metrics must match.
         """
-        joined: list[_Counted] = []
-        for step, _ in sorted(self._done, key=lambda done: done[0].rate):
-            is_same = bool(joined) and step.rate <= joined[-1].rate * _SAME_RATE
-            if not is_same or self._is_met(step) != self._is_met(joined[-1]):
-                joined.append(_Counted(step.rate, [Late(0, 0)] * len(self._slos)))
+        joined: list[_StepMeasurements] = []
+        for step, _ in sorted(self._completed_steps, key=lambda done: done[0].rate):
+            is_same = bool(joined) and step.rate <= joined[-1].rate * _SAME_RATE_RATIO
+            if not is_same or self._meets_slos(step) != self._meets_slos(joined[-1]):
+                joined.append(_StepMeasurements(step.rate, [Late(0, 0)] * len(self._slos)))
             if step is nearest:
                 joined[-1] = step
             elif joined[-1] is not nearest:
-                joined[-1].add(step.late, step.seconds, step.series)
-        shown = _shown(self._slos, slo)
+                joined[-1].add(step.violations, step.seconds, step.series)
+        displayed_slo = _displayed_slo(self._slos, slo)
         ranks = [50.0, 99.0, *(float(each.figure[1:]) for each in self._slos if each.figure != "errors")]
         return tuple(
             CapacityPoint(
                 each.rate,
                 each.seconds,
-                self._is_met(each),
-                each.late[slo].late / max(1, each.late[slo].total),
-                each.percentiles(shown.kind, ranks),
-                each.reason(self._slos, shown),
+                self._meets_slos(each),
+                each.violations[slo].late / max(1, each.violations[slo].total),
+                each.percentiles(displayed_slo.kind, ranks),
+                each.miss_reason(self._slos, displayed_slo),
             )
             for each in joined
         )
 
-    def _summary_of(self, step: _Counted, whole: Summary, plan: PhasePlan) -> Summary:
-        """Summarize a step without its settling period, which ``whole`` includes.
+    def _summarize_step(self, step: _StepMeasurements, full_summary: Summary, plan: PhasePlan) -> Summary:
+        """Summarize a step without its settling period, which ``full_summary`` includes.
 
         The summary reports a problem if more operations failed than the user's ``plan`` allows.
         """
-        summary = summary_of(counts_of(whole).since(step.settling, step.series, step.inner))
-        if (known := whole.diagnosis) is not None:
+        summary = summary_of(counts_of(full_summary).since(step.settling_counts, step.series, step.inner_series))
+        if (known := full_summary.diagnosis) is not None:
             if (counters := counters_of(known)) is not None:
                 # The server's counters include the settling period. Drop its wait samples, which would be attributed to
                 # the measured seconds.
-                lag_s = counters.lag_s + step.settling.elapsed_ns / NS_PER_SECOND
+                lag_s = counters.lag_s + step.settling_counts.elapsed_ns / NS_PER_SECOND
                 known = replace(known, _counters=replace(counters, lag_s=lag_s, waits=None))
             summary = replace(summary, diagnosis=diagnose_recorded(summary, known))
         if any(slo.figure == "errors" for slo in self._slos):
             plan = replace(plan, allowed_errors=AllowedErrors(percent=100))
-        seen = [problem for problem in whole.problems if problem.kind not in SUMMARY_PROBLEM_KINDS]
+        seen = [problem for problem in full_summary.problems if problem.kind not in SUMMARY_PROBLEM_KINDS]
         return replace(summary, problems=problems_of(plan, summary, seen))
 
 
-def _shown(slos: Sequence[Objective], limiting: int = 0) -> Objective:
+def _displayed_slo(slos: Sequence[Objective], limiting: int = 0) -> Objective:
     """Return the latency SLO to display: the limiting one, else the first. Matches ``Capacity.shown_objective``."""
     return next(each for each in (slos[limiting], *slos) if each.figure != "errors")
 
@@ -549,24 +558,24 @@ def _with_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
     return probe
 
 
-def _is_worthless(summary: Summary) -> bool:
+def _has_fatal_problem(summary: Summary) -> bool:
     """Return whether the phase has a fatal problem, such as an interruption, an empty table or wrong data."""
     return bool(summary.problems and summary.problems[0].exit_code)
 
 
-def _nothing_succeeded(summary: Summary) -> Problem:
+def _no_success_problem(summary: Summary) -> Problem:
     text = f"none succeeded in {_PROBE_SECONDS} s{describe_top_error(summary.errors, summary.calls)}"
     return make_problem(Kind.OPERATIONS_FAILED, text, RunError.exit_code)
 
 
-def _no_result(limit: Limit, last: Summary) -> Problem:
+def _no_result_problem(limit: Limit, last: Summary) -> Problem:
     """Return the problem that explains why the search completed no step."""
     if limit is Limit.CLIENT:
-        return replace(_client_limit(last), exit_code=RunError.exit_code)
-    return _NOTHING_TESTED
+        return replace(_client_limit_problem(last), exit_code=RunError.exit_code)
+    return _NO_RATE_TESTED_PROBLEM
 
 
-def _client_limit(step: Summary) -> Problem:
+def _client_limit_problem(step: Summary) -> Problem:
     text = (
         f"it can generate at most {step.throughput:,.0f} operations per second, and the cluster may be able to do more"
     )
@@ -576,7 +585,7 @@ def _client_limit(step: Summary) -> Problem:
     return make_problem(Kind.THIS_CLIENT_IS_THE_LIMIT, f"{text}; {advice}")
 
 
-def _problems(capacity: Capacity, estimate: SearchResult, minutes: float, last: Summary) -> Iterator[Problem]:
+def _result_problems(capacity: Capacity, estimate: SearchResult, minutes: float, last: Summary) -> Iterator[Problem]:
     """Yield the warnings and errors that qualify a search's result. ``last`` is the summary of the last step."""
     longer = f"--minutes {3 * minutes:g}"
     if capacity.limit is Limit.INTERRUPT:
@@ -594,7 +603,7 @@ def _problems(capacity: Capacity, estimate: SearchResult, minutes: float, last: 
             ObjectiveMissed.exit_code,
         )
     elif capacity.limit is Limit.CLIENT:
-        yield _client_limit(last)
+        yield _client_limit_problem(last)
     elif capacity.limit is Limit.CLUSTER:
         if estimate.ending is Ending.NOT_HELD:
             text = "the last target rate that was tested at length missed the SLOs"
@@ -603,7 +612,7 @@ def _problems(capacity: Capacity, estimate: SearchResult, minutes: float, last: 
             stalls = counted(estimate.stalls, "second")
             text = f"{stalls} with stalls decided the result, so another search can differ a lot"
             yield make_problem(Kind.RARE_STALLS, f"{text}; {longer} averages over more of them")
-        elif estimate.ending is not Ending.NOT_HELD and estimate.high / estimate.low > _WIDE:
+        elif estimate.ending is not Ending.NOT_HELD and estimate.high / estimate.low > _WIDE_INTERVAL_RATIO:
             yield make_problem(
                 Kind.WIDE_INTERVAL, f"the time was too short to narrow it down; {longer} gives more time"
             )

@@ -22,13 +22,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["make_page", "write_result"]
+__all__ = ["make_html_report", "write_sweep_reports"]
 
 _REPORTS_PER_PROGRESS_MESSAGE = 50
 """The number of reports read between progress messages."""
 
 
-def make_page(names: Sequence[str], output: str, csv_file: str, notify: Notify) -> str:
+def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: Notify) -> str:
     """Write the HTML report and return its path. Killed runs are recovered first. Raises ``YcsbpyError``."""
     names = [recovered(name, notify) for name in dict.fromkeys(names or [""])]
     folder = Path(names[0]) if len(names) == 1 and os.path.isdir(names[0]) else None  # noqa: PTH112  it raises nothing
@@ -41,17 +41,17 @@ def make_page(names: Sequence[str], output: str, csv_file: str, notify: Notify) 
     if folder is not None and (folder / STATE_FILE).exists():
         result, output = SweepResult.read(folder, SweepState.read(folder)), output or str(folder / PAGE_FILE)
     else:
-        result, output = _collected(names, notify), output or str((folder or Path()) / "report.html")
+        result, output = _collect_reports(names, notify), output or str((folder or Path()) / "report.html")
     documents = named(
         "the JSON report", *names, *(point.file for point in result.points), folder and folder / STATE_FILE
     )
     check_distinct(documents, [*named("the HTML report", output), *named("the CSV file", csv_file)])
     notify(str(result))
-    write_result(result, output, csv_file)
+    write_sweep_reports(result, output, csv_file)
     return output
 
 
-def write_result(result: SweepResult, page_file: str, csv_file: str) -> None:
+def write_sweep_reports(result: SweepResult, page_file: str, csv_file: str) -> None:
     """Write a sweep's HTML report, and its CSV file if ``csv_file`` is set. Raises ``RunError``."""
     private = any(point.is_private for point in result.points)
     write_file(page_file, sweep_report(result), private=private)
@@ -59,7 +59,7 @@ def write_result(result: SweepResult, page_file: str, csv_file: str) -> None:
         write_file(csv_file, result.to_csv(), private=private)
 
 
-def _collected(names: Sequence[str], notify: Notify) -> SweepResult:
+def _collect_reports(names: Sequence[str], notify: Notify) -> SweepResult:
     points = {}
     reports = [name for name in names if Path(name).name != STATE_FILE] or names  # a glob may match the state file
     for number, report in enumerate(read_reports(reports), 1):

@@ -46,17 +46,17 @@ if TYPE_CHECKING:
 
 __all__ = ["replay_job"]
 
-_FASTEST = 300_000
+_ASSUMED_MAX_RATE = 300_000
 """The assumed maximum operations per second, used to decide how much of a trace to read.
 
 A faster run repeats the operations, with a warning.
 """
-_SLOWEST = 0.001
-_SPARE = 10_000
+_MIN_RATE = 0.001
+_READ_AHEAD_OPERATIONS = 10_000
 """The number of extra operations to read ahead, because timestamps may be out of order."""
-_SAMPLE = 50_000
+_SAMPLE_OPERATIONS = 50_000
 """The number of operations validated up front when a trace is streamed during the run."""
-_FEW_WAITS, _KEY_WAIT_WARNING_FRACTION = 100, 0.1
+_MIN_KEY_WAITS_TO_WARN, _KEY_WAIT_WARNING_FRACTION = 100, 0.1
 _PROGRESS_INTERVAL_S = 2.0
 
 
@@ -78,27 +78,27 @@ def replay_job(
     inserting them; ``keep_misses`` excludes those that were missing during recording. Raises ``UsageError``.
     """
     files = files_of(trace)
-    _check(config, speed, is_misused=keep_misses and not preload)
+    _validate_options(config, speed, keep_misses_without_preload=keep_misses and not preload)
     if not config.integer("recordcount"):
         config = config.with_value("recordcount", "1", "replay")  # not used, but a run must have records
     is_limited = any(config.value(name) for name in ("operationcount", "maxexecutiontime", "stages"))
     limits = RunSettings.from_config(config, "run") if is_limited else None
-    speed_used = None if _other_rate(config) else speed or 1.0
+    speed_used = None if _explicit_rate_property(config) else speed or 1.0
     capabilities = database_of(database, config, driver).capabilities
     can_expire = (
         capabilities.needs_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
     )
     with closing(TraceStore()) as store, closing(TraceStream(files, config.text("table"))) as stream:
         with closing(TraceReader(files, config.text("table"))) as reader:
-            needed = _needed_part(reader, limits, speed_used, notify)
+            needed = _read_needed_operations(reader, limits, speed_used, notify)
             first = next(needed)
             is_timed = speed_used and first.at is not None
             are_files = all(str(file) != "-" and Path(file).is_file() for file in files)
             can_stream = is_limited and are_files and not is_timed and not preload
-            store.fill(islice(chain([first], needed), _SAMPLE if can_stream else None))
+            store.fill(islice(chain([first], needed), _SAMPLE_OPERATIONS if can_stream else None))
             streams = next(needed, None) is not None
-        _check_size(store, config)
-        times = _times(reader, store, speed_used)
+        _check_memory(store, config)
+        times = _recorded_schedule(reader, store, speed_used)
         if times is not None:
             config = config.with_value("target", f"{times.rate:.9f}", reader.name)
         elif speed is not None:
@@ -109,39 +109,39 @@ def replay_job(
         rest = "; the rest is read during the run" * streams
         notify(f"{reader.name}: {reader.format_name}; read {counted(store.count, 'operation')}{length}{rest}")
         with_ttls = can_expire and (streams or OpKind.INSERT in store.kinds_with_ttl)
-        holds = capabilities.data_limits
+        data_limits = capabilities.data_limits
         workload = ReplayWorkload(
-            store, config, with_ttls=with_ttls, stream=stream if streams else None, as_text=not holds.any_bytes
+            store, config, with_ttls=with_ttls, stream=stream if streams else None, as_text=not data_limits.any_bytes
         )
-        config = _fit_to_data_limits(store, config, holds, database)
+        config = _fit_to_data_limits(store, config, data_limits, database)
         warnings = _warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
         workload.warnings = tuple(f"{reader.name}: {line}" for line in warnings)
         records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
         job = Job.of("run", database, config, driver=driver, workload=workload)
-        part = None if streams or reader.is_at_end else store.count
-        runner = partial(_run_replay, times, stream, part, _why_missing(store, preload=preload))
+        truncated_at = None if streams or reader.is_at_end else store.count
+        runner = partial(_run_replay, times, stream, truncated_at, _explain_missing_records(store, preload=preload))
         yield replace(job, preload=records, phase_runner=runner, inputs=tuple(named("the trace", *files)))
 
 
-def _other_rate(config: Config) -> str:
+def _explicit_rate_property(config: Config) -> str:
     return next((name for name in ("target", "stages") if config.was_set(name)), "")
 
 
-def _check(config: Config, speed: float | None, *, is_misused: bool) -> None:
+def _validate_options(config: Config, speed: float | None, *, keep_misses_without_preload: bool) -> None:
     if config.text("dataintegrity") != "false":
         raise config.error("dataintegrity", "replay cannot check values; write false")
     if config.integer("batch.size") > 1:
         raise config.error("batch.size", "replay sends each operation by itself; write 1")
     if speed is not None and not 1e-9 <= speed <= 1e12:
         raise UsageError(f"--speed: {speed:g} is not from 1e-09 to 1e+12; --target 0 runs as fast as possible")
-    if speed is not None and (other := _other_rate(config)):
+    if speed is not None and (other := _explicit_rate_property(config)):
         raise config.error(other, "--speed sets the rate, too; use only one of them")
-    if is_misused:
+    if keep_misses_without_preload:
         raise UsageError("--keep-misses says what --preload leaves out; add --preload")
     WorkloadSettings.from_config(config)  # checks the size of the records that a preload writes
 
 
-def _check_size(store: TraceStore, config: Config) -> None:
+def _check_memory(store: TraceStore, config: Config) -> None:
     in_flight = min(store.max_value_bytes * config.integer("threadcount"), store.size)
     if lack := lack_of_memory("the values that so many clients send", in_flight * COPIES_IN_FLIGHT):
         raise config.error("threadcount", lack)
@@ -163,7 +163,7 @@ def _fit_to_data_limits(store: TraceStore, config: Config, limits: DataLimits, d
     return config.with_value("fieldlength", str(value), "the trace")
 
 
-def _needed_part(
+def _read_needed_operations(
     reader: TraceReader, limits: RunSettings | None, speed: float | None, notify: Notify
 ) -> Iterator[Request]:
     """Yield only the trace operations that a run with these limits can reach, so that a trace may be of any length."""
@@ -172,13 +172,17 @@ def _needed_part(
     for count, request in enumerate(reader, 1):
         yield request
         if count == 1 and limits is not None:
-            limit = _max_operations(limits) + _SPARE
+            limit = _max_operations(limits) + _READ_AHEAD_OPERATIONS
             if speed and limits.max_seconds and request.at is not None:
                 last_at = request.at + limits.max_seconds * speed
         if count >= limit and speed and request.at is not None and reader.has_whole_seconds and not is_ending:
-            limit, last_at, is_ending = limit + _FASTEST, request.at, True  # read the whole second, to get its rate
+            limit, last_at, is_ending = (
+                limit + _ASSUMED_MAX_RATE,
+                request.at,
+                True,
+            )  # read the whole second, to get its rate
         beyond = beyond + 1 if request.at is not None and request.at > last_at else 0
-        if count >= limit or beyond > _SPARE:
+        if count >= limit or beyond > _READ_AHEAD_OPERATIONS:
             return
         if not count % 1024 and time.monotonic() - notified_at > _PROGRESS_INTERVAL_S:
             notified_at = time.monotonic()
@@ -188,11 +192,11 @@ def _needed_part(
 def _max_operations(limits: RunSettings) -> float:
     if limits.stages:
         return 1.01 * mean_rate(limits.stages) * sum(stage.seconds for stage in limits.stages)
-    in_time = 1.01 * (limits.max_seconds or math.inf) * min(limits.target or _FASTEST, _FASTEST)
+    in_time = 1.01 * (limits.max_seconds or math.inf) * min(limits.target or _ASSUMED_MAX_RATE, _ASSUMED_MAX_RATE)
     return min(limits.operations or math.inf, in_time)
 
 
-def _times(reader: TraceReader, store: TraceStore, speed: float | None) -> RecordedTimes | None:
+def _recorded_schedule(reader: TraceReader, store: TraceStore, speed: float | None) -> RecordedTimes | None:
     """Sort the trace's operations and return their schedule, or None without usable timestamps or a ``speed``."""
     if reader.first_unordered:
         store.sort()
@@ -204,9 +208,9 @@ def _times(reader: TraceReader, store: TraceStore, speed: float | None) -> Recor
     if recorded[0] == recorded[store.count - 1]:
         return None
     times = RecordedTimes(recorded, speed)
-    if not _SLOWEST <= times.rate <= MAX_RATE:
+    if not _MIN_RATE <= times.rate <= MAX_RATE:
         raise UsageError(
-            f"{reader.name}: its times give {times.rate:.3g} operations per second, not {_SLOWEST} to {MAX_RATE:,.0f}; "
+            f"{reader.name}: its times give {times.rate:.3g} operations per second, not {_MIN_RATE} to {MAX_RATE:,.0f}; "
             "they count seconds, so for milliseconds write --speed 1000"
         )
     return times
@@ -226,7 +230,7 @@ def _warnings(
         yield "the operations on a key keep their order only within each shard"
 
 
-def _why_missing(store: TraceStore, *, preload: bool) -> str:
+def _explain_missing_records(store: TraceStore, *, preload: bool) -> str:
     recorded = f"the trace itself records {store.misses:,} in {store.count:,}; " * bool(store.misses)
     if preload:
         return f"{recorded}these records were deleted, have expired, or were left out by --keep-misses"
@@ -234,11 +238,11 @@ def _why_missing(store: TraceStore, *, preload: bool) -> str:
 
 
 async def _run_replay(
-    times: RecordedTimes | None, stream: TraceStream, part: int | None, why_missing: str, order: PhaseOrder
+    times: RecordedTimes | None, stream: TraceStream, truncated_at: int | None, why_missing: str, order: PhaseOrder
 ) -> Summary:
     """Run the replay phase, and add replay-specific problems to its summary.
 
-    ``part`` is the number of operations read if the trace was only partly read, else None.
+    ``truncated_at`` is the number of operations read if the trace was only partly read, else None.
     """
     plan, workload = order.plan, order.workload
     assert isinstance(workload, ReplayWorkload)
@@ -252,7 +256,7 @@ async def _run_replay(
         has_cause = client_is_limit(summary) or total_stall_ns(summary)
         if missed is not None and not has_cause:  # the generic reason mistakes waiting clients for slow ones
             problems[problems.index(missed)] = target_missed(summary, Cause.POPULAR_KEYS, waited)
-        elif waits >= _FEW_WAITS:
+        elif waits >= _MIN_KEY_WAITS_TO_WARN:
             problems.append(
                 make_problem(Kind.POPULAR_KEYS, f"{waited}, so fewer were in flight than there are clients")
             )
@@ -263,8 +267,8 @@ async def _run_replay(
         problems.append(make_problem(Kind.TRACE_DAMAGED, text, UsageError.exit_code))
     elif stream.error:  # the engine reads ahead
         problems.append(make_problem(Kind.TRACE_DAMAGED, f"{stream.error}; the run ended before that line"))
-    if part is not None and last >= part:
-        text = f"only the first {part:,} operations were read, and the run used more"
+    if truncated_at is not None and last >= truncated_at:
+        text = f"only the first {truncated_at:,} operations were read, and the run used more"
         problems.append(make_problem(Kind.TRACE_REPEATED, f"{text}; set operationcount instead of --duration"))
     if ended.not_found:
         problems.append(

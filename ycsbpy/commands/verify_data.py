@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.report.document import Document
 
-__all__ = ["READ_EVERY_RECORD", "Verification", "check_table", "count_records", "verify_data"]
+__all__ = ["READ_EVERY_RECORD", "Verification", "check_all_records_read", "check_table", "verify_data"]
 
 READ_EVERY_RECORD = {
     "requestdistribution": "sequential",
@@ -43,7 +43,7 @@ READ_EVERY_RECORD = {
     "absentreadfraction": "0",
 }
 """Properties that make a run read each record once. Callers must also set ``operationcount`` to the record count."""
-IGNORED = ("stages", "catchup", "maxexecutiontime", "warmuptime", "slo", "slo.abort", "allowmisses")
+IGNORED_PROPERTIES = ("stages", "catchup", "maxexecutiontime", "warmuptime", "slo", "slo.abort", "allowmisses")
 """Run properties that verification ignores, because they could skip records, read some twice, or tolerate misses."""
 
 
@@ -68,7 +68,7 @@ class Verification:
 def verify_data(
     database: str,
     config: Config,
-    do: Callable[[Job], Document],
+    execute_job: Callable[[Job], Document],
     *,
     logs: Sequence[str] = (),
     driver: DriverBase | None = None,
@@ -77,7 +77,7 @@ def verify_data(
 ) -> Verification:
     """Verify a table's records. With ``logs``, verify that the table contains all logged writes.
 
-    ``do`` runs the job that reads the records. Raises ``YcsbpyError`` if the job cannot start, or if one of the
+    ``execute_job`` runs the job that reads the records. Raises ``YcsbpyError`` if the job cannot start, or if one of the
     workload's checks fails.
     """
     if logs and on_workers:
@@ -90,57 +90,57 @@ def verify_data(
             return Verification(check_table(database, config, notify, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
-    rest = Undeleted([config])
+    remaining = Undeleted([config])
     with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
-        rest = undeleted(database, config, notify, driver=driver)
+        remaining = undeleted(database, config, notify, driver=driver)
     if logs:  # the logs determine which records must exist
-        rest = Undeleted([config], gaps=rest.gaps)
-    for warning in rest.parts[0].warnings:
+        remaining = Undeleted([config], gaps=remaining.gaps)
+    for warning in remaining.parts[0].warnings:
         notify(f"warning: {warning}")
     results = []
-    for part in rest.parts:
-        results.append(_verified(database, part, rest.gaps, do, logs, driver))
+    for part in remaining.parts:
+        results.append(_verify_range(database, part, remaining.gaps, execute_job, logs, driver))
         if results[-1].error is not None:  # its report must not be replaced by that of the next part
             break
-    return _together(results, rest)
+    return _merge_results(results, remaining)
 
 
-def _together(results: Sequence[Verification], rest: Undeleted) -> Verification:
+def _merge_results(results: Sequence[Verification], remaining: Undeleted) -> Verification:
     """Merge the verification results of all record ranges. The text begins with any warning about absent records."""
     texts, error = [result.text for result in results], results[-1].error
-    if len(rest.parts) > 1:
-        starts = (part.integer("insertstart") for part in rest.parts)
+    if len(remaining.parts) > 1:
+        starts = (part.integer("insertstart") for part in remaining.parts)
         texts = [f"from record {start:,} on, {text}" for start, text in zip(starts, texts, strict=False) if text]
-    if error is None and rest.is_suspect:
-        advice = f"-p insertstart={rest.parts[-1].integer('insertstart')} verifies only the later ones"
+    if error is None and remaining.is_suspect:
+        advice = f"-p insertstart={remaining.parts[-1].integer('insertstart')} verifies only the later ones"
         error = RunError(
-            f"{rest.doubt}; that is more than the table's metadata explains, so they may be lost ({advice})"
+            f"{remaining.doubt}; that is more than the table's metadata explains, so they may be lost ({advice})"
         )
-    text = "; ".join(filter(None, (rest.doubt, *texts)))
+    text = "; ".join(filter(None, (remaining.doubt, *texts)))
     return replace(results[-1], text=text, records=sum(result.records for result in results), error=error)
 
 
-def _verified(
+def _verify_range(
     database: str,
     config: Config,
     gaps: Gaps,
-    do: Callable[[Job], Document],
+    execute_job: Callable[[Job], Document],
     logs: Sequence[str],
     driver: DriverBase | None,
 ) -> Verification:
-    workload, config = expecting(logs, _reading_all(config), gaps) if logs else (None, _reading_all(config))
+    workload, config = expecting(logs, _read_all_config(config), gaps) if logs else (None, _read_all_config(config))
     settings = WorkloadSettings.from_config(config)
-    left_out = Gaps() if logs else gaps.within(range(settings.insertstart, settings.insertstart + settings.insertcount))
-    count = settings.insertcount - left_out.size
+    excluded = Gaps() if logs else gaps.within(range(settings.insertstart, settings.insertstart + settings.insertcount))
+    count = settings.insertcount - excluded.size
     config = config.with_value("operationcount", str(count), "verify data")
     job = Job.of("run", database, config, driver=driver, workload=workload)
-    job = replace(job, existing_data=True, left_out=left_out, inputs=tuple(named("the log of writes", *logs)))
-    document, count = do(job), job.settings.shard.local_count(count)
+    job = replace(job, existing_data=True, left_out=excluded, inputs=tuple(named("the log of writes", *logs)))
+    document, count = execute_job(job), job.settings.shard.local_count(count)
     if workload is None or workload.strict_data is None:
-        text = _data_line(document, count) if document.phases and not document.phases[-1].stopped_by else ""
-        return Verification(text, count, _error_of(count_records, document, count))
+        text = _format_record_counts(document, count) if document.phases and not document.phases[-1].stopped_by else ""
+        return Verification(text, count, _verification_error(check_all_records_read, document, count))
     result, first = strict_result(workload.strict_data), config.integer("insertstart")
-    error, part = _error_of(result.check, document, count), f", from record {first:,} on" if first else ""
+    error, part = _verification_error(result.check, document, count), f", from record {first:,} on" if first else ""
     text = "" if error else f"no acknowledged write is lost; {counted(count, 'record')} checked{part}"
     return Verification(text, count, error, result.wrong, result.uncertain)
 
@@ -164,15 +164,15 @@ def check_table(
         return run_blocking(check())
 
 
-def _reading_all(config: Config) -> Config:
+def _read_all_config(config: Config) -> Config:
     if not config.integer("recordcount"):
         raise UsageError("recordcount: is not set; set it to the number of loaded records")
     for name, text in READ_EVERY_RECORD.items():
         config = config.with_value(name, text, "verify data")
-    return config.without(*IGNORED)
+    return config.without(*IGNORED_PROPERTIES)
 
 
-def _error_of(check: Callable[[Document, int], object], document: Document, count: int) -> YcsbpyError | None:
+def _verification_error(check: Callable[[Document, int], object], document: Document, count: int) -> YcsbpyError | None:
     try:
         check(document, count)
     except YcsbpyError as error:
@@ -184,7 +184,7 @@ def _error_of(check: Callable[[Document, int], object], document: Document, coun
     return next((problem.error() for problem in document.problems if problem.exit_code), None)
 
 
-def _data_line(document: Document, count: int) -> str:
+def _format_record_counts(document: Document, count: int) -> str:
     """Summarize how many of ``count`` records were found. If values are verified, missing records count as wrong."""
     phase = document.phases[-1]
     ended, wrong = phase.accounting, phase.integrity_violations
@@ -194,7 +194,7 @@ def _data_line(document: Document, count: int) -> str:
     return f"{good} there, {ended.not_found:,} missing, {ended.failed:,} could not be read"
 
 
-def count_records(document: Document, expected: int) -> int:
+def check_all_records_read(document: Document, expected: int) -> int:
     """Check that the run has read all ``expected`` records, and return their number.
 
     Raises ``DataIntegrityError`` if a record is missing or wrong, ``ClusterError`` if one could not be read, and

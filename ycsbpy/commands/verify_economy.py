@@ -19,13 +19,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = ["count_money"]
+__all__ = ["verify_total_balance"]
 
-_ROWS = 10_000
+_ROWS_PER_SCAN = 10_000
 """The number of rows per scan, small enough to stay within the operation timeout."""
 
 
-async def count_money(database: str, config: Config, notify: Callable[[str], None] = lambda _: None) -> str:
+async def verify_total_balance(database: str, config: Config, notify: Callable[[str], None] = lambda _: None) -> str:
     """Sum all account balances and return a one-line summary. Raises ``DataIntegrityError`` if the total has
     changed."""
     if config.text("workload") != CLOSED_ECONOMY:
@@ -41,7 +41,7 @@ async def count_money(database: str, config: Config, notify: Callable[[str], Non
         await check_finished(driver, config)
         try:
             with reading_the_leader():
-                balances = await _balances(driver, config.text("table"))
+                balances = await _read_balances(driver, config.text("table"))
         except ValueError as error:
             raise DataIntegrityError(str(error)) from None
     if len(balances) != accounts:
@@ -55,15 +55,15 @@ async def count_money(database: str, config: Config, notify: Callable[[str], Non
     raise DataIntegrityError(f"the accounts have {wrong:,} {how} than the {expected:,} at the start{score}")
 
 
-async def _balances(driver: Driver, table: str) -> list[int]:
+async def _read_balances(driver: Driver, table: str) -> list[int]:
     balances: list[int] = []
     start = b""
     while True:
-        found = await driver.scan(table, start, _ROWS, None)
+        found = await driver.scan(table, start, _ROWS_PER_SCAN, None)
         if found.outcome is not Outcome.OK or found.rows is None or found.keys is None:
             reason = found.error or f"{driver.name} returns no keys"
             raise ClusterError(f"the accounts could not be read: {reason}")
         balances += map(balance_of, found.rows)
-        if len(found.rows) < _ROWS:
+        if len(found.rows) < _ROWS_PER_SCAN:
             return balances
         start = found.keys[-1] + b"\0"

@@ -28,7 +28,7 @@ def check_history(file: Path, show: Callable[[str], None]) -> str:
     violations, calls, records = find_violations(history)
     for violation in violations:
         show(f"{violation.key}: {violation.reason}")
-        for line in _call_lines(violation.calls):
+        for line in _format_calls(violation.calls):
             show(f"  {line}")
     if violations:
         first = violations[0]
@@ -42,7 +42,7 @@ def check_history(file: Path, show: Callable[[str], None]) -> str:
     return f"one order explains all {calls:,} responses for {counted(records, 'record')}{rest}"
 
 
-def _call_lines(calls: Sequence[Call]) -> list[str]:
+def _format_calls(calls: Sequence[Call]) -> list[str]:
     """Format calls in order of start time, with times relative to the first call."""
     origin = calls[0].began_ns
     lines = []

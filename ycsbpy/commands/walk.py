@@ -28,7 +28,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.cluster.logs import save_logs
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Spec
-from ycsbpy.commands.verify_data import READ_EVERY_RECORD, count_records
+from ycsbpy.commands.verify_data import READ_EVERY_RECORD, check_all_records_read
 from ycsbpy.config import load_config
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.deprecated import keep_old_names
@@ -62,8 +62,8 @@ __all__ = ["Plan", "Proof", "Step", "walk"]
 
 REPLICATION_TIMEOUT_S = 120.0
 STOP_GRACE_S = 30.0
-GIVE_UP_S = 60.0
-PART_OF_A_SECOND = 0.5
+STALL_TIMEOUT_S = 60.0
+MIN_WINDOW_S = 0.5
 """The minimum length of a measurement window, in seconds. Shorter ones have too few operations to compare."""
 
 
@@ -156,10 +156,10 @@ def walk(
     ``done`` are called before and after each step, ``loading`` provides the observer of each load, and ``progress``
     receives each verdict while a check is repeated. ``KeyboardInterrupt`` is raised after the cleanup.
     """
-    walker = _Walker(plan, notify, begins, done, loading, progress)
+    walker = _TutorialRunner(plan, notify, begins, done, loading, progress)
     with ExitStack() as stack:
         try:
-            walker.go(stack)
+            walker.run_steps(stack)
         except YcsbpyError as error:
             walker.proof.error = error
             if error.exit_code != Interrupted.exit_code:
@@ -167,22 +167,22 @@ def walk(
     return walker.proof
 
 
-class _Walker:
+class _TutorialRunner:
     def __init__(
         self,
         plan: Plan,
         notify: Callable[[str], None],
-        begins: Callable[[Step], None],
-        done: Callable[[Step], None],
-        loading: Callable[[], AbstractContextManager[Observer | None]],
+        on_step_start: Callable[[Step], None],
+        on_step_end: Callable[[Step], None],
+        make_observer: Callable[[], AbstractContextManager[Observer | None]],
         progress: Callable[[Timeline, Verdict], None],
     ) -> None:
         self.plan = plan
         self.proof = Proof(plan)
-        self._notify = _each_once(notify)
-        self._begins = begins
-        self._done = done
-        self._loading = loading
+        self._notify = _deduplicate_messages(notify)
+        self._on_step_start = on_step_start
+        self._on_step_end = on_step_end
+        self._make_observer = make_observer
         self._progress = progress
         self._playground = Playground(plan.spec, notify=notify)
         self._logs = state_folder() / f"walk-logs-{time.strftime('%Y%m%d')}-{secrets.token_hex(3)}"
@@ -197,28 +197,28 @@ class _Walker:
             self.proof.steps[-1].facts["logs"] = str(self._logs)
             self._notify(f"The servers' logs are in {self._logs}")
 
-    def go(self, stack: ExitStack) -> None:
+    def run_steps(self, stack: ExitStack) -> None:
         plan = self.plan
         voters = "every Region has its replicas on different stores, and a leader"
         growth = f"{counted(plan.add, 'store')} added under load; PD moves Regions there and finishes"
         first, second = (f"{counted(records, 'record')} acknowledged" for records in (plan.records, plan.more_records))
-        self._step("start", f"{counted(plan.spec.kv, 'store')} Up", lambda step: self._start(step, stack))
-        self._step("load", first, lambda step: self._load(step, plan.records))
-        self._step("replication", voters, self._replication)
-        self._step("load more", second, lambda step: self._load(step, plan.more_records))
-        self._step("replication again", voters, self._replication)
-        self._step("scale out", growth, self._scale_out)
-        self._step("data", f"all {plan.all_records:,} records exist with correct values", self._data)
-        self._step("clean up", "the cluster is stopped and removed", self._clean_up)
+        self._run_step("start", f"{counted(plan.spec.kv, 'store')} Up", lambda step: self._start(step, stack))
+        self._run_step("load", first, lambda step: self._load(step, plan.records))
+        self._run_step("replication", voters, self._verify_replication)
+        self._run_step("load more", second, lambda step: self._load(step, plan.more_records))
+        self._run_step("replication again", voters, self._verify_replication)
+        self._run_step("scale out", growth, self._scale_out)
+        self._run_step("data", f"all {plan.all_records:,} records exist with correct values", self._verify_data)
+        self._run_step("clean up", "the cluster is stopped and removed", self._clean_up)
 
-    def _step(self, name: str, expects: str, do: Callable[[Step], None]) -> None:
+    def _run_step(self, name: str, expects: str, action: Callable[[Step], None]) -> None:
         step = Step(name, expects)
         self.proof.steps.append(step)
         begun = time.monotonic()
         try:
             self.proof.timeline.mark("step", f"step begins: {name}")
-            self._begins(step)
-            do(step)
+            self._on_step_start(step)
+            action(step)
             step.good = True
         except YcsbpyError as error:
             step.saw = str(error)
@@ -229,7 +229,7 @@ class _Walker:
         finally:
             step.seconds = time.monotonic() - begun
             step.ended_at_s = self.proof.timeline.now_s()
-            self._done(step)
+            self._on_step_end(step)
 
     # ---- the steps ----
 
@@ -245,7 +245,7 @@ class _Walker:
             "why": topology.why,
             **_snapshot_info(snapshot),
         }
-        step.saw = f"{counted(len(snapshot.stores), 'store')}, {_regions(snapshot)}"
+        step.saw = f"{counted(len(snapshot.stores), 'store')}, {_format_region_count(snapshot)}"
 
     def _load(self, step: Step, records: int) -> None:
         document = self._run_job("load", {"recordcount": records})
@@ -253,15 +253,15 @@ class _Walker:
         step.facts = {"records": phase.accounting.ok, "seconds": phase.seconds, "per_second": phase.throughput}
         step.saw = f"{phase.accounting.ok:,} records, {phase.throughput:,.0f} per second"
 
-    def _replication(self, step: Step) -> None:
-        result = verify_replication(self._pd, timeout_s=REPLICATION_TIMEOUT_S, progress=self._looked)
-        self._judge(step, result)
-        step.saw = f"{_regions(result.snapshot)}, {result.snapshot.max_replicas} voters each"
+    def _verify_replication(self, step: Step) -> None:
+        result = verify_replication(self._pd, timeout_s=REPLICATION_TIMEOUT_S, progress=self._on_poll)
+        self._record_verdict(step, result)
+        step.saw = f"{_format_region_count(result.snapshot)}, {result.snapshot.max_replicas} voters each"
 
     def _scale_out(self, step: Step) -> None:
         with ProcessSupervisor() as supervisor:
             report = supervisor.folder() / "during.json"
-            load = supervisor.start("the workload", self._command(report), report.with_suffix(".log"),
+            load = supervisor.start("the workload", self._workload_command(report), report.with_suffix(".log"),
                                 stop_signal=signal.SIGINT)  # fmt: skip
             _wait_for_first_metrics(load, report.with_suffix(".log"))
             time.sleep(self.plan.before_s)
@@ -274,10 +274,10 @@ class _Walker:
                 timeout_s=self.plan.timeout_s,
                 stable_s=STABLE_S,
                 rest_s=REST_S,
-                progress=self._looked,
+                progress=self._on_poll,
             )
             step.facts["added"] = list(added)
-            self._judge(step, result)
+            self._record_verdict(step, result)
             load.stop(STOP_GRACE_S)
             document = read_document(str(report)) if report.exists() else None
             if document is None or not document.phases:
@@ -297,11 +297,11 @@ class _Walker:
         if ended.unknown:  # this can happen when a leader changes and is not a failure
             step.saw += f", {ended.unknown} writes with unknown outcome"
 
-    def _data(self, step: Step) -> None:
+    def _verify_data(self, step: Step) -> None:
         document = self._run_job("run", {
             "recordcount": self.plan.all_records, "operationcount": self.plan.all_records, **READ_EVERY_RECORD,
         })  # fmt: skip
-        count = count_records(document, self.plan.all_records)
+        count = check_all_records_read(document, self.plan.all_records)
         step.facts = {"records": count}
         step.saw = f"{count:,} of {self.plan.all_records:,} records"
 
@@ -320,10 +320,10 @@ class _Walker:
     def _pd(self) -> PdHttp:
         return PdHttp(self._playground.endpoints)
 
-    def _looked(self, _snapshot: Snapshot, verdict: Verdict) -> None:
+    def _on_poll(self, _snapshot: Snapshot, verdict: Verdict) -> None:
         self._progress(self.proof.timeline, verdict)
 
-    def _judge(self, step: Step, result: VerificationResult) -> None:
+    def _record_verdict(self, step: Step, result: VerificationResult) -> None:
         self.proof.timeline.add(Sample.of(result.snapshot))  # so that the chart ends with the state that was checked
         step.facts |= {
             **_snapshot_info(result.snapshot),
@@ -341,20 +341,20 @@ class _Walker:
             "threadcount": plan.threads,
             "tikv.conncount": plan.conncount,
             "dataintegrity": "true",
-            "giveupafter": GIVE_UP_S,
+            "giveupafter": STALL_TIMEOUT_S,
         }
 
     def _run_job(self, command: Command, values: dict[str, object]) -> Document:
         config = load_config(("workloada",), arguments={**self._properties(), **values})
         job = Job.of(command, "tikv", config)
-        with self._loading() as observer:
+        with self._make_observer() as observer:
             document = run_job(job, observer=observer, notify=self._notify)
         problem = verdict(document)
         if problem is not None:
             raise problem
         return document
 
-    def _command(self, report: Path) -> list[str]:
+    def _workload_command(self, report: Path) -> list[str]:
         """Build the command line of the background workload, which runs until it is stopped."""
         values = {
             **self._properties(), "recordcount": self.plan.all_records, "operationcount": 0, "status.interval": 1,
@@ -366,12 +366,12 @@ class _Walker:
 
 def _wait_for_first_metrics(load: Child, log: Path) -> None:
     """Wait until the workload has reported its first second: on a busy machine, it takes a while to start."""
-    until = time.monotonic() + GIVE_UP_S
+    until = time.monotonic() + STALL_TIMEOUT_S
     while load.returncode is None and time.monotonic() < until and " ops/s" not in log_tail(log):
         time.sleep(0.1)
 
 
-def _each_once(notify: Callable[[str], None]) -> Callable[[str], None]:
+def _deduplicate_messages(notify: Callable[[str], None]) -> Callable[[str], None]:
     """Suppress repeated messages, because each load prints the same ones."""
     seen: set[str] = set()
 
@@ -383,7 +383,7 @@ def _each_once(notify: Callable[[str], None]) -> Callable[[str], None]:
     return once
 
 
-def _regions(snapshot: Snapshot) -> str:
+def _format_region_count(snapshot: Snapshot) -> str:
     return counted(len(snapshot.regions), "Region")
 
 
@@ -408,7 +408,7 @@ def scale_out_metrics(phase: Summary, timeline_began_at: float, joined_s: float)
             "p99_us": glance.p99_ns / 1e3 if glance.count else None,
         }
         for window in phase.windows
-        if window.seconds >= PART_OF_A_SECOND
+        if window.seconds >= MIN_WINDOW_S
         for glance in [window.glance(service=True)]
     ]
     with_latency = [second for second in seconds if second["p99_us"] is not None]

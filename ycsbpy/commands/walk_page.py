@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["walk_report"]
 
-PICTURES = {
+SNAPSHOT_TITLES = {
     "replication": "After the first load",
     "replication again": "After the second load",
     "scale out": "After the scale-out",
@@ -28,48 +28,52 @@ PICTURES = {
 """The column titles of the tutorial steps after which the Region distribution is shown."""
 
 
-def walk_report(proof: Proof) -> str:
+def walk_report(result: Proof) -> str:
     """Render the results of ``ycsbpy walk`` as an HTML page."""
-    parts = [_head(proof)]
-    during = next((step.facts["during"] for step in proof.steps if "during" in step.facts), None)
+    parts = [_render_header(result)]
+    during = next((step.facts["during"] for step in result.steps if "during" in step.facts), None)
     if during is not None:
-        parts.append(_during(during, proof.timeline))
-    parts += [_steps(proof), _regions(proof, with_chart=not (during and during["seconds"])), _made()]
-    return file_page(_title(proof), "\n".join(parts))
+        parts.append(_render_scale_out(during, result.timeline))
+    parts += [
+        _render_steps(result),
+        _render_regions(result, with_chart=not (during and during["seconds"])),
+        _render_footer(),
+    ]
+    return file_page(_title(result), "\n".join(parts))
 
 
-def _title(proof: Proof) -> str:
-    stores = proof.plan.spec.kv
-    return f"Replication and rebalancing from {stores} to {counted(stores + proof.plan.add, 'store')}"
+def _title(result: Proof) -> str:
+    stores = result.plan.spec.kv
+    return f"Replication and rebalancing from {stores} to {counted(stores + result.plan.add, 'store')}"
 
 
-def _head(proof: Proof) -> str:
-    plan = proof.plan
-    if proof.good:
-        outcome = f'<p class="good">All {len(proof.steps)} steps passed.</p>'
+def _render_header(result: Proof) -> str:
+    plan = result.plan
+    if result.good:
+        outcome = f'<p class="good">All {len(result.steps)} steps passed.</p>'
     else:
-        name = proof.steps[-1].name if proof.steps else "start"
-        reason = f": {proof.error}" if proof.error else ""
+        name = result.steps[-1].name if result.steps else "start"
+        reason = f": {result.error}" if result.error else ""
         outcome = f'<p class="bad">Failed at the step "{escape(name)}"{escape(reason)}</p>'
-        if proof.steps and (logs := proof.steps[-1].facts.get("logs")):
+        if result.steps and (logs := result.steps[-1].facts.get("logs")):
             outcome += f"\n<p>The servers' logs are in {escape(logs)}.</p>"
-    facts = proof.steps[0].facts if proof.steps else {}
+    facts = result.steps[0].facts if result.steps else {}
     backend = f"{facts['backend']}: {facts['why']}" if "backend" in facts else plan.spec.backend
     sentence = (
         f"{counted(plan.spec.kv, 'store')}; {plan.records:,} records, then {plan.more_records:,} with "
         f"{plan.threads} clients on {plan.conncount} connections per store; then {plan.add} more under load. "
         f"Backend {backend}."
     )
-    return f'<h1>{_title(proof)}</h1>\n{outcome}\n<p class="soft">{escape(sentence)}</p>'
+    return f'<h1>{_title(result)}</h1>\n{outcome}\n<p class="soft">{escape(sentence)}</p>'
 
 
-def _steps(proof: Proof) -> str:
-    rows = "\n".join(_step(number, step) for number, step in enumerate(proof.steps, 1))
+def _render_steps(result: Proof) -> str:
+    rows = "\n".join(_render_step_row(number, step) for number, step in enumerate(result.steps, 1))
     head = "<tr><th></th><th>Step</th><th>Expected</th><th>Result</th><th class=number>Seconds</th><th></th></tr>"
     return f'<h2>Steps</h2>\n<div class="wide"><table class="steps">{head}\n{rows}\n</table></div>'
 
 
-def _step(number: int, step: Step) -> str:
+def _render_step_row(number: int, step: Step) -> str:
     verdict = '<td class="good">passed</td>' if step.good else '<td class="bad">failed</td>'
     return (
         f"<tr><td>{number}</td><td>{escape(step.name)}</td><td>{escape(step.expects)}</td>"
@@ -77,21 +81,21 @@ def _step(number: int, step: Step) -> str:
     )
 
 
-def _during(during: dict[str, Any], timeline: Timeline) -> str:
+def _render_scale_out(metrics: dict[str, Any], timeline: Timeline) -> str:
     """Render the HTML section on throughput, latency and Region movement during scale-out."""
     counts = (
-        f"{during['ok']:,} operations of workload A succeeded ({during['throughput']:,.0f} per second), "
-        f"{during['failed']:,} failed, {during['unknown']:,} had an unknown outcome, {during['not_found']:,} found no "
+        f"{metrics['ok']:,} operations of workload A succeeded ({metrics['throughput']:,.0f} per second), "
+        f"{metrics['failed']:,} failed, {metrics['unknown']:,} had an unknown outcome, {metrics['not_found']:,} found no "
         "record."
     )
     parts = [f"<section>\n<h2>While stores joined</h2>\n<p>{counts}</p>"]
-    if during["p99_us_before"] and during["p99_us_after"]:
-        before, after = during["p99_us_before"], during["p99_us_after"]
+    if metrics["p99_us_before"] and metrics["p99_us_after"]:
+        before, after = metrics["p99_us_before"], metrics["p99_us_after"]
         parts.append(
             f"<p>The p99 latency was {duration(before * 1e3)} before stores joined and {duration(after * 1e3)} "
             f"afterwards (medians over all seconds), a factor of {after / before:.1f}.</p>"
         )
-    seconds = during["seconds"]
+    seconds = metrics["seconds"]
     if seconds:
         latency = [
             Line(name, [(second["at_s"], second[f"{name}_us"]) for second in seconds], name) for name in ("p50", "p99")
@@ -113,13 +117,15 @@ def _during(during: dict[str, Any], timeline: Timeline) -> str:
     return "\n".join([*parts, "</section>"])
 
 
-def _regions(proof: Proof, *, with_chart: bool) -> str:
+def _render_regions(result: Proof, *, with_chart: bool) -> str:
     """Render the HTML section on Region distribution after the main steps; ``with_chart`` adds a chart over time."""
-    replicas = {step.name: _replicas_after(step, proof.timeline) for step in proof.steps if step.name in PICTURES}
+    replicas = {
+        step.name: _replicas_after(step, result.timeline) for step in result.steps if step.name in SNAPSHOT_TITLES
+    }
     replicas = {name: by_store for name, by_store in replicas.items() if by_store}
     if not replicas:
         return ""
-    head = "".join(f'<th class="number">{PICTURES[name]}</th>' for name in replicas)
+    head = "".join(f'<th class="number">{SNAPSHOT_TITLES[name]}</th>' for name in replicas)
     rows = [f"<tr><th>Region replicas</th>{head}</tr>"]
     for store in sorted({store for by_store in replicas.values() for store in by_store}):
         cells = ""
@@ -128,8 +134,8 @@ def _regions(proof: Proof, *, with_chart: bool) -> str:
             cells += f'<td class="number" data-step="{name}">{count}</td>'
         rows.append(f'<tr data-store="{store}"><td>store {store}</td>{cells}</tr>')
     table = f'<div class="wide"><table>{"".join(rows)}</table></div>'
-    chart = region_charts(proof.timeline) if with_chart else ""
-    return f"<section>\n<h2>Regions</h2>\n{table}\n{chart}\n{events(proof.timeline)}\n</section>"
+    chart = region_charts(result.timeline) if with_chart else ""
+    return f"<section>\n<h2>Regions</h2>\n{table}\n{chart}\n{events(result.timeline)}\n</section>"
 
 
 def _replicas_after(step: Step, timeline: Timeline) -> dict[int, int]:
@@ -144,8 +150,8 @@ def _replicas_after(step: Step, timeline: Timeline) -> dict[int, int]:
     return {store.id: store.regions for store in samples[-1].stores} if samples else {}
 
 
-def _made() -> str:
-    around = environment()
-    versions = ", ".join(f"{name} {version}" for name, version in around["versions"].items())
-    text = f"{around['system']}, {around['cpus']} CPUs, Python {around['python']}; {versions}"
+def _render_footer() -> str:
+    env = environment()
+    versions = ", ".join(f"{name} {version}" for name, version in env["versions"].items())
+    text = f"{env['system']}, {env['cpus']} CPUs, Python {env['python']}; {versions}"
     return f'<p class="soft">{escape(text)}</p>'

@@ -14,7 +14,7 @@ from functools import cached_property
 from itertools import product
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.commands.find_capacity import capacity_search, search_job
+from ycsbpy.commands.find_capacity import build_search_job, capacity_search
 from ycsbpy.config import Config, Placed
 from ycsbpy.config.masking import MASK, masked, remember, trace_of
 from ycsbpy.config.shipped_workloads import find_builtin_workload
@@ -98,7 +98,7 @@ class Options:
 
     def job(self, database: str, config: Config) -> Job:
         """Build the job for one run. Raises ``UsageError``."""
-        return search_job(database, config, self.minutes) if self.capacity else Job.of("run", database, config)
+        return build_search_job(database, config, self.minutes) if self.capacity else Job.of("run", database, config)
 
 
 @dataclass(frozen=True, eq=False)

@@ -11,7 +11,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.find_capacity import capacity_search
-from ycsbpy.commands.make_page import write_result
+from ycsbpy.commands.make_page import write_sweep_reports
 from ycsbpy.config.masking import masked_arguments
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
@@ -69,7 +69,7 @@ async def run_sweep(
         for table in map(folder.state.table_name, folder.state.tables.values()):
             notify(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
         result = SweepResult.read(path, folder.state)
-        write_result(result, str(path / PAGE_FILE), str(path / CSV_FILE))
+        write_sweep_reports(result, str(path / PAGE_FILE), str(path / CSV_FILE))
     return result
 
 

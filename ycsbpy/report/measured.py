@@ -58,9 +58,9 @@ class NamedDocument:
     @property
     def settings(self) -> dict[str, str]:
         """The properties that change what is measured."""
-        left_out = _NOT_AFFECTING | set(str(self.document.environment.get("not_affecting", "")).split())
+        excluded = _NOT_AFFECTING | set(str(self.document.environment.get("not_affecting", "")).split())
         everything = settings_as_today(self.document.everything)
-        settings = {name: text for name, text in everything.items() if name not in left_out}
+        settings = {name: text for name, text in everything.items() if name not in excluded}
         if "cluster" in settings:  # a scenario's parameter; comparisons use this key for the kind of cluster
             settings["the parameter cluster"] = settings.pop("cluster")
         if settings.get("table", "").startswith("sweep_"):  # each load of a sweep has another name

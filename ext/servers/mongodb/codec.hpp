@@ -214,7 +214,7 @@ class Session final : public servers::Session {
         write_next();
     }
 
-    /// Fail the statements that have an error, and sort the others into `_accepted` and `_existing_tables`.
+    /// Fail the statements that have an error, and sort the others into `_accepted_clients` and `_existing_tables`.
     void take_write_errors() {
         _errors.assign(_sent.size(), nullptr);
         for (const Error& error : _reply.write_errors) {
