@@ -24,7 +24,7 @@ from harness import Case, main
 from ycsbpy import MemoryDriver, load, run
 from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, DrawSource, Operation, OperationSource, encode_row
 from ycsbpy.config import WorkloadSettings, make_config
-from ycsbpy.config.settings import PROPORTIONS
+from ycsbpy.config.settings import PROPORTION_PROPERTIES
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -54,7 +54,7 @@ def source(workload: str) -> OperationSource:
         "operationcount": 0 if "without an end" in workload else RECORDS,
         "requestdistribution": distribution,
         "maxscanlength": 100,
-        **dict(zip(PROPORTIONS, proportions, strict=True)),
+        **dict(zip(PROPORTION_PROPERTIES, proportions, strict=True)),
     }
     return OperationSource(seed=1, **WorkloadSettings.from_config(make_config(properties)).source_arguments())
 

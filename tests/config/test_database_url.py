@@ -14,7 +14,7 @@ from ycsbpy.errors import UsageError
 
 @pytest.fixture(autouse=True)
 def _nothing_is_known(monkeypatch):
-    monkeypatch.setattr("ycsbpy.config.masking._known", set())
+    monkeypatch.setattr("ycsbpy.config.masking._known_secrets", set())
 
 
 def config_of(url, *overrides):

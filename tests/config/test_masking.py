@@ -13,7 +13,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.cli.shell.output import format_record, format_records, format_result_json
 from ycsbpy.config import load_config
-from ycsbpy.config.masking import is_secret, masked, masked_arguments, remember, safe_text
+from ycsbpy.config.masking import is_secret, masked, masked_arguments, register_secrets, safe_text
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, printable
@@ -142,8 +142,8 @@ def test_a_secret_without_its_equals_sign_is_not_repeated(between):
 
 @pytest.fixture(autouse=True)
 def _nothing_is_known(monkeypatch):
-    monkeypatch.setattr("ycsbpy.config.masking._known", set())
-    monkeypatch.setattr("ycsbpy.config.masking._harmless", set())
+    monkeypatch.setattr("ycsbpy.config.masking._known_secrets", set())
+    monkeypatch.setattr("ycsbpy.config.masking._known_non_secrets", set())
 
 
 @pytest.mark.parametrize(
@@ -168,7 +168,7 @@ def _nothing_is_known(monkeypatch):
     ],
 )
 def test_what_is_no_secret_stays_readable(name, text):
-    remember(name, text)
+    register_secrets(name, text)
     assert masked(name, text) == text
     assert masked_arguments(["-p", f"{name}={text}"])[1] == f"{name}={text}"
     assert safe_text(f"{name}={text}: failed") == f"{name}={text}: failed"
@@ -192,24 +192,24 @@ def test_what_is_no_secret_stays_readable(name, text):
     ],
 )
 def test_the_secrets_of_databases(name, form, secret):
-    remember(name, form.format(secret))
+    register_secrets(name, form.format(secret))
     assert masked(name, form.format(secret)) == form.format("***")
     assert safe_text(f"denied: {secret}") == "denied: ***"
 
 
 def test_a_password_hides_no_account_and_no_number():
-    remember("mysql.password", "root")
-    remember("pg.password", "5432")
+    register_secrets("mysql.password", "root")
+    register_secrets("pg.password", "5432")
     assert (masked("mysql.user", "root"), masked("pg.port", "5432")) == ("root", "5432")
 
 
 def test_a_password_that_a_parser_has_divided():
-    remember("mongodb.url", "mongodb://u:correct?horse@db/x")
+    register_secrets("mongodb.url", "mongodb://u:correct?horse@db/x")
     assert safe_text("horse@db/x: options are key=value pairs") == "***@db/x: options are key=value pairs"
 
 
 def test_a_secret_that_was_cut_short():
-    remember("db.password", "correct-horse-battery")
+    register_secrets("db.password", "correct-horse-battery")
     assert safe_text(printable("denied: correct-horse-battery", 20)) == "denied: ***…"
 
 

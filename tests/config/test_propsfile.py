@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ycsbpy.config.propsfile import Entry, format_properties, parse_properties, read_properties
+from ycsbpy.config.propsfile import PropertyEntry, format_properties, parse_properties, read_properties
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -66,7 +66,12 @@ def test_the_rules(text: str, pairs: list[tuple[str, str]]) -> None:
 
 def test_lines_are_counted_from_the_first_line_of_a_property() -> None:
     text = "# head\r\n\r\na=1\\\r\n  2\r\n\r\nb=3\rc=4\nd=\\\n\\\n5\n"
-    assert parse_properties(text) == [Entry("a", "12", 3), Entry("b", "3", 6), Entry("c", "4", 7), Entry("d", "5", 8)]
+    assert parse_properties(text) == [
+        PropertyEntry("a", "12", 3),
+        PropertyEntry("b", "3", 6),
+        PropertyEntry("c", "4", 7),
+        PropertyEntry("d", "5", 8),
+    ]
 
 
 @pytest.mark.parametrize(
@@ -97,7 +102,7 @@ def test_malformed_escapes(text: str, message: str) -> None:
 def test_files(tmp_path: Path, data: bytes, value: str) -> None:
     path = tmp_path / "workload"
     path.write_bytes(data)
-    assert read_properties(path) == [Entry("a", value, 1)]
+    assert read_properties(path) == [PropertyEntry("a", value, 1)]
 
 
 def test_a_file_that_cannot_be_read(tmp_path: Path) -> None:

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from ycsbpy._native.workload import DOMAIN_LOAD, DOMAIN_RUN, OperationSource
 from ycsbpy.config import AllowedErrors, Config, Latency, load_config, make_config
-from ycsbpy.config.settings import PROPORTIONS, RunSettings, TikvSettings, WorkloadSettings
+from ycsbpy.config.settings import PROPORTION_PROPERTIES, RunSettings, TikvSettings, WorkloadSettings
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.ops import OpKind
 
@@ -398,7 +398,7 @@ def test_the_shipped_workloads_are_as_published(
 
 
 def test_proportions_are_in_the_order_of_the_kinds() -> None:
-    names = [name.removesuffix("proportion") for name in PROPORTIONS]
+    names = [name.removesuffix("proportion") for name in PROPORTION_PROPERTIES]
     assert names == [kind.name.lower().replace("_", "") for kind in OpKind if not kind.name.startswith("BATCH_")]
 
 
@@ -408,7 +408,7 @@ WRITTEN: dict[str, st.SearchStrategy[str]] = {
     **dict.fromkeys(("recordcount", "insertstart", "insertcount", "operationcount"), NUMBERS),
     **dict.fromkeys(("fieldcount", "fieldlength", "minfieldlength"), st.sampled_from(["0", "1", "5", "100"])),
     **dict.fromkeys(("minscanlength", "maxscanlength"), NUMBERS),
-    **dict.fromkeys((*PROPORTIONS, "hotspotdatafraction", "hotspotopnfraction", "exponential.frac"), SHARES),
+    **dict.fromkeys((*PROPORTION_PROPERTIES, "hotspotdatafraction", "hotspotopnfraction", "exponential.frac"), SHARES),
     "exponential.percentile": st.sampled_from(["0", "20", "50.5", "99", "100"]),
     "requestdistribution": st.sampled_from(
         ["uniform", "zipfian", "zipfian-exact", "latest", "hotspot", "exponential", "sequential"]

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 import pytest
 from certificates import openssl
 
-from ycsbpy.config.tls import connection_problem, file_problem
+from ycsbpy.config.tls import explain_connection_error, find_tls_file_error
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -48,15 +48,17 @@ def last_error(text: str, address: str = "ipv4:10.0.0.1:2379") -> str:
     ],
 )
 def test_what_grpc_says(details: str, tls: bool, said: tuple[str, str]) -> None:
-    assert connection_problem(details, tls=tls) == said
+    assert explain_connection_error(details, tls=tls) == said
 
 
 def test_files_that_can_be_used(certificates: Path) -> None:
     ca, cert, key = (certificates / f"{name}.pem" for name in ("ca", "client", "client-key"))
-    assert file_problem(ca) is None
-    assert file_problem(ca, cert, key) is None
+    assert find_tls_file_error(ca) is None
+    assert find_tls_file_error(ca, cert, key) is None
     assert (
-        file_problem(certificates / "both-cas.pem", certificates / "expired.pem", certificates / "expired-key.pem")
+        find_tls_file_error(
+            certificates / "both-cas.pem", certificates / "expired.pem", certificates / "expired-key.pem"
+        )
         is None
     )
 
@@ -82,4 +84,4 @@ def test_files_that_cannot(certificates: Path, tmp_path: Path, names: tuple[str,
     openssl("pkey", "-in", key, "-aes128", "-passout", "pass:secret", "-out", locked)
     paths = [tmp_path / f"{name}.pem" for name in names]
     wrong = dict(zip(("ca", "cert", "key"), paths, strict=False))[which]
-    assert file_problem(*paths) == (which, f"{wrong}: {words.format(folder=tmp_path)}")
+    assert find_tls_file_error(*paths) == (which, f"{wrong}: {words.format(folder=tmp_path)}")

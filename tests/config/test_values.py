@@ -8,7 +8,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ycsbpy.config.values import AllowedErrors, Bounds, Kind, Latency, MeasurementInterval, Value, parse_value, shown
+from ycsbpy.config.values import (
+    AllowedErrors,
+    Bounds,
+    Kind,
+    Latency,
+    MeasurementInterval,
+    Value,
+    format_value,
+    parse_value,
+)
 
 CHOICES = Bounds(choices=("uniform", "zipfian", "V1"))
 
@@ -147,7 +156,7 @@ def test_what_is_shown_is_read_back(value: Value) -> None:
         AllowedErrors: Kind.ERRORS,
         MeasurementInterval: Kind.INTERVAL,
     }
-    assert parse_value(kinds[type(value)], shown(value)) == value
+    assert parse_value(kinds[type(value)], format_value(value)) == value
 
 
 @pytest.mark.parametrize(

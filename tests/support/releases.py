@@ -32,4 +32,4 @@ tpcb.properties["batch.size"] = 777
 async def look(db, draw): pass
 """
     (folder / "tpcb.py").write_text(source)
-    monkeypatch.setattr(shipped_workloads, "_FOLDERS", (folder,))
+    monkeypatch.setattr(shipped_workloads, "_WORKLOAD_FOLDERS", (folder,))

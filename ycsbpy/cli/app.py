@@ -166,7 +166,7 @@ def _translate_missing_native_module() -> Iterator[None]:
 
 def _reject_detached_secrets(args: list[str]) -> None:
     """Reject ``-p db.password SECRET`` before click can print the secret as an unexpected argument."""
-    from ycsbpy.config.masking import masked_unless_name, resembles_secret
+    from ycsbpy.config.masking import mask_unless_property_name, resembles_secret
     from ycsbpy.drivers.registry import driver_names
 
     for flag, (written, following) in zip(args, pairwise(args[1:]), strict=False):
@@ -176,7 +176,7 @@ def _reject_detached_secrets(args: list[str]) -> None:
             continue
         is_argument = following in driver_names() or "://" in following or os.path.exists(following)  # noqa: PTH110
         if not equals or not is_argument:
-            raise UsageError(f"{flag} {masked_unless_name(name)}: write name=value, without spaces around =")
+            raise UsageError(f"{flag} {mask_unless_property_name(name)}: write name=value, without spaces around =")
 
 
 def _show_version(ctx: click.Context, _parameter: click.Parameter, requested: bool) -> None:

@@ -12,7 +12,7 @@ import click
 
 from ycsbpy.cli import complete_words
 from ycsbpy.cli.columns import format_columns
-from ycsbpy.config.describe import kind_text, missing, tools_text
+from ycsbpy.config.describe import describe_allowed_values, other_tools_list, unsupported_values
 from ycsbpy.config.properties import PROPERTIES, find_property
 from ycsbpy.errors import UsageError, did_you_mean
 
@@ -61,7 +61,9 @@ def properties(name: str | None, search: str | None, as_json: bool) -> None:
     elif sys.stdout.isatty():
         click.echo("\n".join(format_property_list(entries, min(MAX_LINE_WIDTH, shutil.get_terminal_size().columns))))
     else:
-        rows = [(entry.name, _format_default(entry), tools_text(entry), _first_sentence(entry)) for entry in entries]
+        rows = [
+            (entry.name, _format_default(entry), other_tools_list(entry), _first_sentence(entry)) for entry in entries
+        ]
         click.echo("\n".join(format_columns(("Property", "Default", "Known to", "Meaning"), rows)))
 
 
@@ -97,12 +99,12 @@ def _first_sentence(entry: Property) -> str:
 
 def _format_details(entry: Property) -> list[str]:
     details = [
-        ("values", kind_text(entry)),
+        ("values", describe_allowed_values(entry)),
         ("default", f"unset: {entry.unset}" if entry.default is None else _format_default(entry)),
         ("why", entry.differs),
         ("flag", entry.flag),
-        ("known to", tools_text(entry)),
-        ("not yet", ", ".join(missing(entry))),
+        ("known to", other_tools_list(entry)),
+        ("not yet", ", ".join(unsupported_values(entry))),
         ("refused", " ".join(refusal.sentence for refusal in entry.refused)),
         ("no effect", entry.ignored),
         ("example", f"{entry.name}={entry.example}" if entry.example else ""),
@@ -119,12 +121,12 @@ def _property_to_json(entry: Property) -> dict[str, Any]:
     return {
         "name": entry.name,
         "section": entry.section.value,
-        "values": kind_text(entry),
+        "values": describe_allowed_values(entry),
         "choices": list(entry.choices),
         "default": entry.default,
         "meaning": entry.meaning,
         "known_to": [tool.value for tool in entry.tools],
         "flag": entry.flag,
-        "not_in_this_version": missing(entry),
+        "not_in_this_version": unsupported_values(entry),
         "ignored": entry.ignored,
     }

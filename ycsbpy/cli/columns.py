@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.masking import without_controls
+from ycsbpy.config.masking import replace_control_chars
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -25,7 +25,7 @@ def format_columns(
         *([["-" * len(name) for name in header]] if underlined else []),
         *[list(row) for row in rows],
     ]
-    lines = [[without_controls(cell) for cell in line] for line in lines]  # some cells come from servers
+    lines = [[replace_control_chars(cell) for cell in line] for line in lines]  # some cells come from servers
     widths = [max(len(line[column]) for line in lines) for column in range(len(header))]
 
     def pad(name: str, cell: str, width: int) -> str:

@@ -17,7 +17,7 @@ import click
 from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.shipped_workloads import find_builtin_workload, is_script
-from ycsbpy.config.unknown_names import meant_property
+from ycsbpy.config.unknown_names import guess_property
 from ycsbpy.drivers.registry import driver_names
 
 if TYPE_CHECKING:
@@ -148,7 +148,7 @@ def _translate_foreign_flag(flag: str, arguments: Collection[str]) -> str:
         return _SUGGEST_URL
     if _OLTP_PARAMETER_PATTERN.fullmatch(parameter := flag.lstrip("-").replace("-", "_")):
         return f"-p {parameter}=… with -P oltp"
-    entry = PROPERTY_TABLE.get(meant_property(flag.lstrip("-"), PROPERTY_TABLE))
+    entry = PROPERTY_TABLE.get(guess_property(flag.lstrip("-"), PROPERTY_TABLE))
     is_other_database = any(_is_database(word) and not word.startswith("tikv") for word in arguments)
     if entry is None or (entry.name.startswith("tikv.") and is_other_database):
         return ""

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.config.tls import file_problem
+from ycsbpy.config.tls import find_tls_file_error
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ def tls_options(command: Callable[..., None]) -> Callable[..., None]:
             raise UsageError("--cert and --key: give both the certificate and its key, or neither")
         if cert is not None and ca is None:
             raise UsageError("--cert: a client certificate needs TLS; give --ca too")
-        if ca is not None and (wrong := file_problem(ca, cert, key)) is not None:
+        if ca is not None and (wrong := find_tls_file_error(ca, cert, key)) is not None:
             raise UsageError(f"--{wrong[0]}: {wrong[1]}")
         command(*arguments, tls=None if ca is None else TlsFiles(ca, cert, key), **others)
 

@@ -17,10 +17,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Self
 
 from ycsbpy.config import go_ycsb
-from ycsbpy.config.expansion import expanded, references
+from ycsbpy.config.expansion import expand_references, find_references
 from ycsbpy.config.input_files import file_name
-from ycsbpy.config.masking import MASK, is_secret, masked, masked_unless_name, remember, safe_text
-from ycsbpy.config.no_effect import no_effect
+from ycsbpy.config.masking import MASK, is_secret, mask_unless_property_name, masked, register_secrets, safe_text
+from ycsbpy.config.no_effect import no_effect_warning
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.propsfile import read_properties
@@ -31,8 +31,8 @@ from ycsbpy.config.shipped_workloads import (
     find_builtin_workload,
     is_script,
 )
-from ycsbpy.config.unknown_names import Misnomer, hint_for, hint_for_argument
-from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, printable, shown
+from ycsbpy.config.unknown_names import ForeignProperty, hint_for_argument, hint_for_property
+from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, format_value, printable
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 __all__ = ["Config", "Placed", "Rank", "Setting", "load_config", "make_config", "written_value"]
 
 
-_NO_WORKLOADS = {
+_ADVICE_BY_FILE_EXTENSION = {
     ".sql": 'a few lines of Python run it: see "Run an SQL file" in docs/own-statements.md',
     ".js": "docs/coming-from-pgbench.md shows how to translate a script",
     ".lua": "write a test's name, such as oltp_read_write, or see docs/coming-from-sysbench.md to translate a script",
@@ -50,10 +50,10 @@ _NO_WORKLOADS = {
 """Advice for files that users mistakenly pass to ``-P``, by file extension."""
 _BUILTIN_ORIGIN_PREFIX = "shipped "
 """The prefix that marks a value's origin as a built-in workload."""
-_ARGUMENT = "argument"
-IN_URL = "the URL"
+_ARGUMENT_ORIGIN = "argument"
+URL_ORIGIN = "the URL"
 """The origin label of values set by a database URL."""
-BY_SCHEME = "the URL's scheme"
+URL_SCHEME_ORIGIN = "the URL's scheme"
 """The origin label of defaults implied by a URL's scheme. Any user setting overrides them."""
 _MAX_WARNINGS = 20
 
@@ -92,12 +92,12 @@ class Setting:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Written:
+class _RawSetting:
     """A property as the user wrote it, before parsing."""
 
     name: str
     text: str
-    where: str
+    origin: str
     rank: Rank
 
 
@@ -130,7 +130,7 @@ class Config:
     def integer(self, name: str) -> int:
         value = self.value(name)
         if type(value) is not int:
-            raise _wrong_kind(name, value, "a whole number")
+            raise _wrong_type_error(name, value, "a whole number")
         return value
 
     def optional_integer(self, name: str) -> int | None:
@@ -140,20 +140,20 @@ class Config:
     def number(self, name: str) -> float:
         value = self.value(name)
         if type(value) is not int and type(value) is not float:
-            raise _wrong_kind(name, value, "a number")
+            raise _wrong_type_error(name, value, "a number")
         return float(value)
 
     def boolean(self, name: str) -> bool:
         value = self.value(name)
         if not isinstance(value, bool):
-            raise _wrong_kind(name, value, "true or false")
+            raise _wrong_type_error(name, value, "true or false")
         return value
 
     def text(self, name: str) -> str:
         """Return the value of a text, choice or path property."""
         value = self.value(name)
         if not isinstance(value, str):
-            raise _wrong_kind(name, value, "a string")
+            raise _wrong_type_error(name, value, "a string")
         return value
 
     def items(self, name: str) -> tuple[str, ...]:
@@ -162,19 +162,19 @@ class Config:
         if value is None and self.properties[name].kind is Kind.LIST:
             return ()
         if not isinstance(value, tuple):
-            raise _wrong_kind(name, value, "a list")
+            raise _wrong_type_error(name, value, "a list")
         return value
 
     def interval(self, name: str = "measurement.interval") -> MeasurementInterval:
         value = self.value(name)
         if not isinstance(value, MeasurementInterval):
-            raise _wrong_kind(name, value, "an interval")
+            raise _wrong_type_error(name, value, "an interval")
         return value
 
     def allowed_errors(self, name: str = "allowerrors") -> AllowedErrors:
         value = self.value(name)
         if not isinstance(value, AllowedErrors):
-            raise _wrong_kind(name, value, "a number of errors")
+            raise _wrong_type_error(name, value, "a number of errors")
         return value
 
     def origin(self, name: str) -> str:
@@ -192,7 +192,7 @@ class Config:
         """Return whether the value comes from a built-in workload, whose sizes (1,000 records) are only examples."""
         return self.rank(name) is Rank.FILE and self.origin(name).startswith(_BUILTIN_ORIGIN_PREFIX)
 
-    def _end_of_load(self) -> int:
+    def _total_load_count(self) -> int:
         """Return the number of records in a full load. ``insertstart`` and ``insertcount`` select a range of them."""
         return self.integer("recordcount")
 
@@ -211,22 +211,22 @@ class Config:
     def non_default(self) -> dict[str, str]:
         """Return the properties that differ from their defaults, as display text. Ignored properties are excluded."""
         names = (name for name, entry in self.properties.items() if not entry.ignored and not self.is_default(name))
-        return {name: self._shown_value(name) for name in names}
+        return {name: self._display_value(name) for name in names}
 
     def everything(self) -> dict[str, str]:
         """Return all properties as display text. Ignored properties are excluded, and unset ones are empty.
 
         Secrets are masked, because the result is printed and written to reports. Use ``value`` for comparisons.
         """
-        return {name: self._shown_value(name) for name, entry in self.properties.items() if not entry.ignored}
+        return {name: self._display_value(name) for name, entry in self.properties.items() if not entry.ignored}
 
     def secret_names(self) -> set[str]:
         """Return the names of secret properties, and of unknown properties, which may be misspelt secrets."""
         return {name for name, entry in self.properties.items() if entry.secret} | self._unused
 
-    def _shown_value(self, name: str) -> str:
+    def _display_value(self, name: str) -> str:
         value = self.value(name)
-        text = "" if value is None else shown(value)
+        text = "" if value is None else format_value(value)
         return MASK if text and self.properties[name].secret else masked(name, text)
 
     def with_warning(self, text: str) -> Config:
@@ -236,13 +236,13 @@ class Config:
     def with_value(self, name: str, text: str, where: str) -> Config:
         """Return a copy with `name` set to `text`. `where` describes the source. Raises the same errors as
         ``load_config``."""
-        remember(name, text, secret=self.properties[name].secret)
-        setting = _checked_setting(self.properties[name], _Written(name, text, where, Rank.FLAG))
+        register_secrets(name, text, secret=self.properties[name].secret)
+        setting = _checked_setting(self.properties[name], _RawSetting(name, text, where, Rank.FLAG))
         return self._with_settings({name: dataclasses.replace(setting, _is_derived=True)})
 
     def without(self, *names: str) -> Config:
         """Return a copy in which these properties are not set."""
-        return self._with_settings({name: _default(self.properties[name]) for name in names})
+        return self._with_settings({name: _default_setting(self.properties[name]) for name in names})
 
     def _with_settings(self, changed: dict[str, Setting]) -> Config:
         if isinstance(self.settings, dict):
@@ -251,13 +251,13 @@ class Config:
         return dataclasses.replace(self, settings=ChainMap(changed, self.settings))  # type: ignore[arg-type]
 
 
-class ServerHost(Property):
+class ServerHostProperty(Property):
     """The host property of a database whose standard clients also read environment variables and option files.
 
     A URL may omit the host. The resulting empty value leaves the property unset.
     """
 
-    def complete(self, config: Config, *, is_url: bool) -> Config:
+    def apply_client_defaults(self, config: Config, *, is_url: bool) -> Config:
         """Fill in unset connection properties from the environment and option files. Raises ``UsageError``."""
         raise NotImplementedError
 
@@ -284,24 +284,26 @@ def load_config(
     and ``DriverError`` if `extra` conflicts with known properties.
     """
     warnings: list[str] = []
-    hosts = {entry.name: entry for entry in extra if isinstance(entry, ServerHost)}
-    in_url = {name for name, text in (flags or {}).items() if _origin_of(text, "") == IN_URL}
+    hosts = {entry.name: entry for entry in extra if isinstance(entry, ServerHostProperty)}
+    in_url = {name for name, text in (flags or {}).items() if _origin_of(text, "") == URL_ORIGIN}
     set_flags = {name: text for name, text in (flags or {}).items() if text or name not in in_url & hosts.keys()}
-    by_scheme = {name: set_flags.pop(name) for name, text in (flags or {}).items() if _origin_of(text, "") == BY_SCHEME}
-    written = [
-        *(_Written(name, text, BY_SCHEME, Rank.USER) for name, text in by_scheme.items()),
-        *_written_by_user(user_file, warnings),
-        *_written_by_program_name(as_go_ycsb=as_go_ycsb),
-        *_written_in_files(files, warnings, as_go_ycsb=as_go_ycsb),
-        *_written_as_options(overrides),
-        *_written_as_arguments(arguments or {}, extra),
-        *_written_as_flags(set_flags),
+    by_scheme = {
+        name: set_flags.pop(name) for name, text in (flags or {}).items() if _origin_of(text, "") == URL_SCHEME_ORIGIN
+    }
+    raw = [
+        *(_RawSetting(name, text, URL_SCHEME_ORIGIN, Rank.USER) for name, text in by_scheme.items()),
+        *_settings_from_user_file(user_file, warnings),
+        *_settings_from_program_name(as_go_ycsb=as_go_ycsb),
+        *_settings_from_files(files, warnings, as_go_ycsb=as_go_ycsb),
+        *_settings_from_overrides(overrides),
+        *_settings_from_kwargs(arguments or {}, extra),
+        *_settings_from_flags(set_flags),
     ]
-    paths = [user_file, *(path for path, _ in _found_files(files))]
-    config = _build(written, warnings, lenient=lenient, extra=extra)
+    paths = [user_file, *(path for path, _ in _resolve_files(files))]
+    config = _build_config(raw, warnings, lenient=lenient, extra=extra)
     config = dataclasses.replace(config, as_go_ycsb=as_go_ycsb, files=tuple(str(path) for path in paths if path))
     for host in hosts.values():
-        config = host.complete(config, is_url=bool(in_url))
+        config = host.apply_client_defaults(config, is_url=bool(in_url))
     return _with_go_ycsb_workload_warning(_with_implied_records(config))
 
 
@@ -323,35 +325,37 @@ def written_value(
 
     The driver's name must be read this way before the full parse, because the driver declares further properties.
     """
-    written = [
-        *_written_by_user(user_file, []),
-        *_written_in_files(files, []),
-        *_written_as_options(overrides),
-        *_written_as_flags(flags or {}),
+    raw = [
+        *_settings_from_user_file(user_file, []),
+        *_settings_from_files(files, []),
+        *_settings_from_overrides(overrides),
+        *_settings_from_flags(flags or {}),
     ]
-    last = _last_by_name(written)
-    if name.lower() not in last:
+    last_by_name = _last_by_name(raw)
+    if name.lower() not in last_by_name:
         return None
-    return _expand_variables(last[name.lower()], last).item.text
+    return _expand_variables(last_by_name[name.lower()], last_by_name).item.text
 
 
-def _written_by_program_name(*, as_go_ycsb: bool) -> Iterator[_Written]:
+def _settings_from_program_name(*, as_go_ycsb: bool) -> Iterator[_RawSetting]:
     """Yield the defaults that apply when the program is invoked as ``go-ycsb``."""
     if not as_go_ycsb:
         return
-    for name, text in go_ycsb.PROGRAM_VALUES.items():
-        yield _Written(name, text, f"started as {go_ycsb.PROGRAM}", Rank.USER)
+    for name, text in go_ycsb.PROGRAM_DEFAULTS.items():
+        yield _RawSetting(name, text, f"started as {go_ycsb.PROGRAM_NAME}", Rank.USER)
 
 
-def _written_in_files(files: Sequence[str], warnings: list[str], *, as_go_ycsb: bool = False) -> Iterator[_Written]:
-    for path, shown_name in _found_files(files):
-        yield from _written_in(path, shown_name, Rank.FILE, warnings)
-        if as_go_ycsb and shown_name.startswith(_BUILTIN_ORIGIN_PREFIX):
-            for known, text in go_ycsb.WORKLOAD_VALUES.get(path.name, {}).items():
-                yield _Written(known, text, f"go-ycsb's {path.name}", Rank.FILE)
+def _settings_from_files(
+    files: Sequence[str], warnings: list[str], *, as_go_ycsb: bool = False
+) -> Iterator[_RawSetting]:
+    for path, display_name in _resolve_files(files):
+        yield from _settings_from_file(path, display_name, Rank.FILE, warnings)
+        if as_go_ycsb and display_name.startswith(_BUILTIN_ORIGIN_PREFIX):
+            for known, text in go_ycsb.WORKLOAD_OVERRIDES.get(path.name, {}).items():
+                yield _RawSetting(known, text, f"go-ycsb's {path.name}", Rank.FILE)
 
 
-def _found_files(files: Sequence[str]) -> Iterator[tuple[Path, str]]:
+def _resolve_files(files: Sequence[str]) -> Iterator[tuple[Path, str]]:
     return (_find_file(name) for argument in files for name in _file_names(os.fspath(argument)))
 
 
@@ -363,21 +367,21 @@ def _file_names(argument: str) -> list[str]:
     return [*names] or [argument]
 
 
-def _written_by_user(path: Path | None, warnings: list[str]) -> Iterator[_Written]:
+def _settings_from_user_file(path: Path | None, warnings: list[str]) -> Iterator[_RawSetting]:
     if path is not None:
-        yield from _written_in(path, str(path), Rank.USER, warnings)
+        yield from _settings_from_file(path, str(path), Rank.USER, warnings)
 
 
-def _written_in(path: Path, shown_name: str, rank: Rank, warnings: list[str]) -> Iterator[_Written]:
+def _settings_from_file(path: Path, display_name: str, rank: Rank, warnings: list[str]) -> Iterator[_RawSetting]:
     lines: dict[str, int] = {}
-    for entry in read_properties(path, shown_name):
-        where = f"{shown_name}:{entry.line}"
+    for entry in read_properties(path, display_name):
+        where = f"{display_name}:{entry.line}"
         if (name := entry.name.lower()) in lines:
             warnings.append(
                 f"{where}: {printable(entry.name)}: already set in line {lines[name]}; the last value is used"
             )
         lines[name] = entry.line
-        yield _Written(entry.name, entry.value, where, rank)
+        yield _RawSetting(entry.name, entry.value, where, rank)
 
 
 def _find_file(name: str) -> tuple[Path, str]:
@@ -385,20 +389,20 @@ def _find_file(name: str) -> tuple[Path, str]:
 
     ``workloads/NAME`` also finds a built-in workload, because that is its path in YCSB's repository.
     """
-    shown_name, origin = file_name(name), _origin_of(name, "-P")
+    display_name, origin = file_name(name), _origin_of(name, "-P")
     if name == "-":
-        return Path(name), shown_name
+        return Path(name), display_name
     try:
         path = Path(name).expanduser()
         if stat.S_ISDIR(path.stat().st_mode):
-            raise UsageError(f"{origin} {shown_name}: is a folder, not a file")
-        if advice := _NO_WORKLOADS.get(path.suffix.lower()):
-            raise UsageError(f"{origin} {shown_name}: is neither a property file nor a scenario; {advice}")
-        return path, shown_name  # not necessarily a regular file: a shell's <(…) is a pipe
+            raise UsageError(f"{origin} {display_name}: is a folder, not a file")
+        if advice := _ADVICE_BY_FILE_EXTENSION.get(path.suffix.lower()):
+            raise UsageError(f"{origin} {display_name}: is neither a property file nor a scenario; {advice}")
+        return path, display_name  # not necessarily a regular file: a shell's <(…) is a pipe
     except (FileNotFoundError, NotADirectoryError):
         pass
     except (OSError, RuntimeError, ValueError) as error:  # too long, no permission, unknown home folder, or a NUL byte
-        raise UsageError(f"{origin} {safe_text(shown_name)}: {getattr(error, 'strerror', None) or error}") from error
+        raise UsageError(f"{origin} {safe_text(display_name)}: {getattr(error, 'strerror', None) or error}") from error
     if "://" in name:
         raise UsageError(
             f"{origin}: a URL is not a file; write it in place of the database's name, in Python as database="
@@ -411,31 +415,31 @@ def _find_file(name: str) -> tuple[Path, str]:
         f"; the built-in ones are {', '.join(known)}" if known else ""
     )
     if os.path.isfile(f"{name}.py"):  # noqa: PTH113  it raises nothing
-        hint = f'; did you mean "{shown_name}.py"?'
+        hint = f'; did you mean "{display_name}.py"?'
     elif "=" in name:
         hint = "; to set a property, write -p"
-    raise UsageError(f"{origin} {shown_name}: no such file, and no built-in workload of that name{hint}")
+    raise UsageError(f"{origin} {display_name}: no such file, and no built-in workload of that name{hint}")
 
 
-def _names_workload(name: str) -> bool:
+def _is_workload_name(name: str) -> bool:
     """Return whether ``name`` is a built-in workload, a scenario or an existing file."""
     is_built_in = name.removeprefix("workloads/") in builtin_workload_names()
     return is_built_in or is_script(name) or os.path.isfile(name)  # noqa: PTH113  it raises nothing
 
 
-def _written_as_options(overrides: Sequence[str]) -> Iterator[_Written]:
+def _settings_from_overrides(overrides: Sequence[str]) -> Iterator[_RawSetting]:
     for override in overrides:
         name, equals, text = override.removeprefix("=").partition("=")  # -p=name=value
         name = name.strip()
         origin = _origin_of(override, "-p")
-        if not equals and _names_workload(name):  # do not echo it: -ptpcc could also be a MySQL password
+        if not equals and _is_workload_name(name):  # do not echo it: -ptpcc could also be a MySQL password
             raise UsageError(f"{origin}: write name=value; for a workload, a scenario or a property file, write -P")
         if not equals or not name:
-            raise UsageError(f'{origin} "{printable(masked_unless_name(override))}": write name=value')
-        yield _Written(name, text, origin, Rank.OPTION)
+            raise UsageError(f'{origin} "{printable(mask_unless_property_name(override))}": write name=value')
+        yield _RawSetting(name, text, origin, Rank.OPTION)
 
 
-def _written_as_arguments(arguments: Mapping[str, object], extra: Sequence[Property]) -> list[_Written]:
+def _settings_from_kwargs(arguments: Mapping[str, object], extra: Sequence[Property]) -> list[_RawSetting]:
     """Convert Python keyword arguments to property assignments.
 
     A keyword is named after a property or a flag. If both are given, the flag wins.
@@ -447,147 +451,153 @@ def _written_as_arguments(arguments: Mapping[str, object], extra: Sequence[Prope
         if value is None:
             continue
         if name in taken or name not in by_flag:
-            properties.append(_Written(name, _text_of(value), _ARGUMENT, Rank.OPTION))
+            properties.append(_RawSetting(name, _to_property_text(value), _ARGUMENT_ORIGIN, Rank.OPTION))
         elif name.startswith("no_"):
-            flags.append(_Written(by_flag[name], _text_of(not value), _ARGUMENT, Rank.FLAG))
+            flags.append(_RawSetting(by_flag[name], _to_property_text(not value), _ARGUMENT_ORIGIN, Rank.FLAG))
         else:
-            flags.append(_Written(by_flag[name], _text_of(value), _ARGUMENT, Rank.FLAG))
+            flags.append(_RawSetting(by_flag[name], _to_property_text(value), _ARGUMENT_ORIGIN, Rank.FLAG))
     return [*properties, *flags]
 
 
-def _written_as_flags(flags: Mapping[str, str]) -> Iterator[_Written]:
+def _settings_from_flags(flags: Mapping[str, str]) -> Iterator[_RawSetting]:
     for name, text in flags.items():
         entry = find_property(name)
         flag = entry.flag if entry is not None and entry.flag else f"--{name}"
-        yield _Written(name, text, _origin_of(text, flag), Rank.FLAG)
+        yield _RawSetting(name, text, _origin_of(text, flag), Rank.FLAG)
 
 
-def _origin_of(text: str, otherwise: str) -> str:
-    return text.place if isinstance(text, Placed) else otherwise
+def _origin_of(text: str, default: str) -> str:
+    return text.place if isinstance(text, Placed) else default
 
 
-def _last_by_name(written: Iterable[_Written]) -> dict[str, _Written]:
+def _last_by_name(raw: Iterable[_RawSetting]) -> dict[str, _RawSetting]:
     """Return the last assignment of each property, keyed by lower-case name."""
-    last: dict[str, _Written] = {}
-    for item in written:
-        last.pop(item.name.lower(), None)  # move the name to the position of its last assignment
-        last[item.name.lower()] = item
-    return last
+    last_by_name: dict[str, _RawSetting] = {}
+    for item in raw:
+        last_by_name.pop(item.name.lower(), None)  # move the name to the position of its last assignment
+        last_by_name[item.name.lower()] = item
+    return last_by_name
 
 
-class _Expansion(NamedTuple):
+class _ExpandedSetting(NamedTuple):
     """A property after each ``${name}`` in its text has been replaced."""
 
-    item: _Written
+    item: _RawSetting
     variables: dict[str, bool]
     """Maps each referenced ``${name}`` to whether it is set."""
 
 
-def _expand_variables(item: _Written, last: Mapping[str, _Written]) -> _Expansion:
-    if item.where in (_ARGUMENT, IN_URL) or not references(item.text):
-        return _Expansion(item, {})
+def _expand_variables(item: _RawSetting, last_by_name: Mapping[str, _RawSetting]) -> _ExpandedSetting:
+    if item.origin in (_ARGUMENT_ORIGIN, URL_ORIGIN) or not find_references(item.text):
+        return _ExpandedSetting(item, {})
     try:
-        text, used = expanded(
-            item.text, {spelling: one.text for name, one in last.items() for spelling in (name, one.name)}
+        text, used = expand_references(
+            item.text, {spelling: one.text for name, one in last_by_name.items() for spelling in (name, one.name)}
         )
     except ValueError as error:
         reason = "a ${…} in it cannot be replaced" if _has_secret(item, None) else str(error)
-        raise PropertyError(item.name, reason, item.where) from None
-    return _Expansion(dataclasses.replace(item, text=text), used)
+        raise PropertyError(item.name, reason, item.origin) from None
+    return _ExpandedSetting(dataclasses.replace(item, text=text), used)
 
 
-def _build(written: Sequence[_Written], warnings: list[str], *, lenient: bool, extra: Sequence[Property]) -> Config:
+def _build_config(
+    raw: Sequence[_RawSetting], warnings: list[str], *, lenient: bool, extra: Sequence[Property]
+) -> Config:
     """Build a ``Config`` by parsing the last assignment of each property. Warnings are appended to ``warnings``."""
-    table = _table_with(extra)
-    settings = {name: _default(entry) for name, entry in table.items()}
-    last, in_lower_case = _last_by_name(written), {name.lower(): entry for name, entry in table.items()}
-    variables = {name.lower() for item in written for name in references(item.text)}
-    foreign = go_ycsb.OTHER_DATABASES - {name.partition(".")[0] for name in in_lower_case}
+    table = _property_table_with(extra)
+    settings = {name: _default_setting(entry) for name, entry in table.items()}
+    last_by_name, in_lower_case = _last_by_name(raw), {name.lower(): entry for name, entry in table.items()}
+    variables = {name.lower() for item in raw for name in find_references(item.text)}
+    foreign = go_ycsb.OTHER_DATABASE_PREFIXES - {name.partition(".")[0] for name in in_lower_case}
     secrets = {name for name, entry in in_lower_case.items() if entry.secret}
     for declared in extra:
-        remember(declared.name, declared.default or "", secret=declared.secret)
-    for item in written:
-        remember(item.name, item.text, secret=item.name.lower() in secrets)
+        register_secrets(declared.name, declared.default or "", secret=declared.secret)
+    for item in raw:
+        register_secrets(item.name, item.text, secret=item.name.lower() in secrets)
     unknown = {}
-    for name, item in last.items():
+    for name, item in last_by_name.items():
         entry = find_property(printable(name), in_lower_case)
         if entry is None:
             unknown[item.name] = item.text
             if name.partition(".")[0] in foreign:
-                warnings.append(no_effect(printable(item.name), "it is for another database", where=item.where))
+                warnings.append(
+                    no_effect_warning(printable(item.name), "it is for another database", where=item.origin)
+                )
             elif name not in variables:
                 warnings.append(
-                    _unknown_property(item, table, extra, lenient=lenient, with_hint=len(warnings) < _MAX_WARNINGS)
+                    _report_unknown_property(
+                        item, table, extra, lenient=lenient, with_hint=len(warnings) < _MAX_WARNINGS
+                    )
                 )
         elif entry.ignored:
             warnings.extend(_ignored_property_warnings(entry, item))
         else:
-            final, used = _expand_variables(item, last)
-            if any(one.lower() in secrets or is_secret(one, _value_of(one, last)) for one in used):
+            final, used = _expand_variables(item, last_by_name)
+            if any(one.lower() in secrets or is_secret(one, _resolve_reference(one, last_by_name)) for one in used):
                 entry = table[entry.name] = dataclasses.replace(entry, secret=True)
-            remember(item.name, final.text, secret=entry.secret)
+            register_secrets(item.name, final.text, secret=entry.secret)
             unset = [one for one, is_set in used.items() if not is_set]
             warnings += _unset_variable_warnings(item, unset, has_secret=_has_secret(item, entry))
             if entry.name.endswith(".*"):
                 entry = _instantiate_wildcard(entry, item)
                 table[entry.name] = entry
-            settings[entry.name] = _setting(entry, final, warnings)
+            settings[entry.name] = _parse_setting(entry, final, warnings)
     if len(warnings) > _MAX_WARNINGS:
         warnings[_MAX_WARNINGS:] = [f"further warnings about properties: {len(warnings) - _MAX_WARNINGS:,}"]
     unused = frozenset(name for name in unknown if name.lower() not in variables)
     return Config(table, settings, tuple(warnings), unknown, _unused=unused)
 
 
-def _instantiate_wildcard(family: Property, item: _Written) -> Property:
+def _instantiate_wildcard(family: Property, item: _RawSetting) -> Property:
     """Create a concrete property from a wildcard such as ``mysql.session.*``, so that reports and sweeps show it."""
     member, prefix = copy.copy(family), family.name.removesuffix("*")
     object.__setattr__(member, "name", prefix + item.name[len(prefix) :])  # the driver decides which names are valid
     return member
 
 
-def _has_secret(item: _Written, entry: Property | None) -> bool:
+def _has_secret(item: _RawSetting, entry: Property | None) -> bool:
     """Return whether a ``${name}`` in the value could be literal text of a secret, and so must not be printed.
 
     A value that consists of a single reference only names the secret, and is safe.
     """
-    if [item.text] == [f"${{{name}}}" for name in references(item.text)]:
+    if [item.text] == [f"${{{name}}}" for name in find_references(item.text)]:
         return False
     return bool(entry and entry.secret) or masked(item.name, item.text) != item.text
 
 
-def _unset_variable_warnings(item: _Written, unset: Sequence[str], *, has_secret: bool) -> list[str]:
+def _unset_variable_warnings(item: _RawSetting, unset: Sequence[str], *, has_secret: bool) -> list[str]:
     names = dict.fromkeys(MASK if has_secret else printable(name) for name in unset)
-    return [f"{item.where}: {item.name}: ${{{name}}} is not set, so it is empty" for name in names]
+    return [f"{item.origin}: {item.name}: ${{{name}}} is not set, so it is empty" for name in names]
 
 
-def _value_of(name: str, last: Mapping[str, _Written]) -> str:
+def _resolve_reference(name: str, last_by_name: Mapping[str, _RawSetting]) -> str:
     """Return the expansion of ``${name}``."""
-    return _expand_variables(_Written(name, f"${{{name}}}", "", Rank.DEFAULT), last).item.text
+    return _expand_variables(_RawSetting(name, f"${{{name}}}", "", Rank.DEFAULT), last_by_name).item.text
 
 
-def _unknown_property(
-    item: _Written, table: Mapping[str, Property], extra: Sequence[Property], *, lenient: bool, with_hint: bool
+def _report_unknown_property(
+    item: _RawSetting, table: Mapping[str, Property], extra: Sequence[Property], *, lenient: bool, with_hint: bool
 ) -> str:
     """Raise ``PropertyError`` for an unknown property. If ``lenient``, return the message as a warning instead."""
     name = printable(item.name)
-    hint = hint_for(name, table, extra) if with_hint or not lenient else ""
-    if item.where == _ARGUMENT:
+    hint = hint_for_property(name, table, extra) if with_hint or not lenient else ""
+    if item.origin == _ARGUMENT_ORIGIN:
         hint = hint_for_argument(name) or hint
-    if not hint and not lenient and (item.rank is Rank.FILE or item.where == IN_URL):  # other tools may use it
+    if not hint and not lenient and (item.rank is Rank.FILE or item.origin == URL_ORIGIN):  # other tools may use it
         hint = "; --lenient ignores it"
-    error = PropertyError(name, f"unknown property{hint}", item.where)
+    error = PropertyError(name, f"unknown property{hint}", item.origin)
     if not lenient:
         raise error
     return str(error)
 
 
-def _setting(entry: Property, item: _Written, warnings: list[str]) -> Setting:
+def _parse_setting(entry: Property, item: _RawSetting, warnings: list[str]) -> Setting:
     if item.rank is not Rank.FLAG and go_ycsb.means_default(entry, item.text):
         default = entry.default or entry.unset
         warnings.append(
-            f"{item.where}: {item.name}: is {item.text.strip() or 'empty'}, so its default applies: {default}"
+            f"{item.origin}: {item.name}: is {item.text.strip() or 'empty'}, so its default applies: {default}"
         )
-        return _default(entry)
+        return _default_setting(entry)
     warnings.extend(_suspicious_text_warnings(entry, item))
     return _checked_setting(entry, item)
 
@@ -605,7 +615,7 @@ def _with_go_ycsb_workload_warning(config: Config) -> Config:
     """Add a warning, under a go-ycsb profile, if a built-in workload differs from go-ycsb's file of the same name."""
     if "go-ycsb" not in (config.value("profile"), config.value("outputprofile")):
         return config
-    for workload, values in go_ycsb.WORKLOAD_VALUES.items():
+    for workload, values in go_ycsb.WORKLOAD_OVERRIDES.items():
         if names := [name for name in values if config.origin(name).startswith(f"{_BUILTIN_ORIGIN_PREFIX}{workload}:")]:
             ours = " and ".join(f"{name}={config.value(name)}" for name in names)
             theirs = " ".join(f"-p {name}={values[name]}" for name in names)
@@ -613,10 +623,10 @@ def _with_go_ycsb_workload_warning(config: Config) -> Config:
     return config
 
 
-def _table_with(extra: Sequence[Property]) -> dict[str, Property]:
+def _property_table_with(extra: Sequence[Property]) -> dict[str, Property]:
     table = dict(PROPERTY_TABLE)
     for entry in extra:
-        if isinstance(entry, Misnomer):
+        if isinstance(entry, ForeignProperty):
             continue
         known = table.get(entry.name)
         grown = known is not None and known.extensible and set(known.choices) <= set(entry.choices)
@@ -626,56 +636,56 @@ def _table_with(extra: Sequence[Property]) -> dict[str, Property]:
     return table
 
 
-def _default(entry: Property) -> Setting:
+def _default_setting(entry: Property) -> Setting:
     return Setting(entry.default_value, "default", Rank.DEFAULT)
 
 
-def _checked_setting(entry: Property, written: _Written) -> Setting:
+def _checked_setting(entry: Property, raw: _RawSetting) -> Setting:
     try:
-        value = entry.parse(go_ycsb.meant_text(entry.name, written.text))
+        value = entry.parse(go_ycsb.normalize_disabled_value(entry.name, raw.text))
     except ValueError as error:
-        hidden = entry.secret or is_secret(written.name)
+        hidden = entry.secret or is_secret(raw.name)
         reason = f"its value is not valid ({entry.kind.value})" if hidden else safe_text(str(error))
-        raise PropertyError(written.name, reason, written.where) from None
+        raise PropertyError(raw.name, reason, raw.origin) from None
     if refusal := entry.refusal(value):
         raise NotSupportedError(
-            f"{written.where}: {written.name}={printable(masked(written.name, shown(value)))}: {refusal}"
+            f"{raw.origin}: {raw.name}={printable(masked(raw.name, format_value(value)))}: {refusal}"
         )
-    return Setting(value, written.where, written.rank)
+    return Setting(value, raw.origin, raw.rank)
 
 
-def _ignored_property_warnings(entry: Property, written: _Written) -> list[str]:
+def _ignored_property_warnings(entry: Property, raw: _RawSetting) -> list[str]:
     """Return a warning for an ignored property, unless it is set to its default."""
     try:
-        asks_for_nothing = entry.default is not None and entry.parse(written.text) == entry.default_value
+        asks_for_nothing = entry.default is not None and entry.parse(raw.text) == entry.default_value
     except ValueError:
         asks_for_nothing = False
-    return [] if asks_for_nothing else [no_effect(written.name, entry.ignored, where=written.where)]
+    return [] if asks_for_nothing else [no_effect_warning(raw.name, entry.ignored, where=raw.origin)]
 
 
-def _suspicious_text_warnings(entry: Property, written: _Written) -> list[str]:
+def _suspicious_text_warnings(entry: Property, raw: _RawSetting) -> list[str]:
     if entry.kind is not Kind.TEXT:
         return []
     warnings = []
-    if written.text != written.text.strip():
-        warnings.append(f"{written.where}: {written.name}: the value begins or ends with white space")
-    if " # " in written.text:
+    if raw.text != raw.text.strip():
+        warnings.append(f"{raw.origin}: {raw.name}: the value begins or ends with white space")
+    if " # " in raw.text:
         reason = "the value includes the text after #; put comments on separate lines"
-        warnings.append(f"{written.where}: {written.name}: {reason}")
-    if len(written.text) > 1 and written.text.startswith('"') and written.text.endswith('"'):
-        warnings.append(f"{written.where}: {written.name}: the quotes are part of the value")
+        warnings.append(f"{raw.origin}: {raw.name}: {reason}")
+    if len(raw.text) > 1 and raw.text.startswith('"') and raw.text.endswith('"'):
+        warnings.append(f"{raw.origin}: {raw.name}: the quotes are part of the value")
     return warnings
 
 
-def _text_of(value: object) -> str:
+def _to_property_text(value: object) -> str:
     if isinstance(value, str):
         return value
     if isinstance(value, (list, tuple)):
         return ",".join(str(item) for item in value)
     if isinstance(value, (int, float, AllowedErrors, MeasurementInterval)):
-        return shown(value)
+        return format_value(value)
     return str(value)
 
 
-def _wrong_kind(name: str, value: object, wanted: str) -> TypeError:
+def _wrong_type_error(name: str, value: object, wanted: str) -> TypeError:
     return TypeError(f"the property {name} is {value!r}, not {wanted}")

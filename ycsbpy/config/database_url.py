@@ -12,23 +12,23 @@ from __future__ import annotations
 import re
 from urllib.parse import unquote
 
-from ycsbpy.config.config import IN_URL
+from ycsbpy.config.config import URL_ORIGIN
 from ycsbpy.errors import UsageError
 
 __all__ = ["DatabaseUrl", "is_url", "scheme_of", "without_empty"]
 
-_SCHEME = re.compile(r"([A-Za-z][A-Za-z0-9+.:_-]{0,40})://")
-_PARTS = re.compile(
+_SCHEME_PATTERN = re.compile(r"([A-Za-z][A-Za-z0-9+.:_-]{0,40})://")
+_URL_PATTERN = re.compile(
     r"(?:(?P<user>[^:/?]*)(?::(?P<password>[^/?]*))?@)?(?P<address>[^/?@]*)(?:/(?P<db>[^?@]*))?(?:\?(?P<query>.*))?",
     re.DOTALL,
 )
 _HOST_AND_PORT = re.compile(r"(?:\[(?P<ipv6>[^]]+)\]|(?P<host>[^:,[\]]*))(?::(?P<port>[0-9]*))?")
-_OPTION = re.compile(r"([A-Za-z][\w.-]*)=(.*)", re.DOTALL)
-_ESCAPES = "in a password, write / as %2F, ? as %3F and % as %25"
+_QUERY_OPTION_PATTERN = re.compile(r"([A-Za-z][\w.-]*)=(.*)", re.DOTALL)
+_ESCAPING_HINT = "in a password, write / as %2F, ? as %3F and % as %25"
 
 
 def is_url(text: object) -> bool:
-    return isinstance(text, str) and _SCHEME.match(text) is not None
+    return isinstance(text, str) and _SCHEME_PATTERN.match(text) is not None
 
 
 def scheme_of(url: str) -> str:
@@ -46,10 +46,14 @@ class DatabaseUrl:
     def __init__(self, text: str) -> None:
         self.scheme, rest = scheme_of(text), text.partition("://")[2]
         self.text = f"{self.scheme}://{rest}"
-        self._parts = self._match(_PARTS, rest)
+        self._parts = self._match(_URL_PATTERN, rest)
         self.address: str = self._parts["address"]
         self.db = _decode(self._parts["db"])
-        options = [self._match(_OPTION, written) for written in (self._parts["query"] or "").split("&") if written]
+        options = [
+            self._match(_QUERY_OPTION_PATTERN, written)
+            for written in (self._parts["query"] or "").split("&")
+            if written
+        ]
         self.options = {option[1]: _decode(option[2]) for option in options}
 
     @property
@@ -65,10 +69,10 @@ class DatabaseUrl:
         parts = self._match(_HOST_AND_PORT, address)
         return _decode(parts["ipv6"] or parts["host"]), parts["port"] or ""
 
-    def _match(self, form: re.Pattern[str], text: str) -> re.Match[str]:
-        if (parts := form.fullmatch(text)) is None:
+    def _match(self, pattern: re.Pattern[str], text: str) -> re.Match[str]:
+        if (parts := pattern.fullmatch(text)) is None:
             whole = f"{self.scheme}://USER:PASSWORD@HOST:PORT/DATABASE?NAME=VALUE"
-            raise UsageError(f"{IN_URL}: write {whole}; {_ESCAPES}")
+            raise UsageError(f"{URL_ORIGIN}: write {whole}; {_ESCAPING_HINT}")
         return parts
 
 
@@ -76,4 +80,4 @@ def _decode(text: str | None) -> str:
     try:
         return unquote(text or "", errors="strict")
     except UnicodeDecodeError:
-        raise UsageError(f"{IN_URL}: its escapes are not UTF-8; {_ESCAPES}") from None
+        raise UsageError(f"{URL_ORIGIN}: its escapes are not UTF-8; {_ESCAPING_HINT}") from None

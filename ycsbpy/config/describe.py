@@ -3,36 +3,36 @@
 from __future__ import annotations
 
 from ycsbpy.config.property_class import Property, Tool
-from ycsbpy.config.values import Kind, shown
+from ycsbpy.config.values import Kind, format_value
 
-__all__ = ["kind_text", "known_to", "missing", "tools_text"]
+__all__ = ["describe_allowed_values", "other_tools_list", "other_tools_phrase", "unsupported_values"]
 
-_POWERS: dict[int, str] = {2**30: "2^30", 2**31 - 1: "2^31-1", 2**60: "2^60", 2**64 - 1: "2^64-1"}
+_POWER_OF_TWO_LABELS: dict[int, str] = {2**30: "2^30", 2**31 - 1: "2^31-1", 2**60: "2^60", 2**64 - 1: "2^64-1"}
 
 
-def kind_text(entry: Property, *, code: bool = False) -> str:
+def describe_allowed_values(entry: Property, *, code: bool = False) -> str:
     """Describe a property's allowed values: its choices, or its type and range."""
     if entry.kind is Kind.CHOICE:
         return ", ".join(f"`{choice}`" if code else choice for choice in entry.choices)
     if entry.kind in (Kind.INT, Kind.FLOAT) and entry.minimum is not None and entry.maximum is not None:
-        return f"{entry.kind.value}, {_bound(entry.minimum)} to {_bound(entry.maximum)}"
+        return f"{entry.kind.value}, {_format_bound(entry.minimum)} to {_format_bound(entry.maximum)}"
     return str(entry.kind.value)
 
 
-def _bound(value: float) -> str:
-    return _POWERS.get(int(value)) or shown(value)
+def _format_bound(value: float) -> str:
+    return _POWER_OF_TWO_LABELS.get(int(value)) or format_value(value)
 
 
-def missing(entry: Property) -> list[str]:
+def unsupported_values(entry: Property) -> list[str]:
     """Return the values of a property that this version does not support."""
     return [value for refusal in entry.refused for value in (refusal.values or ("anything but the default",))]
 
 
-def known_to(entry: Property) -> str:
+def other_tools_phrase(entry: Property) -> str:
     """Return a phrase that names the other tools with this property, such as "also in go-ycsb"."""
     return f"also in {' and '.join(tool.value for tool in entry.tools)}" if entry.tools else "only here"
 
 
-def tools_text(entry: Property) -> str:
+def other_tools_list(entry: Property) -> str:
     """Return the other tools that have this property, separated by commas, or "only here"."""
     return ", ".join(tool.value for tool in Tool if tool in entry.tools) or "only here"

@@ -14,19 +14,19 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["expanded", "references"]
+__all__ = ["expand_references", "find_references"]
 
-_REFERENCE = re.compile(r"\$\{([^{}]{1,200})\}")
+_REFERENCE_PATTERN = re.compile(r"\$\{([^{}]{1,200})\}")
 _MAX_REFERENCES = 100
 _MAX_LENGTH = 2**16
 
 
-def references(text: str) -> list[str]:
+def find_references(text: str) -> list[str]:
     """Return the names of all ``${name}`` references in the text."""
-    return _REFERENCE.findall(text)
+    return _REFERENCE_PATTERN.findall(text)
 
 
-def expanded(text: str, values: Mapping[str, str]) -> tuple[str, dict[str, bool]]:
+def expand_references(text: str, values: Mapping[str, str]) -> tuple[str, dict[str, bool]]:
     """Expand the ``${name}`` references in ``text`` from the properties in ``values`` and the environment.
 
     Return the expanded text, and whether each referenced name is set. Names are case-sensitive, so that
@@ -35,13 +35,13 @@ def expanded(text: str, values: Mapping[str, str]) -> tuple[str, dict[str, bool]
     used: dict[str, bool] = {}
     count = 0
 
-    def replaced(text: str, inside: tuple[str, ...]) -> str:
-        return _REFERENCE.sub(lambda match: value_of(match[1], inside), text)
+    def replaced(text: str, ancestors: tuple[str, ...]) -> str:
+        return _REFERENCE_PATTERN.sub(lambda match: value_of(match[1], ancestors), text)
 
-    def value_of(name: str, inside: tuple[str, ...]) -> str:
+    def value_of(name: str, ancestors: tuple[str, ...]) -> str:
         nonlocal count
         count += 1
-        if name in inside:
+        if name in ancestors:
             raise ValueError(f"${{{printable(name)}}} refers to itself")
         value = values.get(name, os.environ.get(name))
         if count > _MAX_REFERENCES or len(value or "") > _MAX_LENGTH:
@@ -49,6 +49,6 @@ def expanded(text: str, values: Mapping[str, str]) -> tuple[str, dict[str, bool]
                 f"a value can use ${{…}} {_MAX_REFERENCES} times, each for up to {_MAX_LENGTH:,} characters"
             )
         used[name] = value is not None
-        return replaced(value or "", (*inside, name))
+        return replaced(value or "", (*ancestors, name))
 
     return replaced(text, ()), used

@@ -11,25 +11,25 @@ if TYPE_CHECKING:
 
 __all__ = [
     "ONLY_IN_GO_YCSB",
-    "OTHER_DATABASES",
-    "PROGRAM",
-    "PROGRAM_VALUES",
-    "WORKLOAD_VALUES",
+    "OTHER_DATABASE_PREFIXES",
+    "PROGRAM_DEFAULTS",
+    "PROGRAM_NAME",
+    "WORKLOAD_OVERRIDES",
     "means_default",
-    "meant_text",
+    "normalize_disabled_value",
 ]
 
-PROGRAM = "go-ycsb"
-PROGRAM_VALUES = {"profile": "go-ycsb", "outputprofile": "go-ycsb", "outputstyle": "plain"}
+PROGRAM_NAME = "go-ycsb"
+PROGRAM_DEFAULTS = {"profile": "go-ycsb", "outputprofile": "go-ycsb", "outputstyle": "plain"}
 """The property defaults that apply when ycsbpy is invoked as ``go-ycsb``."""
 
-WORKLOAD_VALUES = {
+WORKLOAD_OVERRIDES = {
     **{f"workload{letter}": {"requestdistribution": "uniform"} for letter in "abcf"},
     "workloade": {"requestdistribution": "uniform", "maxscanlength": "1"},
 }
 """The values in go-ycsb's workload files that differ from the built-in workloads of the same name."""
 
-OTHER_DATABASES = frozenset({
+OTHER_DATABASE_PREFIXES = frozenset({
     "aerospike", "badger", "bolt", "cassandra", "dynamodb", "es", "etcd", "fdb", "meta_servers", "minio", "mongodb",
     "mysql", "pg", "redis", "rocksdb", "s3", "spanner", "sqlite", "tidb",
 })  # fmt: skip
@@ -41,7 +41,7 @@ ONLY_IN_GO_YCSB = frozenset({
 })  # fmt: skip
 """The databases that go-ycsb supports, and for which ycsbpy needs a plugin."""
 
-_OFF_AT_ZERO = {
+_DISABLED_VALUES = {
     "target": "0",
     "warmuptime": "0",
     "maxexecutiontime": "0",
@@ -64,8 +64,8 @@ def means_default(entry: Property, text: str) -> bool:
     return bool(entry.tools) and not text.strip() and not is_name
 
 
-def meant_text(name: str, text: str) -> str:
+def normalize_disabled_value(name: str, text: str) -> str:
     """Convert a zero or negative number, which means "off" in go-ycsb, to ycsbpy's value. Other text is unchanged."""
     number = text.strip()
     is_off = number == "0" or (number.startswith("-") and number[1:].isdecimal())
-    return _OFF_AT_ZERO.get(name, text) if is_off else text
+    return _DISABLED_VALUES.get(name, text) if is_off else text

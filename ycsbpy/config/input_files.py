@@ -32,21 +32,25 @@ MAX_NESTING = 32
 
 _MAX_DIGITS = 40
 _READ_CHUNK_SIZE = 2**16
-_ZSTD = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
-_COMPRESSIONS = {
+_ZSTD_MODULE = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
+_DECOMPRESSOR_BY_MAGIC = {
     b"\x1f\x8b": "gzip",
-    b"\x28\xb5\x2f\xfd": _ZSTD,
-    b"\x50\x2a\x4d\x18": _ZSTD,  # the skippable frame that pzstd writes first
+    b"\x28\xb5\x2f\xfd": _ZSTD_MODULE,
+    b"\x50\x2a\x4d\x18": _ZSTD_MODULE,  # the skippable frame that pzstd writes first
     b"\xfd7zXZ\0": "lzma",
     b"BZh": "bz2",
 }
-_ENCODINGS = {
+_ENCODING_BY_BOM = {
     codecs.BOM_UTF32_LE: "utf-32",
     codecs.BOM_UTF32_BE: "utf-32",
     codecs.BOM_UTF16_LE: "utf-16",
     codecs.BOM_UTF16_BE: "utf-16",
 }
-_OUR_OTHER_OUTPUTS = {"<!doctype html>": "a web page", "*****": "the printed result", "\n✓ ": "the printed result"}
+_NON_JSON_OUTPUT_PREFIXES = {
+    "<!doctype html>": "a web page",
+    "*****": "the printed result",
+    "\n✓ ": "the printed result",
+}
 """Prefixes that identify ycsbpy's non-JSON outputs, which users may pass instead of a JSON report."""
 _BOM = "\ufeff"
 
@@ -56,12 +60,12 @@ def file_name(path: str | PathLike[str]) -> str:
     return "standard input" if str(path) == "-" else printable(str(path))
 
 
-def read_text(path: str | PathLike[str], limit: int, shown: str = "") -> str:
-    """Read a whole file of at most ``limit`` characters. ``shown`` is its name in messages. Raises ``UsageError``."""
-    shown = shown or file_name(path)
-    too_large = UsageError(f"{shown}: is too large; the limit is {limit / MIB:,g} MiB")
+def read_text(path: str | PathLike[str], limit: int, display_name: str = "") -> str:
+    """Read a whole file of at most ``limit`` characters. ``display_name`` is its name in messages. Raises ``UsageError``."""
+    display_name = display_name or file_name(path)
+    too_large = UsageError(f"{display_name}: is too large; the limit is {limit / MIB:,g} MiB")
     blocks, size = [], 0
-    with _opened(path, shown) as file:
+    with _open_text(path, display_name) as file:
         if str(path) != "-" and Path(path).stat().st_size > limit:
             raise too_large
         while block := file.read(_READ_CHUNK_SIZE):
@@ -69,7 +73,7 @@ def read_text(path: str | PathLike[str], limit: int, shown: str = "") -> str:
             if size > limit:
                 raise too_large
             if "\0" in block:
-                raise UsageError(f"{shown}: is not a text file")
+                raise UsageError(f"{display_name}: is not a text file")
             blocks.append(block)
     return "".join(blocks).removeprefix(_BOM)
 
@@ -79,12 +83,14 @@ def numbered_lines(path: str | PathLike[str], max_length: int) -> Generator[tupl
 
     Only one line is held in memory. Raises ``UsageError`` if reading fails or a line exceeds ``max_length`` characters.
     """
-    shown, number = file_name(path), 0
-    with _opened(path, shown) as file:
+    display_name, number = file_name(path), 0
+    with _open_text(path, display_name) as file:
         while line := file.readline(max_length + 1):
             number += 1
             if len(line) > max_length and line[-1] != "\n":
-                raise UsageError(f"{shown}:{number}: the line is too long; the limit is {max_length / MIB:,g} MiB")
+                raise UsageError(
+                    f"{display_name}:{number}: the line is too long; the limit is {max_length / MIB:,g} MiB"
+                )
             line = line.removeprefix(_BOM)  # concatenated files have several
             if line and not line.isspace():
                 yield number, line
@@ -93,7 +99,7 @@ def numbered_lines(path: str | PathLike[str], max_length: int) -> Generator[tupl
 def read_json(path: str | PathLike[str], limit: int) -> Any:
     """Read a file of at most ``limit`` characters with ``parse_json``. Raises ``UsageError``."""
     text = read_text(path, limit)
-    if form := next((form for beginning, form in _OUR_OTHER_OUTPUTS.items() if text.startswith(beginning)), ""):
+    if form := next((form for beginning, form in _NON_JSON_OUTPUT_PREFIXES.items() if text.startswith(beginning)), ""):
         raise UsageError(f"{file_name(path)}: is {form}; give the JSON report of the run, which --json writes")
     try:
         return parse_json(text)
@@ -124,22 +130,24 @@ def _is_too_deep(value: object) -> bool:
     return bool(level)
 
 
-def _finite(text: str) -> float:
+def _parse_finite_float(text: str) -> float:
     if not math.isfinite(number := float(text)):
         raise ValueError(f"{printable(text, 20)} is not a finite number")
     return number
 
 
-def _whole(text: str) -> int:
+def _parse_bounded_int(text: str) -> int:
     if len(text) > _MAX_DIGITS:
         raise ValueError(f"the number {printable(text, 20)} is too long; the limit is {_MAX_DIGITS} digits")
     return int(text)
 
 
-_DECODER = json.JSONDecoder(parse_float=_finite, parse_constant=_finite, parse_int=_whole)
+_DECODER = json.JSONDecoder(
+    parse_float=_parse_finite_float, parse_constant=_parse_finite_float, parse_int=_parse_bounded_int
+)
 
 
-class _Source(io.RawIOBase):
+class _SniffingReader(io.RawIOBase):
     """A stream wrapper that detects the format from the leading magic bytes, without consuming them.
 
     It needs no seeking, so it works for pipes. Closing the wrapper leaves the stream open.
@@ -147,17 +155,17 @@ class _Source(io.RawIOBase):
 
     def __init__(self, stream: Any, magics: dict[bytes, str]) -> None:
         self._stream = stream
-        self._first = b""
-        while any(magic.startswith(self._first) for magic in magics) and (more := self._read(_READ_CHUNK_SIZE)):
-            self._first += more
-        self.content = next((name for magic, name in magics.items() if self._first.startswith(magic)), "")
+        self._peeked = b""
+        while any(magic.startswith(self._peeked) for magic in magics) and (more := self._read(_READ_CHUNK_SIZE)):
+            self._peeked += more
+        self.detected_format = next((name for magic, name in magics.items() if self._peeked.startswith(magic)), "")
 
     def readable(self) -> bool:
         return True
 
     def readinto(self, buffer: Any) -> int:
-        data = self._first or self._read(len(buffer))
-        data, self._first = data[: len(buffer)], data[len(buffer) :]
+        data = self._peeked or self._read(len(buffer))
+        data, self._peeked = data[: len(buffer)], data[len(buffer) :]
         buffer[: len(data)] = data
         return len(data)
 
@@ -171,19 +179,19 @@ class _Source(io.RawIOBase):
 
 
 @contextmanager
-def _opened(path: str | PathLike[str], shown: str) -> Iterator[IO[str]]:
+def _open_text(path: str | PathLike[str], display_name: str) -> Iterator[IO[str]]:
     try:
         with ExitStack() as stack:
             raw = sys.stdin.buffer if str(path) == "-" else stack.enter_context(Path(path).open("rb"))
-            source = _Source(raw, _COMPRESSIONS)
+            source = _SniffingReader(raw, _DECOMPRESSOR_BY_MAGIC)
             data = io.BufferedReader(source, _READ_CHUNK_SIZE)
-            if source.content:
-                data = stack.enter_context(import_module(source.content).open(data))
-            source = _Source(data, _ENCODINGS)
+            if source.detected_format:
+                data = stack.enter_context(import_module(source.detected_format).open(data))
+            source = _SniffingReader(data, _ENCODING_BY_BOM)
             yield io.TextIOWrapper(
-                io.BufferedReader(source, _READ_CHUNK_SIZE), source.content or "utf-8", "surrogateescape"
+                io.BufferedReader(source, _READ_CHUNK_SIZE), source.detected_format or "utf-8", "surrogateescape"
             )
     except UnicodeError:
-        raise UsageError(f"{shown}: is not a text file") from None
+        raise UsageError(f"{display_name}: is not a text file") from None
     except (OSError, ValueError, ImportError) as error:  # also a NUL in the name, or a Python without lzma
-        raise UsageError(f"{shown}: cannot be read: {getattr(error, 'strerror', None) or error}") from error
+        raise UsageError(f"{display_name}: cannot be read: {getattr(error, 'strerror', None) or error}") from error

@@ -11,12 +11,12 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["choice_field", "json_object", "typed_field", "unexpected"]
+__all__ = ["choice_field", "field_error", "parse_json_object", "typed_field"]
 
-_Meaning = TypeVar("_Meaning")
+_ChoiceT = TypeVar("_ChoiceT")
 
 
-def json_object(line: str) -> dict[str, Any]:
+def parse_json_object(line: str) -> dict[str, Any]:
     """Parse a line as a JSON object, and convert its keys to lower case."""
     try:
         value = parse_json(line)
@@ -31,19 +31,19 @@ def typed_field(members: Mapping[str, Any], name: str, types: tuple[type, ...], 
     """Return a JSON field, or raise ``ValueError`` if its type is not in ``types``."""
     value = members.get(name)
     if type(value) not in types:
-        raise unexpected(members, name, expected)
+        raise field_error(members, name, expected)
     return value
 
 
-def choice_field(members: Mapping[str, Any], name: str, meanings: Mapping[str, _Meaning]) -> _Meaning:
-    """Look up a JSON field's string value in ``meanings``, ignoring case. Raises ``ValueError`` if it is not there."""
+def choice_field(members: Mapping[str, Any], name: str, choices: Mapping[str, _ChoiceT]) -> _ChoiceT:
+    """Look up a JSON field's string value in ``choices``, ignoring case. Raises ``ValueError`` if it is not there."""
     try:
-        return meanings[members[name].lower()]
+        return choices[members[name].lower()]
     except (KeyError, AttributeError):
-        raise unexpected(members, name, f"one of {', '.join(meanings)}") from None
+        raise field_error(members, name, f"one of {', '.join(choices)}") from None
 
 
-def unexpected(members: Mapping[str, Any], name: str, expected: str) -> ValueError:
+def field_error(members: Mapping[str, Any], name: str, expected: str) -> ValueError:
     """Create the error for a missing or invalid JSON field."""
     found = printable(json.dumps(members[name], ensure_ascii=False), 40) if name in members else "missing"
     return ValueError(f'"{name}" is {found}; expected {expected}')

@@ -22,8 +22,8 @@ if TYPE_CHECKING:
 __all__ = ["LengthHistogram", "read_length_histogram"]
 
 _MAX_BUCKETS = 1_000_000
-_MAX_SIZE = 16 * MIB
-_CELL = re.compile(r'[^\s,;"]+')
+_MAX_FILE_SIZE = 16 * MIB
+_CELL_PATTERN = re.compile(r'[^\s,;"]+')
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,57 +41,57 @@ class LengthHistogram:
 
 def read_length_histogram(path: Path) -> LengthHistogram:
     """Read a histogram file. Raises ``UsageError`` if it is missing or malformed."""
-    lines = read_text(path, _MAX_SIZE).split("\n")
-    numbers = [number for number, line in enumerate(lines, start=1) if _CELL.search(line) and line[0] != "#"]
+    lines = read_text(path, _MAX_FILE_SIZE).split("\n")
+    numbers = [number for number, line in enumerate(lines, start=1) if _CELL_PATTERN.search(line) and line[0] != "#"]
     if not numbers:
         raise UsageError(f"{path}: is empty; the first line has to be BlockSize, a tab and a number of bytes")
     if len(numbers) - 1 > _MAX_BUCKETS:
         raise UsageError(f"{path}: has too many buckets; the limit is {_MAX_BUCKETS:,}")
     number, counts = numbers[0], dict[int, int]()
     try:
-        block_size = _block_size(lines[number - 1])
+        block_size = _parse_block_size(lines[number - 1])
         for number in numbers[1:][-1:]:  # fail fast: most files end with their largest bucket
-            _bucket(lines[number - 1], block_size, {})
+            _parse_bucket(lines[number - 1], block_size, {})
         for number in numbers[1:]:
-            bucket, count = _bucket(lines[number - 1], block_size, counts)
+            bucket, count = _parse_bucket(lines[number - 1], block_size, counts)
             counts[bucket] = count
     except ValueError as error:
         raise UsageError(f"{path}:{number}: {error}") from None
-    return _checked(path, block_size, counts)
+    return _build_histogram(path, block_size, counts)
 
 
-def _block_size(line: str) -> int:
-    title, *size = _CELL.findall(line)
+def _parse_block_size(line: str) -> int:
+    title, *size = _CELL_PATTERN.findall(line)
     if title.lower() != "blocksize":
         raise ValueError("the first line has to be BlockSize, a tab and a number of bytes")
-    return _whole(" ".join(size), "the block size", minimum=1, maximum=MAX_LENGTH)
+    return _parse_int(" ".join(size), "the block size", minimum=1, maximum=MAX_LENGTH)
 
 
-def _bucket(line: str, block_size: int, counts: dict[int, int]) -> tuple[int, int]:
-    columns = _CELL.findall(line)
+def _parse_bucket(line: str, block_size: int, counts: dict[int, int]) -> tuple[int, int]:
+    columns = _CELL_PATTERN.findall(line)
     if len(columns) != 2:
         raise ValueError("write a bucket, a tab and a count")
-    bucket = _whole(columns[0], "the bucket", minimum=0, maximum=_MAX_BUCKETS - 1)
+    bucket = _parse_int(columns[0], "the bucket", minimum=0, maximum=_MAX_BUCKETS - 1)
     if bucket in counts:
         raise ValueError(f"bucket {bucket} occurs twice")
-    count = _whole(columns[1], "the count", minimum=0, maximum=MAX_COUNT)
+    count = _parse_int(columns[1], "the count", minimum=0, maximum=MAX_COUNT)
     if count and (length := (bucket + 1) * block_size) > MAX_LENGTH:
         raise ValueError(f"its values have {length} bytes; the maximum is {MAX_LENGTH}")
     return bucket, count
 
 
-def _whole(text: str, what: str, *, minimum: int, maximum: int) -> int:
+def _parse_int(text: str, label: str, *, minimum: int, maximum: int) -> int:
     if text.isascii() and text.isdigit() and len(text) < 20 and minimum <= (number := int(text)) <= maximum:
         return number  # fast path, for files with a million lines
     try:
         value = parse_value(Kind.INT, text, Bounds(minimum=minimum, maximum=maximum))
     except ValueError as error:
-        raise ValueError(f"{what} {error}") from None
+        raise ValueError(f"{label} {error}") from None
     assert isinstance(value, int)
     return value
 
 
-def _checked(path: Path, block_size: int, counts: dict[int, int]) -> LengthHistogram:
+def _build_histogram(path: Path, block_size: int, counts: dict[int, int]) -> LengthHistogram:
     if not 0 < sum(counts.values()) <= MAX_COUNT:
         raise UsageError(f"{path}: its counts sum to {sum(counts.values())}; write 1 to {MAX_COUNT}")
     last = max(bucket for bucket, count in counts.items() if count)

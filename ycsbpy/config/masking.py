@@ -31,84 +31,89 @@ if TYPE_CHECKING:
 __all__ = [
     "MASK",
     "is_secret",
+    "legacy_masked",
+    "mask_unless_property_name",
     "masked",
     "masked_arguments",
-    "masked_broadly",
-    "masked_unless_name",
-    "remember",
+    "register_secrets",
+    "replace_control_chars",
     "resembles_secret",
     "safe_data",
     "safe_text",
-    "trace_of",
-    "without_controls",
+    "secret_fingerprint",
 ]
 
 MASK = "***"
-_SECRET = re.compile(
+_SECRET_NAME_PATTERN = re.compile(
     r"passw|passphrase|pwd|secret|token|credential|authorization|(^|[._-])(pass|auth|sig|signature)$"
     r"|(api|access|account|primary|private)[._-]?key|\.(pw|requirepass|masterauth)$",
     re.IGNORECASE,
 )
-_ABOUT_SECRET = re.compile(
+_NON_SECRET_NAME_PATTERN = re.compile(
     r"([._-](file|path|dir|type|kind|mode|method)|distribution)$|^(.*[._-])?(tokeni[sz]er?|secretary|require_auth)$",
     re.IGNORECASE,
 )
-_AMOUNT = re.compile(
+_QUANTITY_NAME_PATTERN = re.compile(
     r"token[._-]?[a-z]|(password|secret|credential|key)s|(^|[._-])(per|max|min|num|n)[._-]"
     r"|((?<!ac)count|length|len|size|bytes|bits|rate|ttl|timeout|rounds|retries|share|fraction|proportion)$",
     re.IGNORECASE,
 )
 """Matches names such as ``max_tokens``, whose numeric values are quantities rather than secrets."""
-_NUMBERS = re.compile(r"(?>[+-]?[0-9][0-9._]*+(?:e[+-]?[0-9]+)?(?:[kmg%]|ms|s|h)?[,;:)]*+ ?)++", re.IGNORECASE)
-_SWITCH = re.compile(r"(?:true|false|none)[,;:.)]*", re.IGNORECASE)
+_NUMERIC_VALUE_PATTERN = re.compile(
+    r"(?>[+-]?[0-9][0-9._]*+(?:e[+-]?[0-9]+)?(?:[kmg%]|ms|s|h)?[,;:)]*+ ?)++", re.IGNORECASE
+)
+_BOOLEAN_VALUE_PATTERN = re.compile(r"(?:true|false|none)[,;:.)]*", re.IGNORECASE)
 _ADDRESS_NAME = re.compile(
     r"ur[il]|dsn|addr|host|endpoint|conn|server|proxy|instances|(^|[._-])(pd|db)$", re.IGNORECASE
 )
 _LABEL_NAME = re.compile(r"(label|image|tag|version|build|branch|commit|title|note|comment)s?$", re.IGNORECASE)
 _ACCOUNT_NAME = re.compile(r"\.(user|username|db|authdb|database|host)$|^database$", re.IGNORECASE)
 _SCHEME_OR_DSN = re.compile(r"^\s*[\w+:.-]++://|@(?:tcp|unix)\(")
-_AFTER_SCHEME = re.compile(r"://\S*\Z")
-_SERVER = re.compile(r"@(?!sha\d+:)(?:[\w.-]*+(?::[0-9]|/|\()|\[|(?:[0-9]+\.){3}[0-9])")
+_ENDS_INSIDE_URL_PATTERN = re.compile(r"://\S*\Z")
+_AT_HOST_PATTERN = re.compile(r"@(?!sha\d+:)(?:[\w.-]*+(?::[0-9]|/|\()|\[|(?:[0-9]+\.){3}[0-9])")
 """Matches an ``@host`` part that proves the preceding ``user:password`` to be credentials."""
-_TAG_OR_TIME = re.compile(
+_IMAGE_TAG_OR_TIME_PATTERN = re.compile(
     r"[^@]*@sha\d+:|(?:[0-9]+/[^@:]*:)?(?:v?[0-9]+\.[0-9][\w.+-]*|latest|nightly)@|[0-5][0-9](?::[0-5][0-9])?@"
 )
 _PORT_AND_PATH = re.compile(r"[0-9]{2,5}/(?:[^@]*/|[^@]*[?&]\w+=[^@&]*)?")
-_NAME = re.compile(r"""(?<![\w.-])(?P<name>[\w.-]++)(?: ?= ?|["']: ?(?=["']))""")
-_QUOTED = r"""'((?>\\.|''|[^'\\])++)'|"((?>\\.|""|[^"\\])++)"|\{((?>\}\}|[^}])++)\}"""
+_ASSIGNED_NAME_PATTERN = re.compile(r"""(?<![\w.-])(?P<name>[\w.-]++)(?: ?= ?|["']: ?(?=["']))""")
+_QUOTED_VALUE_PATTERN = r"""'((?>\\.|''|[^'\\])++)'|"((?>\\.|""|[^"\\])++)"|\{((?>\}\}|[^}])++)\}"""
 _VALUE_IN_QUERY = re.compile(r"([^&\s]+)")
-_VALUE_IN_LIST = re.compile(rf"{_QUOTED}|([^;\n]+)")
-_SPACE_DELIMITED_VALUE = re.compile(rf"{_QUOTED}|((?:\\ |\S)+)")
-_BEARER = re.compile(r"\b(?:Bearer|Authorization: Basic) ([\w.~+/=-]{8,})")
-_MECHANISM = re.compile(r"authMechanismProperties=([^&;\s]+)", re.IGNORECASE)
+_SEMICOLON_DELIMITED_VALUE = re.compile(rf"{_QUOTED_VALUE_PATTERN}|([^;\n]+)")
+_SPACE_DELIMITED_VALUE = re.compile(rf"{_QUOTED_VALUE_PATTERN}|((?:\\ |\S)+)")
+_AUTH_TOKEN_PATTERN = re.compile(r"\b(?:Bearer|Authorization: Basic) ([\w.~+/=-]{8,})")
+_AUTH_MECHANISM_PATTERN = re.compile(r"authMechanismProperties=([^&;\s]+)", re.IGNORECASE)
 _MECHANISM_PROPERTY = re.compile(r"(\w+)(?::|%3A)([^,]+)", re.IGNORECASE)
-_PART_OF_VALUE, _PART_OF_TEXT = re.compile(r"(?:://)?((?>(?!://).)++)"), re.compile(r"(?:://)?((?>(?!://)\S)++)")
-_NAME_OF_SECRET = re.compile(r"[a-z]+(?:[._][a-z]+)+")
+_ADDRESS_IN_VALUE_PATTERN, _ADDRESS_IN_TEXT_PATTERN = (
+    re.compile(r"(?:://)?((?>(?!://).)++)"),
+    re.compile(r"(?:://)?((?>(?!://)\S)++)"),
+)
+_DOTTED_NAME_PATTERN = re.compile(r"[a-z]+(?:[._][a-z]+)+")
 _PROPERTY_FLAG = re.compile(r"--prop=|-[a-oq-z]*p=?|")
-_CONTROLS = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
+_CONTROL_CHARS_PATTERN = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
 _MIN_SECRET_LENGTH = 4
 """The minimum length for masking a secret wherever it occurs.
 
 Shorter secrets would match unrelated text, so they are masked only by property name or position in an address.
 """
-_UNMISTAKABLE = 7
+_MIN_SUBSTRING_SECRET_LENGTH = 7
 """The minimum length for masking a secret even inside a longer word."""
 
-_known: set[str] = set()
-_harmless: set[str] = set()
+_known_secrets: set[str] = set()
+_known_non_secrets: set[str] = set()
 """Substrings of labels and keys that only resemble ``:password@``, and may appear unmasked in messages."""
 
 
 def is_secret(name: str, text: str = "") -> bool:
     """Return whether a property or flag appears to be a secret, judging by its name and, if given, its value."""
-    if not _is_name_of_secret(name) or _SWITCH.fullmatch(text.strip()):
+    if not _is_name_of_secret(name) or _BOOLEAN_VALUE_PATTERN.fullmatch(text.strip()):
         return False
-    return not (_AMOUNT.search(name) and _NUMBERS.fullmatch(text.strip()))
+    return not (_QUANTITY_NAME_PATTERN.search(name) and _NUMERIC_VALUE_PATTERN.fullmatch(text.strip()))
 
 
 @lru_cache(maxsize=1024)
 def _is_name_of_secret(name: str) -> bool:
-    return bool(_SECRET.search(name)) and not _ABOUT_SECRET.search(name)
+    return bool(_SECRET_NAME_PATTERN.search(name)) and not _NON_SECRET_NAME_PATTERN.search(name)
 
 
 def resembles_secret(name: str) -> bool:
@@ -119,7 +124,7 @@ def resembles_secret(name: str) -> bool:
     return is_secret(name) or bool(difflib.get_close_matches(last_word, ("password", "secret", "token"), cutoff=0.7))
 
 
-def masked_unless_name(text: str) -> str:
+def mask_unless_property_name(text: str) -> str:
     """Mask a ``-p`` argument that is not ``name=value``, except for a recognisable property name.
 
     The argument may be a password, because the MySQL client takes its password with ``-p``.
@@ -127,19 +132,23 @@ def masked_unless_name(text: str) -> str:
     name, *rest = re.split(r"([\s:=])", text, maxsplit=1)
     if not text or (name.lower() in PROPERTY_TABLE and not resembles_secret(name)):
         return text
-    if not _NAME_OF_SECRET.fullmatch(name) or not resembles_secret(name):
+    if not _DOTTED_NAME_PATTERN.fullmatch(name) or not resembles_secret(name):
         return MASK
     return name + rest[0] + MASK if rest else name
 
 
-def remember(name: str, text: str, *, secret: bool = False) -> None:
+def register_secrets(name: str, text: str, *, secret: bool = False) -> None:
     """Register the secrets in a property's value, so that later output masks them.
 
     With ``secret``, the whole value is a secret regardless of the property's name.
     """
     spans = set(_secret_spans(text, name))
     if _is_label(name) and not secret:
-        _harmless.update(text[begin:end] for begin, end in _passwords(text, _PART_OF_TEXT) if (begin, end) not in spans)
+        _known_non_secrets.update(
+            text[begin:end]
+            for begin, end in _password_spans(text, _ADDRESS_IN_TEXT_PATTERN)
+            if (begin, end) not in spans
+        )
     found = [text[begin:end] for begin, end in spans]
     found += [piece for one in found for piece in re.split("[/?#@:&=,]", one)]  # URL parsers quote these pieces
     for value in (*found, text.strip()) if secret or is_secret(name, text) else found:
@@ -147,7 +156,7 @@ def remember(name: str, text: str, *, secret: bool = False) -> None:
             raw = value.encode(errors="replace")
             escaped = (repr(value)[1:-1], repr(raw)[2:-1], json.dumps(value)[1:-1])
             forms = (value, unquote(value), quote(raw, safe=""), quote_plus(raw), *escaped)
-            _known.update(form for form in forms if len(form) >= _MIN_SECRET_LENGTH)
+            _known_secrets.update(form for form in forms if len(form) >= _MIN_SECRET_LENGTH)
 
 
 def masked(name: str, text: str) -> str:
@@ -157,24 +166,32 @@ def masked(name: str, text: str) -> str:
     if is_secret(name, text):
         return MASK
     # The password "ycsb" must not hide profile=ycsb or mysql.user=ycsb, which would even give it away.
-    is_setting = (name in PROPERTY_TABLE and name != "label") or _ACCOUNT_NAME.search(name) or _NUMBERS.fullmatch(text)
-    return _mask_detected_secrets(text if is_setting else _without_known(text), name)
+    is_setting = (
+        (name in PROPERTY_TABLE and name != "label")
+        or _ACCOUNT_NAME.search(name)
+        or _NUMERIC_VALUE_PATTERN.fullmatch(text)
+    )
+    return _mask_detected_secrets(text if is_setting else _mask_known_secrets(text), name)
 
 
-def masked_broadly(name: str, text: str) -> str:
+def legacy_masked(name: str, text: str) -> str:
     """Mask a value by the broader rule of earlier releases.
 
     The rule must not change, because values that those releases stored must still be recognised.
     """
-    if _SECRET.search(name):
+    if _SECRET_NAME_PATTERN.search(name):
         return MASK if text else ""
-    return _without(
-        text, [*_named_secret_spans(text, lambda one, _: _SECRET.search(one)), *_passwords(text, _PART_OF_VALUE)]
+    return _mask_spans(
+        text,
+        [
+            *_named_secret_spans(text, lambda one, _: _SECRET_NAME_PATTERN.search(one)),
+            *_password_spans(text, _ADDRESS_IN_VALUE_PATTERN),
+        ],
     )
 
 
 @lru_cache(maxsize=1024)
-def trace_of(secret: str) -> str:
+def secret_fingerprint(secret: str) -> str:
     """Return a short fingerprint of a secret, so that a later command can detect a changed value.
 
     The fingerprint is stored, so it is deliberately slow to compute and too short to confirm a guess.
@@ -184,7 +201,7 @@ def trace_of(secret: str) -> str:
 
 def safe_text(text: str) -> str:
     """Mask secrets and replace terminal control characters in text from a driver, a server or a file."""
-    return without_controls(_mask_detected_secrets(_without_known(text)))
+    return replace_control_chars(_mask_detected_secrets(_mask_known_secrets(text)))
 
 
 def safe_data(text: str) -> str:
@@ -192,12 +209,12 @@ def safe_data(text: str) -> str:
 
     Unlike ``safe_text``, this does not mistake a key such as ``user:ann@example.com`` for credentials.
     """
-    return without_controls(_without_known(text))
+    return replace_control_chars(_mask_known_secrets(text))
 
 
-def without_controls(text: str) -> str:
+def replace_control_chars(text: str) -> str:
     """Replace control characters, except newlines and tabs."""
-    return _CONTROLS.sub("\N{REPLACEMENT CHARACTER}", text)
+    return _CONTROL_CHARS_PATTERN.sub("\N{REPLACEMENT CHARACTER}", text)
 
 
 def masked_arguments(arguments: Sequence[str], secret: Collection[str] = ()) -> list[str]:
@@ -219,21 +236,25 @@ def masked_arguments(arguments: Sequence[str], secret: Collection[str] = ()) -> 
     return shown
 
 
-def _without_known(text: str) -> str:
+def _mask_known_secrets(text: str) -> str:
     if "…" in text:
-        text = _without_beginnings(text)
-    for secret in sorted((secret for secret in tuple(_known) if secret in text), key=len, reverse=True):
+        text = _mask_truncated_secrets(text)
+    for secret in sorted((secret for secret in tuple(_known_secrets) if secret in text), key=len, reverse=True):
         pattern = re.escape(secret)
-        text = re.sub(pattern if len(secret) >= _UNMISTAKABLE else rf"(?<![^\W_]){pattern}(?![^\W_])", MASK, text)
+        text = re.sub(
+            pattern if len(secret) >= _MIN_SUBSTRING_SECRET_LENGTH else rf"(?<![^\W_]){pattern}(?![^\W_])", MASK, text
+        )
     return text
 
 
-def _without_beginnings(text: str) -> str:
+def _mask_truncated_secrets(text: str) -> str:
     """Mask the leading part of a secret that remains before the ellipsis of a truncated text."""
     *parts, last = re.split(r"""(['"]?…)""", text)
     for index in range(0, len(parts), 2):
         part = parts[index]
-        sizes = (n for one in tuple(_known) for n in range(_MIN_SECRET_LENGTH, len(one)) if part.endswith(one[:n]))
+        sizes = (
+            n for one in tuple(_known_secrets) for n in range(_MIN_SECRET_LENGTH, len(one)) if part.endswith(one[:n])
+        )
         if size := max(sizes, default=0):
             parts[index] = part[:-size] + MASK
     return "".join([*parts, last])
@@ -242,10 +263,10 @@ def _without_beginnings(text: str) -> str:
 def _mask_detected_secrets(text: str, name: str = "") -> str:
     if "=" not in text and ":" not in text and "Bearer" not in text:  # ``_secret_spans`` would find nothing
         return text
-    return _without(text, _secret_spans(text, name))
+    return _mask_spans(text, _secret_spans(text, name))
 
 
-def _without(text: str, spans: Iterable[tuple[int, int]]) -> str:
+def _mask_spans(text: str, spans: Iterable[tuple[int, int]]) -> str:
     kept, position = [], 0
     for begin, end in sorted(spans):
         if begin >= position:
@@ -260,17 +281,21 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
     ``name`` is the property's name, or empty if the text is not a property value.
     """
     yield from _named_secret_spans(text, is_secret)
-    yield from (token.span(1) for token in _BEARER.finditer(text))
-    for option in _MECHANISM.finditer(text):  # MongoDB's AWS_SESSION_TOKEN:S
+    yield from (token.span(1) for token in _AUTH_TOKEN_PATTERN.finditer(text))
+    for option in _AUTH_MECHANISM_PATTERN.finditer(text):  # MongoDB's AWS_SESSION_TOKEN:S
         yield from (one.span(2) for one in _MECHANISM_PROPERTY.finditer(text, *option.span(1)) if is_secret(one[1]))
     is_address = bool(name) and not _is_label(name) and bool(_ADDRESS_NAME.search(name) or _SCHEME_OR_DSN.search(text))
-    for begin, end in _passwords(text, _PART_OF_VALUE if is_address else _PART_OF_TEXT):
-        if _AFTER_SCHEME.search(text, max(0, begin - 300), begin) or _SERVER.match(text, end):
+    for begin, end in _password_spans(text, _ADDRESS_IN_VALUE_PATTERN if is_address else _ADDRESS_IN_TEXT_PATTERN):
+        if _ENDS_INSIDE_URL_PATTERN.search(text, max(0, begin - 300), begin) or _AT_HOST_PATTERN.match(text, end):
             is_password = not _PORT_AND_PATH.fullmatch(text, begin, end)
         elif is_address:
             is_password = True
         else:
-            is_password = not (_is_label(name) or text[begin:end] in _harmless or _TAG_OR_TIME.match(text, begin))
+            is_password = not (
+                _is_label(name)
+                or text[begin:end] in _known_non_secrets
+                or _IMAGE_TAG_OR_TIME_PATTERN.match(text, begin)
+            )
         if is_password:
             yield begin, end
 
@@ -282,10 +307,12 @@ def _is_label(name: str) -> bool:
 
 def _named_secret_spans(text: str, is_hidden: Callable[[str, str], object]) -> Iterator[tuple[int, int]]:
     end = 0
-    for name in _NAME.finditer(text):
+    for name in _ASSIGNED_NAME_PATTERN.finditer(text):
         if name.start() >= end and is_hidden(name["name"], ""):
             before = text[max(0, name.start() - 2) : name.start()].rstrip()[-1:]
-            form = {"?": _VALUE_IN_QUERY, "&": _VALUE_IN_QUERY, ";": _VALUE_IN_LIST}.get(before, _SPACE_DELIMITED_VALUE)
+            form = {"?": _VALUE_IN_QUERY, "&": _VALUE_IN_QUERY, ";": _SEMICOLON_DELIMITED_VALUE}.get(
+                before, _SPACE_DELIMITED_VALUE
+            )
             value = form.match(text, name.end())
             if value and is_hidden(name["name"], value[value.lastindex or 0]):
                 begin, end = value.span(value.lastindex or 0)
@@ -294,7 +321,7 @@ def _named_secret_spans(text: str, is_hidden: Callable[[str, str], object]) -> I
                     yield begin, first
 
 
-def _passwords(text: str, parts: re.Pattern[str]) -> Iterator[tuple[int, int]]:
+def _password_spans(text: str, parts: re.Pattern[str]) -> Iterator[tuple[int, int]]:
     """Yield the (start, end) offsets of each password in ``:password@``. ``parts`` matches the candidate addresses."""
     for part in parts.finditer(text) if "@" in text else ():
         colon, at = text.find(":", *part.span(1)), text.rfind("@", *part.span(1))

@@ -7,17 +7,21 @@ from ycsbpy.config.values import Kind
 
 __all__ = ["MEASUREMENT_PROPERTIES"]
 
-_GO, _JAVA, _BOTH = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
-_MEASURE = Section.MEASUREMENT
+_GO_YCSB_ONLY, _JAVA_YCSB_ONLY, _GO_AND_JAVA_YCSB = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
+_MEASUREMENT_SECTION = Section.MEASUREMENT
 _EXPORTERS = {"text": "Text", "json": "JSON", "jsonarray": "JSONArray"}
 
 
-def _switch(name: str, default: str, meaning: str, tools: tuple[Tool, ...]) -> Property:
-    return Property(name, Kind.BOOL, default, meaning, _MEASURE, tools, affects_result=False)
+def _bool_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...]) -> Property:
+    return Property(name, Kind.BOOL, default, meaning, _MEASUREMENT_SECTION, tools, affects_result=False)
 
 
-def _file(name: str, meaning: str, tools: tuple[Tool, ...] = (), *, flag: str = "", example: str = "") -> Property:
-    return Property(name, Kind.PATH, "", meaning, _MEASURE, tools, flag=flag, example=example, affects_result=False)
+def _path_property(
+    name: str, meaning: str, tools: tuple[Tool, ...] = (), *, flag: str = "", example: str = ""
+) -> Property:
+    return Property(
+        name, Kind.PATH, "", meaning, _MEASUREMENT_SECTION, tools, flag=flag, example=example, affects_result=False
+    )
 
 
 MEASUREMENT_PROPERTIES = (
@@ -28,21 +32,21 @@ MEASUREMENT_PROPERTIES = (
         "Which latency the tables show. op is the service time, measured from when a request is sent. intended is the "
         "response time, measured from when it was scheduled, which corrects for coordinated omission. both shows "
         "both. A number sets status.interval instead, as in go-ycsb.",
-        _MEASURE,
-        _BOTH,
+        _MEASUREMENT_SECTION,
+        _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=1e9,
         differs="with a target rate both are always recorded, and op alone suffers from coordinated omission",
         affects_result=False,
     ),
-    _switch("status", "true", "Print a status line every status.interval seconds.", _JAVA),
+    _bool_property("status", "true", "Print a status line every status.interval seconds.", _JAVA_YCSB_ONLY),
     Property(
         "status.interval",
         Kind.DURATION,
         "10",
         "Seconds between status lines; 0 means none.",
-        _MEASURE,
-        _JAVA,
+        _MEASUREMENT_SECTION,
+        _JAVA_YCSB_ONLY,
         minimum=0,
         maximum=1e9,
         flag="--interval",
@@ -53,8 +57,8 @@ MEASUREMENT_PROPERTIES = (
         Kind.TEXT,
         "",
         "Name of this run in its report.",
-        _MEASURE,
-        _JAVA,
+        _MEASUREMENT_SECTION,
+        _JAVA_YCSB_ONLY,
         example="before the upgrade",
         affects_result=False,
     ),
@@ -64,8 +68,8 @@ MEASUREMENT_PROPERTIES = (
         "hdrhistogram",
         "Histograms are always recorded (1 ns to 1 h, 3 digits). raw, csv and hdrhistogram+raw are the same: they "
         "also write a line for every operation during the run.",
-        _MEASURE,
-        _BOTH,
+        _MEASUREMENT_SECTION,
+        _GO_AND_JAVA_YCSB,
         choices=("hdrhistogram", "histogram", "hdrhistogram+histogram", "hdrhistogram+raw", "timeseries", "raw", "csv"),
         refused=(
             Refusal(
@@ -75,17 +79,21 @@ MEASUREMENT_PROPERTIES = (
         ),
         affects_result=False,
     ),
-    _file(
+    _path_property(
         "measurement.output_file",
         "File for the tables or, with measurementtype=raw, for the raw lines, instead of stdout. It is overwritten.",
-        _GO,
+        _GO_YCSB_ONLY,
     ),
-    _file("measurement.raw.output_file", "File for the raw lines of measurementtype=raw. It is overwritten.", _JAVA),
-    _switch(
+    _path_property(
+        "measurement.raw.output_file",
+        "File for the raw lines of measurementtype=raw. It is overwritten.",
+        _JAVA_YCSB_ONLY,
+    ),
+    _bool_property(
         "measurement.raw.no_summary",
         "false",
         "measurementtype=raw: print no table at the end. An exporter still prints.",
-        _JAVA,
+        _JAVA_YCSB_ONLY,
     ),
     Property(
         "outputstyle",
@@ -93,8 +101,8 @@ MEASUREMENT_PROPERTIES = (
         "plain",
         "Style of the tables on stdout: lines, a table, or JSON. With json, nothing else is on stdout; each "
         "interval and the final result is an array on its own line.",
-        _MEASURE,
-        _GO,
+        _MEASUREMENT_SECTION,
+        _GO_YCSB_ONLY,
         choices=("plain", "table", "json"),
         affects_result=False,
     ),
@@ -104,7 +112,7 @@ MEASUREMENT_PROPERTIES = (
         None,
         "go-ycsb prints the lines that its scripts expect, whichever keys are used: no Intended- lines, and names such "
         "as UPDATE_ERROR.",
-        _MEASURE,
+        _MEASUREMENT_SECTION,
         choices=("ycsb", "go-ycsb"),
         example="go-ycsb",
         unset="as profile",
@@ -116,8 +124,8 @@ MEASUREMENT_PROPERTIES = (
         "none",
         "Print the final results in a format of Java YCSB: text, json or jsonarray. With none, outputstyle applies. "
         "Everything else goes to stderr.",
-        _MEASURE,
-        _JAVA,
+        _MEASUREMENT_SECTION,
+        _JAVA_YCSB_ONLY,
         choices=("none", *_EXPORTERS),
         aliases=tuple(
             (f"{package}.measurements.exporter.{java}MeasurementsExporter", ours)
@@ -128,43 +136,43 @@ MEASUREMENT_PROPERTIES = (
         differs="YCSB's text output lacks most of the metrics in the tables",
         affects_result=False,
     ),
-    _file("exportfile", "File for the final results instead of stdout. It is overwritten.", _JAVA),
+    _path_property("exportfile", "File for the final results instead of stdout. It is overwritten.", _JAVA_YCSB_ONLY),
     Property(
         "hdrhistogram.percentiles",
         Kind.LIST,
         None,
         "Percentiles that tables and exporters show.",
-        _MEASURE,
-        _JAVA,
+        _MEASUREMENT_SECTION,
+        _JAVA_YCSB_ONLY,
         minimum=1,
         maximum=100,
         example="50,99,99.999",
         unset="50,90,95,99,99.9,99.99; 50,95,99 with an exporter",
         affects_result=False,
     ),
-    _switch(
+    _bool_property(
         "histogram.percentiles.export",
         "false",
         "Write the latency distribution of each operation, in microseconds, to OPERATION-percentiles.txt.",
-        _GO,
+        _GO_YCSB_ONLY,
     ),
     Property(
         "histogram.percentiles.export.filepath",
         Kind.PATH,
         "./",
         "Prefix for the names of those files.",
-        _MEASURE,
-        _GO,
+        _MEASUREMENT_SECTION,
+        _GO_YCSB_ONLY,
         affects_result=False,
     ),
-    _file(
+    _path_property(
         "measurement.hgrm",
         "Write the latency distribution of each operation, in milliseconds, to PREFIX + OPERATION.hgrm, for "
         "HdrHistogram's plotter. The value is the prefix.",
         flag="--hgrm",
         example="results/",
     ),
-    _file(
+    _path_property(
         "measurement.hlog",
         "Write an HdrHistogram interval log (V2, in hdrhistogram.unit, tagged by operation) with one line per second.",
         flag="--hlog",
@@ -176,7 +184,7 @@ MEASUREMENT_PROPERTIES = (
         "",
         "Serve Prometheus metrics of the run at http://HOST:PORT/metrics. Everybody who can reach the address can read "
         "them.",
-        _MEASURE,
+        _MEASUREMENT_SECTION,
         flag="--metrics-listen",
         example="127.0.0.1:9090",
         affects_result=False,
@@ -187,29 +195,29 @@ MEASUREMENT_PROPERTIES = (
         "",
         "Record every call of the run with its response, for ycsbpy verify history. Use few records, for example "
         "recordcount=10. The operations run in Python, which is slower.",
-        _MEASURE,
+        _MEASUREMENT_SECTION,
         flag="--history",
         example="run.history",
     ),
-    _file(
+    _path_property(
         "writelog",
         "Log which writes the database has acknowledged, for ycsbpy verify data --log. Needs dataintegrity=strict.",
         flag="--log",
         example="run.acks",
     ),
-    _switch(
+    _bool_property(
         "hdrhistogram.fileoutput",
         "false",
         "Write an interval log for each operation, OPERATION.hdr. For YCSB's unit, set hdrhistogram.unit=us.",
-        _JAVA,
+        _JAVA_YCSB_ONLY,
     ),
-    _file("hdrhistogram.output.path", "Prefix for the names of those logs.", _JAVA),
+    _path_property("hdrhistogram.output.path", "Prefix for the names of those logs.", _JAVA_YCSB_ONLY),
     Property(
         "hdrhistogram.unit",
         Kind.CHOICE,
         "ns",
         "Unit of the latencies in interval logs. YCSB writes microseconds (us), so tools for its logs need that.",
-        _MEASURE,
+        _MEASUREMENT_SECTION,
         choices=("ns", "us"),
         aliases=(("nanoseconds", "ns"), ("microseconds", "us"), ("µs", "us")),
         affects_result=False,

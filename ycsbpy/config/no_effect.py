@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-__all__ = ["NoEffectWarning", "no_effect"]
+__all__ = ["NoEffectWarning", "no_effect_warning"]
 
 
 class NoEffectWarning(str):
@@ -12,7 +12,7 @@ class NoEffectWarning(str):
     reasons: dict[str, str]
 
 
-def no_effect(names: str | list[str], reason: str, text: str = "", *, where: str = "") -> NoEffectWarning:
+def no_effect_warning(names: str | list[str], reason: str, text: str = "", *, where: str = "") -> NoEffectWarning:
     """Create a warning that settings have no effect. ``where`` is their origin, and ``text`` overrides the message."""
     names = [names] if isinstance(names, str) else names
     origin = f"{where}: " if where else ""

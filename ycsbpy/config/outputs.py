@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import clash, error_about
+from ycsbpy.config.settings import conflict_error, with_related_properties
 from ycsbpy.config.values import printable
 
 if TYPE_CHECKING:
@@ -13,9 +13,9 @@ if TYPE_CHECKING:
 
 __all__ = ["OutputSettings"]
 
-_RAW = ("raw", "csv", "hdrhistogram+raw")
-_SHOWN = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
-_EXPORTED = (50.0, 95.0, 99.0)
+_RAW_MEASUREMENT_TYPES = ("raw", "csv", "hdrhistogram+raw")
+_DEFAULT_PERCENTILES = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
+_EXPORTER_PERCENTILES = (50.0, 95.0, 99.0)
 _MAX_PERCENTILE_DIGITS = 12
 
 
@@ -30,7 +30,7 @@ class OutputSettings:
     """The Java YCSB format of the final results: ``text``, ``json``, ``jsonarray`` or ``none``."""
     as_go_ycsb: bool = False
     """Whether the output's columns, names and metrics match go-ycsb's exactly."""
-    percentiles: tuple[float, ...] = _SHOWN
+    percentiles: tuple[float, ...] = _DEFAULT_PERCENTILES
     tables_file: str = ""
     raw: bool = False
     raw_file: str = ""
@@ -58,31 +58,35 @@ class OutputSettings:
     @classmethod
     def from_config(cls, config: Config) -> OutputSettings:
         """Read and check the settings. Raises ``PropertyError``."""
-        raw = config.text("measurementtype") in _RAW
-        raw_file, tables_file = _files(config, raw=raw)
+        raw = config.text("measurementtype") in _RAW_MEASUREMENT_TYPES
+        raw_file, tables_file = _output_files(config, raw=raw)
         exporter, style = config.text("exporter"), config.text("outputstyle")
         if exporter != "none" and config.was_set("outputstyle") and style != "plain":
-            raise clash(config, "both set the output format; use only one", "exporter", "outputstyle")
+            raise conflict_error(config, "both set the output format; use only one", "exporter", "outputstyle")
         if config.text("writelog") and config.text("dataintegrity") != "strict":
             reason = "only tables that were loaded with dataintegrity=strict have such a log"
-            raise error_about(("dataintegrity",), config.error("writelog", reason))
+            raise with_related_properties(("dataintegrity",), config.error("writelog", reason))
         has_no_table = raw and (config.boolean("measurement.raw.no_summary") or not (raw_file or tables_file))
         return cls(
             style=style,
             exporter=exporter,
             as_go_ycsb=(config.value("outputprofile") or config.text("profile")) == "go-ycsb",
-            percentiles=_percentiles(config, _EXPORTED if exporter != "none" else _SHOWN),
+            percentiles=_parse_percentiles(
+                config, _EXPORTER_PERCENTILES if exporter != "none" else _DEFAULT_PERCENTILES
+            ),
             tables_file=tables_file,
             raw=raw,
             raw_file=raw_file,
             summary=exporter != "none" or not has_no_table,  # YCSB's exporters follow the raw lines
-            percentile_files=_prefix(config, "histogram.percentiles.export", "histogram.percentiles.export.filepath"),
+            percentile_files=_prefix_if_enabled(
+                config, "histogram.percentiles.export", "histogram.percentiles.export.filepath"
+            ),
             hgrm=config.text("measurement.hgrm") or None,
             hlog=config.text("measurement.hlog"),
             history=config.text("history"),
             write_log=config.text("writelog"),
-            metrics=_address(config, "metrics.listen"),
-            logs=_prefix(config, "hdrhistogram.fileoutput", "hdrhistogram.output.path"),
+            metrics=_parse_listen_address(config, "metrics.listen"),
+            logs=_prefix_if_enabled(config, "hdrhistogram.fileoutput", "hdrhistogram.output.path"),
             log_unit=config.text("hdrhistogram.unit"),
             warnings=_warnings(config),
         )
@@ -109,26 +113,28 @@ def _warnings(config: Config) -> tuple[str, ...]:
     return ()
 
 
-def _files(config: Config, *, raw: bool) -> tuple[str, str]:
+def _output_files(config: Config, *, raw: bool) -> tuple[str, str]:
     """Return the output files for raw latencies and for result tables."""
     output, raw_file, export = (
         config.text(name) for name in ("measurement.output_file", "measurement.raw.output_file", "exportfile")
     )
     if raw and raw_file and output and raw_file != output:
-        raise clash(config, "they name different files", "measurement.raw.output_file", "measurement.output_file")
+        raise conflict_error(
+            config, "they name different files", "measurement.raw.output_file", "measurement.output_file"
+        )
     if not raw and export and output and export != output:
-        raise clash(config, "they name different files", "exportfile", "measurement.output_file")
+        raise conflict_error(config, "they name different files", "exportfile", "measurement.output_file")
     if raw and export and export == (raw_file or output):
         names = ("exportfile", "measurement.raw.output_file" if raw_file else "measurement.output_file")
-        raise clash(config, "raw lines and final results cannot go to the same file", *names)
+        raise conflict_error(config, "raw lines and final results cannot go to the same file", *names)
     return (raw_file or output, export) if raw else ("", export or output)
 
 
-def _prefix(config: Config, switch: str, prefix: str) -> str | None:
+def _prefix_if_enabled(config: Config, switch: str, prefix: str) -> str | None:
     return config.text(prefix) if config.boolean(switch) else None
 
 
-def _address(config: Config, name: str) -> tuple[str, int] | None:
+def _parse_listen_address(config: Config, name: str) -> tuple[str, int] | None:
     """Parse a HOST:PORT property, or return None if it is empty. The host defaults to 127.0.0.1."""
     text = config.text(name).strip()
     host, _, port = text.rpartition(":")
@@ -137,7 +143,7 @@ def _address(config: Config, name: str) -> tuple[str, int] | None:
     return (host.strip("[]") or "127.0.0.1", int(port)) if text else None
 
 
-def _percentiles(config: Config, default: tuple[float, ...]) -> tuple[float, ...]:
+def _parse_percentiles(config: Config, default: tuple[float, ...]) -> tuple[float, ...]:
     name = "hdrhistogram.percentiles"
     ranks = []
     for text in config.items(name):

@@ -40,7 +40,7 @@ _JAVA_WORKLOADS = tuple(
 )
 
 
-def _count(
+def _count_property(
     name: str,
     default: str | None,
     meaning: str,
@@ -71,16 +71,18 @@ def _fraction_property(name: str, default: str, meaning: str, tools: tuple[Tool,
     return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS, tools, minimum=0, maximum=1)
 
 
-def _weight(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _BOTH) -> Property:
+def _weight_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _BOTH) -> Property:
     """Define an operation's weight in the mix. The weights are normalised to a sum of 1."""
     return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS, tools, minimum=0, maximum=1e9)
 
 
-def _switch(name: str, default: str, meaning: str, section: Section, tools: tuple[Tool, ...] = _BOTH) -> Property:
+def _bool_property(
+    name: str, default: str, meaning: str, section: Section, tools: tuple[Tool, ...] = _BOTH
+) -> Property:
     return Property(name, Kind.BOOL, default, meaning, section, tools)
 
 
-def _ignored(
+def _ignored_property(
     name: str, why: str, tools: tuple[Tool, ...], default: str | None = None, kind: Kind = Kind.TEXT
 ) -> Property:
     return Property(name, kind, default, "", _PEERS, tools, ignored=why, affects_result=False)
@@ -174,7 +176,7 @@ _RECORD_PROPERTIES = (
         minimum=1,
         flag="--table",
     ),
-    _count(
+    _count_property(
         "recordcount",
         "0",
         "Number of records in the table: a load writes them, and a run uses them.",
@@ -183,13 +185,13 @@ _RECORD_PROPERTIES = (
         differs="0 is an error where records are needed; other tools assume 2147483647 and read records that do "
         "not exist",
     ),
-    _count(
+    _count_property(
         "insertstart",
         "0",
         "Number of the first record to load or to use in a run.",
         _RECORDS,
     ),
-    _count(
+    _count_property(
         "insertcount",
         None,
         "Number of records to load or to use in a run, starting at insertstart.",
@@ -338,21 +340,25 @@ _RECORD_PROPERTIES = (
 )
 
 _OPERATION_PROPERTIES = (
-    _weight("readproportion", "0.95", "Share of operations that read a record."),
-    _weight("updateproportion", "0.05", "Share of operations that update fields of a record."),
-    _weight("insertproportion", "0", "Share of operations that insert a new record."),
-    _weight("scanproportion", "0", "Share of operations that read several records in key order."),
-    _weight("readmodifywriteproportion", "0", "Share of operations that read a record, change it and write it back."),
-    _weight("deleteproportion", "0", "Share of operations that delete the oldest remaining record.", ()),
-    _switch("readallfields", "true", "Read all fields of a record; if false, one random field.", _OPERATIONS),
-    _switch(
+    _weight_property("readproportion", "0.95", "Share of operations that read a record."),
+    _weight_property("updateproportion", "0.05", "Share of operations that update fields of a record."),
+    _weight_property("insertproportion", "0", "Share of operations that insert a new record."),
+    _weight_property("scanproportion", "0", "Share of operations that read several records in key order."),
+    _weight_property(
+        "readmodifywriteproportion", "0", "Share of operations that read a record, change it and write it back."
+    ),
+    _weight_property("deleteproportion", "0", "Share of operations that delete the oldest remaining record.", ()),
+    _bool_property("readallfields", "true", "Read all fields of a record; if false, one random field.", _OPERATIONS),
+    _bool_property(
         "readallfieldsbyname",
         "false",
         "List all field names when all fields are read; this matters for some databases.",
         _OPERATIONS,
         _JAVA,
     ),
-    _switch("writeallfields", "false", "Update all fields of a record; if false, one random field.", _OPERATIONS),
+    _bool_property(
+        "writeallfields", "false", "Update all fields of a record; if false, one random field.", _OPERATIONS
+    ),
     Property(
         "requestdistribution",
         Kind.CHOICE,
@@ -440,7 +446,7 @@ _OPERATION_PROPERTIES = (
 )
 
 _RUN_PROPERTIES = (
-    _count(
+    _count_property(
         "operationcount",
         "0",
         "Number of operations in a run, across all clients. 0 means no limit; maxexecutiontime must then be set.",
@@ -638,11 +644,11 @@ _RUN_PROPERTIES = (
 )
 
 _IGNORED_PROPERTIES = (
-    _ignored("db", "the database is an argument of load and run", _BOTH),
-    _ignored("dotransactions", "the command, load or run, decides", _BOTH),
-    _ignored("command", "the command, load or run, decides", _GO),
-    _ignored("silence", "errors are always counted and shown by name", _GO, "true", Kind.BOOL),
-    _ignored("verbose", "ycsbpy trace prints the operations, and -v all properties", _GO, "false", Kind.BOOL),
+    _ignored_property("db", "the database is an argument of load and run", _BOTH),
+    _ignored_property("dotransactions", "the command, load or run, decides", _BOTH),
+    _ignored_property("command", "the command, load or run, decides", _GO),
+    _ignored_property("silence", "errors are always counted and shown by name", _GO, "true", Kind.BOOL),
+    _ignored_property("verbose", "ycsbpy trace prints the operations, and -v all properties", _GO, "false", Kind.BOOL),
     Property(
         "dropdata",
         Kind.BOOL,
@@ -653,35 +659,39 @@ _IGNORED_PROPERTIES = (
         ignored="TiKV's tables are never dropped before a load; ycsbpy drop deletes a table",
         extensible=True,  # other databases replace this property
     ),
-    _ignored("debug.pprof", "there is no profiler", _GO),
-    _ignored(
+    _ignored_property("debug.pprof", "there is no profiler", _GO),
+    _ignored_property(
         "core_workload_insertion_keep_going_on_error",
         "a failed insert is counted and the load goes on; see allowerrors",
         _JAVA,
         "true",
         Kind.BOOL,
     ),
-    _ignored("spin.sleep", "the timer is accurate to tens of microseconds without spinning", _JAVA, "false", Kind.BOOL),
-    _ignored(
+    _ignored_property(
+        "spin.sleep", "the timer is accurate to tens of microseconds without spinning", _JAVA, "false", Kind.BOOL
+    ),
+    _ignored_property(
         "histogram.buckets", "histograms have a fixed resolution: 3 digits from 1 ns to 1 h", _JAVA, "1000", Kind.INT
     ),
-    _ignored("measurement.histogram.verbose", "--json FILE keeps the histograms", _JAVA, "false", Kind.BOOL),
-    _ignored("measurement.trackjvm", "there is no JVM", _JAVA, "false", Kind.BOOL),
-    _ignored("timeseries.granularity", "see status.interval", _JAVA, "1000", Kind.INT),
-    _ignored(
+    _ignored_property("measurement.histogram.verbose", "--json FILE keeps the histograms", _JAVA, "false", Kind.BOOL),
+    _ignored_property("measurement.trackjvm", "there is no JVM", _JAVA, "false", Kind.BOOL),
+    _ignored_property("timeseries.granularity", "see status.interval", _JAVA, "1000", Kind.INT),
+    _ignored_property(
         "reportlatencyforeacherror",
         "the latencies of failed operations are always recorded separately",
         _JAVA,
         "false",
         Kind.BOOL,
     ),
-    _ignored("latencytrackederrors", "the latencies of failed operations are always recorded separately", _JAVA),
-    _ignored("htrace.*", "there is no HTrace", _JAVA),
-    _ignored("basicdb.*", "the memory driver has no settings; ycsbpy trace prints the operations", _JAVA),
-    _ignored("columnfamily", "only some of YCSB's databases read it", _JAVA),
-    _ignored("maxscanrate", "only YCSB's Bigtable client reads it", _JAVA, "0", Kind.FLOAT),
-    _ignored("scanoptimelimit", "only YCSB's Bigtable client reads it", _JAVA, "0", Kind.FLOAT),
-    _ignored("discardscannedrecord", "only YCSB's Bigtable client reads it", _JAVA, "false", Kind.BOOL),
+    _ignored_property(
+        "latencytrackederrors", "the latencies of failed operations are always recorded separately", _JAVA
+    ),
+    _ignored_property("htrace.*", "there is no HTrace", _JAVA),
+    _ignored_property("basicdb.*", "the memory driver has no settings; ycsbpy trace prints the operations", _JAVA),
+    _ignored_property("columnfamily", "only some of YCSB's databases read it", _JAVA),
+    _ignored_property("maxscanrate", "only YCSB's Bigtable client reads it", _JAVA, "0", Kind.FLOAT),
+    _ignored_property("scanoptimelimit", "only YCSB's Bigtable client reads it", _JAVA, "0", Kind.FLOAT),
+    _ignored_property("discardscannedrecord", "only YCSB's Bigtable client reads it", _JAVA, "false", Kind.BOOL),
 )
 
 PROPERTIES: tuple[Property, ...] = (

@@ -14,7 +14,7 @@ from ycsbpy.deprecated import current_driver
 
 __all__ = ["Property", "Refusal", "Section", "Tool"]
 
-_NAME = re.compile(r"[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*(\.\*)?")
+_PROPERTY_NAME_PATTERN = re.compile(r"[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*(\.\*)?")
 
 
 class Tool(enum.Enum):
@@ -86,7 +86,7 @@ class Property:
     """Whether the property affects measurements. If so, a comparison points out runs with different values."""
 
     def __post_init__(self) -> None:
-        if not _NAME.fullmatch(self.name):
+        if not _PROPERTY_NAME_PATTERN.fullmatch(self.name):
             raise ValueError(f'"{self.name}" cannot be the name of a property')
         if self.kind is Kind.CHOICE and not self.choices:
             raise ValueError(f"{self.name}: a choice needs choices")

@@ -21,19 +21,19 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from pathlib import Path
 
-__all__ = ["Entry", "format_properties", "parse_properties", "read_properties"]
+__all__ = ["PropertyEntry", "format_properties", "parse_properties", "read_properties"]
 
-_MAX_SIZE = MIB
+_MAX_FILE_SIZE = MIB
 _MAX_PROPERTIES = 10_000
-_BLANK = " \t\f"
+_WHITESPACE = " \t\f"
 _LINE_END = re.compile(r"\r\n|\r|\n")
 _NAME_AND_VALUE = re.compile(r"((?>[^\\=: \t\f]|\\.?)*+)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
-_ESCAPE = re.compile(r"\\(?:u([0-9A-Fa-f]{4})|(u)|(.)|\Z)", re.DOTALL)
-_CONTROL = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
+_ESCAPE_PATTERN = re.compile(r"\\(?:u([0-9A-Fa-f]{4})|(u)|(.)|\Z)", re.DOTALL)
+_CHAR_BY_ESCAPE = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 _ESCAPE_BY_CHAR = {"\t": "\\t", "\n": "\\n", "\r": "\\r", "\f": "\\f", "\\": "\\\\"}
 
 
-class Entry(NamedTuple):
+class PropertyEntry(NamedTuple):
     """A property in a file; ``line`` counts from 1."""
 
     name: str
@@ -41,22 +41,22 @@ class Entry(NamedTuple):
     line: int
 
 
-def read_properties(path: Path, shown: str = "") -> list[Entry]:
-    r"""Read a properties file. `shown` is its name in error messages (default: the path).
+def read_properties(path: Path, display_name: str = "") -> list[PropertyEntry]:
+    r"""Read a properties file. `display_name` is its name in error messages (default: the path).
 
     Raises ``UsageError`` if the file cannot be read or contains a malformed ``\\uXXXX``.
     """
-    shown = shown or str(path)
-    pipe = _pipe(path)
-    text = read_text(path, _MAX_SIZE, shown) if pipe is None else _read_once(path, shown, pipe)
+    display_name = display_name or str(path)
+    pipe = _pipe_identity(path)
+    text = read_text(path, _MAX_FILE_SIZE, display_name) if pipe is None else _read_once(path, display_name, pipe)
     try:
         text.encode()
     except UnicodeEncodeError:
         text = text.encode(errors="surrogateescape").decode("latin-1")
-    return parse_properties(text, shown)
+    return parse_properties(text, display_name)
 
 
-def _pipe(path: Path) -> object:
+def _pipe_identity(path: Path) -> object:
     """Return a cache key for a pipe or standard input, which can be read only once. Return None for other files."""
     if str(path) == "-":
         return sys.stdin
@@ -67,25 +67,25 @@ def _pipe(path: Path) -> object:
 
 
 @lru_cache(maxsize=16)
-def _read_once(path: Path, shown: str, _identity: object) -> str:
+def _read_once(path: Path, display_name: str, _identity: object) -> str:
     """Read a pipe and cache its text, because a command reads its files twice: first only to find the driver."""
-    return read_text(path, _MAX_SIZE, shown)
+    return read_text(path, _MAX_FILE_SIZE, display_name)
 
 
-def parse_properties(text: str, shown: str = "") -> list[Entry]:
+def parse_properties(text: str, display_name: str = "") -> list[PropertyEntry]:
     r"""Parse a properties file's text into entries, in order. A name can occur more than once; the last value wins.
 
-    Raises ``UsageError`` for a malformed ``\\uXXXX``; `shown` is the file's name in that message.
+    Raises ``UsageError`` for a malformed ``\\uXXXX``; `display_name` is the file's name in that message.
     """
-    entries: list[Entry] = []
+    entries: list[PropertyEntry] = []
     for line, logical in _logical_lines(text):
         if len(entries) == _MAX_PROPERTIES:
-            raise UsageError(f"{shown}:{line}: too many properties; the limit is {_MAX_PROPERTIES:,} in a file")
+            raise UsageError(f"{display_name}:{line}: too many properties; the limit is {_MAX_PROPERTIES:,} in a file")
         try:
-            name, value = _split(logical)
-            entries.append(Entry(_unescape(name), _unescape(value), line))
+            name, value = _split_name_and_value(logical)
+            entries.append(PropertyEntry(_unescape(name), _unescape(value), line))
         except ValueError as error:
-            raise UsageError(f"{shown}:{line}: {error}") from None
+            raise UsageError(f"{display_name}:{line}: {error}") from None
     return entries
 
 
@@ -98,7 +98,7 @@ def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
     """Yield ``(first line number, text)`` for each entry, joining continued lines and skipping comments and blanks."""
     logical, first = "", 0  # first is 0 between logical lines
     for number, natural in enumerate(_LINE_END.split(text), start=1):
-        line = natural.lstrip(_BLANK)
+        line = natural.lstrip(_WHITESPACE)
         if not first:
             if not line or line[0] in "#!":
                 continue
@@ -115,7 +115,7 @@ def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
         yield first, logical
 
 
-def _split(logical: str) -> tuple[str, str]:
+def _split_name_and_value(logical: str) -> tuple[str, str]:
     """Split a line at the first separator that is not escaped by a backslash."""
     match = _NAME_AND_VALUE.match(logical)
     assert match is not None  # it matches the empty text too
@@ -125,7 +125,7 @@ def _split(logical: str) -> tuple[str, str]:
 def _unescape(text: str) -> str:
     if "\\" not in text:
         return text
-    plain = _ESCAPE.sub(_escaped_character, text)
+    plain = _ESCAPE_PATTERN.sub(_escaped_character, text)
     try:  # Java's characters are UTF-16 units: two escapes may make one character
         return plain.encode("utf-16", "surrogatepass").decode("utf-16")
     except UnicodeDecodeError:
@@ -138,7 +138,7 @@ def _escaped_character(match: re.Match[str]) -> str:
         raise ValueError("malformed \\uXXXX escape; it takes four hexadecimal digits")
     if code:
         return chr(int(code, 16))
-    return _CONTROL.get(plain, plain) if plain else ""
+    return _CHAR_BY_ESCAPE.get(plain, plain) if plain else ""
 
 
 def _escape(text: str, *, name: bool = False) -> str:

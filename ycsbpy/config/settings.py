@@ -16,30 +16,30 @@ from ycsbpy._native.workload import STAMP_SIZE
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.config import Rank
 from ycsbpy.config.lengths import LengthHistogram, read_length_histogram
-from ycsbpy.config.no_effect import no_effect
-from ycsbpy.config.shard import WHOLE, Shard, start_time_ns
+from ycsbpy.config.no_effect import no_effect_warning
+from ycsbpy.config.shard import UNSHARDED, Shard, start_time_ns
 from ycsbpy.config.stages import Stage, parse_stages
-from ycsbpy.config.tls import TlsFiles, file_problem
-from ycsbpy.config.values import AllowedErrors, Latency, printable, shown
+from ycsbpy.config.tls import TlsFiles, find_tls_file_error
+from ycsbpy.config.values import AllowedErrors, Latency, format_value, printable
 from ycsbpy.errors import PropertyError, UsageError
 
 if TYPE_CHECKING:
     from ycsbpy.config.config import Config
 
 __all__ = [
-    "PROPORTIONS",
+    "PROPORTION_PROPERTIES",
     "Command",
     "RunSettings",
     "TikvSettings",
     "WorkloadSettings",
-    "clash",
-    "error_about",
+    "conflict_error",
     "is_cache",
+    "with_related_properties",
 ]
 
 Command = Literal["load", "run"]
 
-PROPORTIONS = (
+PROPORTION_PROPERTIES = (
     "readproportion",
     "updateproportion",
     "insertproportion",
@@ -49,13 +49,13 @@ PROPORTIONS = (
 )
 """The properties that define the operation mix, in the order of ``OpKind``."""
 
-YCSB_EXPONENT = 0.99
+YCSB_ZIPFIAN_EXPONENT = 0.99
 MAX_KEY_BYTES = 8192
 """TiKV's default ``storage.max-key-size``."""
 MAX_ROW_BYTES = 64 * 2**20
 """The maximum record size: eight times TiKV's default limit."""
 MAX_BATCH_BYTES = 256 * 2**20
-_DIGITS = 19  # of 2^63, the largest hash; record numbers are smaller
+_MAX_KEY_DIGITS = 19  # of 2^63, the largest hash; record numbers are smaller
 _MAX_WAIT_DAYS = 30
 _MIN_TARGET_RATE = 0.001  # operations per second
 _HOST_PORT = re.compile(r"(?P<host>\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(?P<port>[0-9]{1,5})")
@@ -105,7 +105,7 @@ class WorkloadSettings:
     go_ycsb_values: bool = False
     """Whether ``dataintegrity`` generates the same field values as go-ycsb."""
     warnings: tuple[str, ...] = ()
-    zipfian_exponent: float = YCSB_EXPONENT
+    zipfian_exponent: float = YCSB_ZIPFIAN_EXPONENT
     absentreadfraction: float = 0.0
     blindupdates: bool = False
     minkeylength: int = 0
@@ -117,7 +117,7 @@ class WorkloadSettings:
     @classmethod
     def from_config(cls, config: Config) -> WorkloadSettings:
         """Read and check the settings, and read the histogram file if one is set. Raises ``PropertyError``."""
-        recordcount, insertstart, insertcount = _records(config)
+        recordcount, insertstart, insertcount = _record_range(config)
         _check_scan_lengths(config)
         _check_exponential(config)
         _check_integrity(config)
@@ -134,7 +134,7 @@ class WorkloadSettings:
             "insertstart": insertstart,
             "insertcount": insertcount,
             "proportions": _proportions(config),
-            "has_mix": any(config.number(name) for name in PROPORTIONS),
+            "has_mix": any(config.number(name) for name in PROPORTION_PROPERTIES),
             "requestdistribution": _request_distribution(config),
             "fieldnames": tuple(f"{prefix}{number}" for number in range(config.integer("fieldcount"))),
             "fieldlengths": fieldlengths,
@@ -193,7 +193,7 @@ class RunSettings:
     """The seed for generating operations; None to choose one at random."""
     batch: int = 1
     """Records per operation."""
-    shard: Shard = WHOLE
+    shard: Shard = UNSHARDED
     """This load generator's part of a distributed run. The other settings describe the whole run."""
     start_at_ns: int | None = None
     """The start time of the first phase, in nanoseconds since 1970; None to start immediately."""
@@ -226,10 +226,12 @@ class RunSettings:
         operations = _records_to_load(config) if command == "load" else _operations_to_run(config, staged=bool(stages))
         target = config.number("target")
         if 0 < target < _MIN_TARGET_RATE:
-            raise config.error("target", f"{shown(target)} is too small; the minimum is {_MIN_TARGET_RATE} per second")
+            raise config.error(
+                "target", f"{format_value(target)} is too small; the minimum is {_MIN_TARGET_RATE} per second"
+            )
         paced = paced or bool(target or stages)
-        latency, latency_warnings = _latency(config, paced=paced)
-        warnings += [*latency_warnings, *_warnings_without_effect(config, paced=paced)]
+        latency, latency_warnings = _displayed_latency(config, paced=paced)
+        warnings += [*latency_warnings, *_missing_prerequisite_warnings(config, paced=paced)]
         if command == "run":
             _check_mix(config)
             warnings += [*_mix_warnings(config), *_duration_warnings(config, operations)]
@@ -302,17 +304,17 @@ class TikvSettings:
     def from_config(cls, config: Config) -> TikvSettings:
         """Read and check the settings for TiKV drivers. Raises ``PropertyError``, also for missing or invalid
         certificate files."""
-        ca, cert, key = (_file(config, name) for name in ("tikv.ca", "tikv.cert", "tikv.key"))
+        ca, cert, key = (_readable_file(config, name) for name in ("tikv.ca", "tikv.cert", "tikv.key"))
         if (cert is None) != (key is None):
-            raise clash(config, "set both the certificate and its key, or neither", "tikv.cert", "tikv.key")
+            raise conflict_error(config, "set both the certificate and its key, or neither", "tikv.cert", "tikv.key")
         if cert is not None and ca is None:
-            raise clash(config, "a client certificate needs TLS; set tikv.ca too", "tikv.cert", "tikv.ca")
-        if ca is not None and (problem := file_problem(ca, cert, key)) is not None:
+            raise conflict_error(config, "a client certificate needs TLS; set tikv.ca too", "tikv.cert", "tikv.ca")
+        if ca is not None and (problem := find_tls_file_error(ca, cert, key)) is not None:
             which_file, reason = problem
             raise config.error(f"tikv.{which_file}", printable(reason))
         _check_transactions(config)
         return cls(
-            pd=tuple(_endpoint(config, text) for text in config.items("tikv.pd")),
+            pd=tuple(_parse_pd_endpoint(config, text) for text in config.items("tikv.pd")),
             driver=config.text("tikv.driver"),
             type=config.text("tikv.type"),
             apiversion=config.text("tikv.apiversion"),
@@ -340,14 +342,14 @@ def _check_transactions(config: Config) -> None:
     if config.text("tikv.type") != "txn":
         for name in ("tikv.pessimistic", "txn.retries"):
             if config.value(name):
-                raise clash(config, "only transactions have this; write tikv.type=txn", name, "tikv.type")
+                raise conflict_error(config, "only transactions have this; write tikv.type=txn", name, "tikv.type")
         return
     if config.text("tikv.cf") != "default":
-        raise clash(config, "transactions cannot select a column family", "tikv.cf", "tikv.type")
+        raise conflict_error(config, "transactions cannot select a column family", "tikv.cf", "tikv.type")
     if config.integer("tikv.ttl"):
-        raise clash(config, "transactional data cannot expire", "tikv.ttl", "tikv.type")
+        raise conflict_error(config, "transactional data cannot expire", "tikv.ttl", "tikv.type")
     if config.text("tikv.apiversion") == "V1TTL":
-        raise clash(config, "clusters with V1TTL refuse transactions", "tikv.apiversion", "tikv.type")
+        raise conflict_error(config, "clusters with V1TTL refuse transactions", "tikv.apiversion", "tikv.type")
 
 
 def _key_order(config: Config) -> str:
@@ -364,28 +366,28 @@ def _request_distribution(config: Config) -> str:
 
     ``zipfian`` becomes ``zipfian-exact`` with the profile ``exact``, or with an exponent other than YCSB's.
     """
-    law = config.text("requestdistribution")
-    is_exact = config.text("profile") == "exact" or config.number("zipfian.exponent") != YCSB_EXPONENT
-    return "zipfian-exact" if law == "zipfian" and is_exact else law
+    distribution = config.text("requestdistribution")
+    is_exact = config.text("profile") == "exact" or config.number("zipfian.exponent") != YCSB_ZIPFIAN_EXPONENT
+    return "zipfian-exact" if distribution == "zipfian" and is_exact else distribution
 
 
 def _exponent_warnings(config: Config) -> list[str]:
     uses_exponent = _request_distribution(config) in ("zipfian-exact", "latest")
-    if uses_exponent or config.number("zipfian.exponent") == YCSB_EXPONENT:
+    if uses_exponent or config.number("zipfian.exponent") == YCSB_ZIPFIAN_EXPONENT:
         return []
     exponent = _value_and_origin(config, "zipfian.exponent")
     text = f"{exponent} has no effect with {_value_and_origin(config, 'requestdistribution')}"
-    return [no_effect("zipfian.exponent", "it needs another requestdistribution", text)]
+    return [no_effect_warning("zipfian.exponent", "it needs another requestdistribution", text)]
 
 
-def clash(config: Config, reason: str, *names: str) -> PropertyError:
+def conflict_error(config: Config, reason: str, *names: str) -> PropertyError:
     """Create an error about conflicting properties, attributed to the one with the highest precedence."""
     blamed = max(names, key=config.rank)
     details = ", ".join(_value_and_origin(config, name) for name in names)
-    return error_about(names, config.error(blamed, f"{reason}: {details}"))
+    return with_related_properties(names, config.error(blamed, f"{reason}: {details}"))
 
 
-def error_about(names: tuple[str, ...], error: PropertyError) -> PropertyError:
+def with_related_properties(names: tuple[str, ...], error: PropertyError) -> PropertyError:
     """Record in ``error`` that changing one of the properties ``names`` could also fix it, and return the error."""
     error._properties += names  # noqa: SLF001  ours
     return error
@@ -393,36 +395,37 @@ def error_about(names: tuple[str, ...], error: PropertyError) -> PropertyError:
 
 def _value_and_origin(config: Config, name: str) -> str:
     value = config.value(name)
-    written = "unset" if value is None or value == "" else printable(shown(value))
+    written = "unset" if value is None or value == "" else printable(format_value(value))
     return f"{name}={written} ({config.origin(name)})"
 
 
-def _records(config: Config) -> tuple[int, int, int]:
+def _record_range(config: Config) -> tuple[int, int, int]:
     """Read recordcount, insertstart and insertcount. They can be 0; each command checks whether it needs records."""
-    recordcount, insertstart = config._end_of_load(), config.integer("insertstart")  # noqa: SLF001  ours
+    recordcount, insertstart = config._total_load_count(), config.integer("insertstart")  # noqa: SLF001  ours
     insertcount = config.optional_integer("insertcount")
     if recordcount == 0 and insertstart:
         start = _value_and_origin(config, "insertstart")
-        reason = f"{_zero_or_unset(config, 'recordcount')}, and {start} needs it; write recordcount=N"
+        reason = f"{_describe_zero_or_unset(config, 'recordcount')}, and {start} needs it; write recordcount=N"
         raise config.error("recordcount", reason)
     if insertstart > recordcount:
-        raise clash(config, "the first record is after the last", "insertstart", "recordcount")
+        raise conflict_error(config, "the first record is after the last", "insertstart", "recordcount")
     if insertcount is None:
         insertcount = recordcount - insertstart
     if insertstart + insertcount > recordcount:
         reason = "insertstart and insertcount together are more than recordcount"
-        raise clash(config, reason, "insertcount", "insertstart", "recordcount")
+        raise conflict_error(config, reason, "insertcount", "insertstart", "recordcount")
     return recordcount, insertstart, insertcount
 
 
 def _records_to_load(config: Config) -> int:
-    recordcount, _, insertcount = _records(config)
+    recordcount, _, insertcount = _record_range(config)
     if recordcount == 0:
         raise config.error(
-            "recordcount", f"{_zero_or_unset(config, 'recordcount')}, so there is nothing to load; write recordcount=N"
+            "recordcount",
+            f"{_describe_zero_or_unset(config, 'recordcount')}, so there is nothing to load; write recordcount=N",
         )
     if insertcount == 0:
-        raise clash(config, "no record is left to load", "insertcount", "insertstart", "recordcount")
+        raise conflict_error(config, "no record is left to load", "insertcount", "insertstart", "recordcount")
     return insertcount
 
 
@@ -434,7 +437,7 @@ def _stages(config: Config, command: Command) -> tuple[tuple[Stage, ...], list[s
     if command == "load":
         return (), ["stages are only for runs: this load uses target"]
     if config.number("target"):
-        raise clash(config, "both set the target rate; use only one", "stages", "target")
+        raise conflict_error(config, "both set the target rate; use only one", "stages", "target")
     try:
         stages = parse_stages(texts)
     except ValueError as error:
@@ -442,46 +445,48 @@ def _stages(config: Config, command: Command) -> tuple[tuple[Stage, ...], list[s
     given = config.rank("operationcount") >= config.rank("stages") and config.integer("operationcount")
     if given:
         reason = "the stages define the duration of the run"
-        return stages, [no_effect("operationcount", reason, f"operationcount is not used: {reason}")]
+        return stages, [no_effect_warning("operationcount", reason, f"operationcount is not used: {reason}")]
     return stages, []
 
 
 def _operations_to_run(config: Config, *, staged: bool) -> int | None:
     """Return the number of operations to run, or None if only a duration or stages limit the run."""
-    recordcount, _, insertcount = _records(config)
-    needs_records = any(config.number(name) > 0 for name in PROPORTIONS if name != "insertproportion")
+    recordcount, _, insertcount = _record_range(config)
+    needs_records = any(config.number(name) > 0 for name in PROPORTION_PROPERTIES if name != "insertproportion")
     if needs_records and recordcount == 0:
         why = "a run needs the number of loaded records (YCSB and go-ycsb would assume 2147483647)"
-        raise config.error("recordcount", f"{_zero_or_unset(config, 'recordcount')}; {why}; write recordcount=N")
+        raise config.error(
+            "recordcount", f"{_describe_zero_or_unset(config, 'recordcount')}; {why}; write recordcount=N"
+        )
     if needs_records and insertcount == 0:
-        raise clash(config, "there are no records to read", "insertcount", "insertstart", "recordcount")
+        raise conflict_error(config, "there are no records to read", "insertcount", "insertstart", "recordcount")
     is_timed = config.number("maxexecutiontime") > 0
     by_flag = config.rank("maxexecutiontime") is Rank.FLAG and config.rank("operationcount") <= Rank.FILE
     only_time = is_timed and (by_flag or config.is_example("operationcount"))
     count = 0 if staged or only_time else config.integer("operationcount")
     if not staged and count == 0 and not is_timed:
         reason = "and no duration is set; write operationcount=N or maxexecutiontime=SECONDS"
-        raise config.error("operationcount", f"{_zero_or_unset(config, 'operationcount')} {reason}")
+        raise config.error("operationcount", f"{_describe_zero_or_unset(config, 'operationcount')} {reason}")
     return count or None
 
 
-def _zero_or_unset(config: Config, name: str) -> str:
+def _describe_zero_or_unset(config: Config, name: str) -> str:
     return "is 0" if config.was_set(name) else "is not set"
 
 
 def _shard(config: Config) -> Shard:
     if config.value("shard") is None:
-        return WHOLE
+        return UNSHARDED
     try:
         shard = Shard.parse(config.text("shard"))
     except ValueError as error:
         raise config.error("shard", printable(str(error))) from None
-    if not shard.is_whole and config.value("seed") is None:
+    if not shard.is_unsharded and config.value("seed") is None:
         reason = "all shards must use the same seed; give each of them the same --seed N"
-        raise error_about(("seed",), config.error("shard", reason))
-    if not shard.is_whole and config.number("deleteproportion") > 0:
+        raise with_related_properties(("seed",), config.error("shard", reason))
+    if not shard.is_unsharded and config.number("deleteproportion") > 0:
         reason = "shards cannot delete records, because the others would still read them"
-        raise clash(config, reason, "shard", "deleteproportion")
+        raise conflict_error(config, reason, "shard", "deleteproportion")
     return shard
 
 
@@ -500,18 +505,18 @@ def _start_at_ns(config: Config) -> int | None:
 
 def _proportions(config: Config) -> tuple[float, ...]:
     """Return the weights of the operation mix. If all are 0, which only a load accepts, use reads as a placeholder."""
-    weights = tuple(config.number(name) for name in PROPORTIONS)
+    weights = tuple(config.number(name) for name in PROPORTION_PROPERTIES)
     return weights if any(weights) else (1.0, *weights[1:])
 
 
 def _check_mix(config: Config) -> None:
-    if not any(config.number(name) > 0 for name in PROPORTIONS):
-        raise clash(config, "all proportions are 0, so there is nothing to do", *PROPORTIONS)
+    if not any(config.number(name) > 0 for name in PROPORTION_PROPERTIES):
+        raise conflict_error(config, "all proportions are 0, so there is nothing to do", *PROPORTION_PROPERTIES)
 
 
 def _check_batches(config: Config) -> None:
     if config.integer("batch.size") > 1 and config.number("scanproportion") > 0:
-        raise clash(config, "scans do not support batches", "batch.size", "scanproportion")
+        raise conflict_error(config, "scans do not support batches", "batch.size", "scanproportion")
 
 
 def is_cache(config: Config) -> bool:
@@ -521,14 +526,14 @@ def is_cache(config: Config) -> bool:
 
 def _check_misses(config: Config) -> None:
     if is_cache(config) and config.text("dataintegrity") != "false":
-        raise clash(
+        raise conflict_error(
             config, "a run that checks values counts each missing record as wrong data", "allowmisses", "dataintegrity"
         )
 
 
 def _check_scan_lengths(config: Config) -> None:
     if config.integer("minscanlength") > config.integer("maxscanlength"):
-        raise clash(config, "minscanlength is greater than maxscanlength", "minscanlength", "maxscanlength")
+        raise conflict_error(config, "minscanlength is greater than maxscanlength", "minscanlength", "maxscanlength")
 
 
 def _check_exponential(config: Config) -> None:
@@ -536,9 +541,9 @@ def _check_exponential(config: Config) -> None:
         return
     percentile, frac = config.number("exponential.percentile"), config.number("exponential.frac")
     if not 0.001 <= percentile < 100:
-        raise config.error("exponential.percentile", f"{shown(percentile)} is not from 0.001 to less than 100")
+        raise config.error("exponential.percentile", f"{format_value(percentile)} is not from 0.001 to less than 100")
     if frac < 0.000001:
-        raise config.error("exponential.frac", f"{shown(frac)} is too small; the minimum is 0.000001")
+        raise config.error("exponential.frac", f"{format_value(frac)} is too small; the minimum is 0.000001")
 
 
 def _check_integrity(config: Config) -> None:
@@ -547,26 +552,30 @@ def _check_integrity(config: Config) -> None:
         return
     if config.text("fieldlengthdistribution") != "constant":
         reason = "values can be checked only if all are of the same length"
-        raise clash(config, reason, "dataintegrity", "fieldlengthdistribution")
+        raise conflict_error(config, reason, "dataintegrity", "fieldlengthdistribution")
     if config.integer("tikv.ttl"):
-        raise clash(config, "records that expire would count as lost", "dataintegrity", "tikv.ttl")
+        raise conflict_error(config, "records that expire would count as lost", "dataintegrity", "tikv.ttl")
     if kind == "strict":
         _check_strict(config)
         return
     if config.number("value.compressibility"):
-        raise clash(config, "checked values cannot be compressible", "dataintegrity", "value.compressibility")
+        raise conflict_error(config, "checked values cannot be compressible", "dataintegrity", "value.compressibility")
     for name in ("keyprefix", "fieldnameprefix"):
         if not config.text(name).isascii():
-            raise clash(config, "values can be checked only if keys and names are ASCII", "dataintegrity", name)
+            raise conflict_error(
+                config, "values can be checked only if keys and names are ASCII", "dataintegrity", name
+            )
 
 
 def _check_strict(config: Config) -> None:
     if config.integer("fieldlength") < STAMP_SIZE:
-        raise clash(config, f"stamps need values of {STAMP_SIZE} bytes or more", "dataintegrity", "fieldlength")
+        raise conflict_error(
+            config, f"stamps need values of {STAMP_SIZE} bytes or more", "dataintegrity", "fieldlength"
+        )
     if config.was_set("writeallfields") and not config.boolean("writeallfields"):
-        raise clash(config, "strict checks need writes of whole records", "dataintegrity", "writeallfields")
+        raise conflict_error(config, "strict checks need writes of whole records", "dataintegrity", "writeallfields")
     if config.number("deleteproportion") > 0:
-        raise clash(config, "strict checks do not support deletes", "dataintegrity", "deleteproportion")
+        raise conflict_error(config, "strict checks do not support deletes", "dataintegrity", "deleteproportion")
 
 
 def _max_key_bytes(config: Config) -> int:
@@ -582,13 +591,13 @@ def _check_key_length(config: Config) -> None:
     parts = {
         "table": len(config.text("table").encode()) + 1,  # and a colon
         "keyprefix": len(config.text("keyprefix").encode()),
-        "zeropadding": max(config.integer("zeropadding"), _DIGITS),
+        "zeropadding": max(config.integer("zeropadding"), _MAX_KEY_DIGITS),
     }
     if sum(parts.values()) > _max_key_bytes(config):
         longest = max(parts, key=lambda name: parts[name])
         reason = f"keys would have {sum(parts.values())} bytes, but the limit is {_max_key_bytes(config)}"
         error = config.error(longest, f"{reason}: the table's name, keyprefix and zeropadding together")
-        raise error_about(tuple(parts), error)
+        raise with_related_properties(tuple(parts), error)
 
 
 def _min_key_length(config: Config) -> int:
@@ -596,24 +605,24 @@ def _min_key_length(config: Config) -> int:
     name = "minkeylength" if config.integer("minkeylength") else "maxkeylength"
     min_length, max_length = config.integer(name), config.integer("maxkeylength")
     if min_length > max_length:
-        raise clash(config, "minkeylength is greater than maxkeylength", "minkeylength", "maxkeylength")
+        raise conflict_error(config, "minkeylength is greater than maxkeylength", "minkeylength", "maxkeylength")
     if len(config.text("table").encode()) + 1 + max_length > _max_key_bytes(config):
         raise config.error("maxkeylength", f"with the table's name, keys would exceed {_max_key_bytes(config)} bytes")
     last = max(0, config.integer("recordcount") - 1)
-    digits = len(str(last)) if config.text("insertorder") == "ordered" else _DIGITS
+    digits = len(str(last)) if config.text("insertorder") == "ordered" else _MAX_KEY_DIGITS
     needed = len(config.text("keyprefix").encode()) + max(digits, config.integer("zeropadding"))
     if 0 < min_length < needed:
         hint = "shorter keys need a shorter keyprefix or zeropadding, or insertorder=ordered"
         error = config.error(name, f"is {min_length}, but the prefix and the number take {needed} bytes; {hint}")
-        raise error_about(("keyprefix", "zeropadding", "insertorder"), error)
+        raise with_related_properties(("keyprefix", "zeropadding", "insertorder"), error)
     return min_length
 
 
 def _field_lengths(config: Config) -> LengthHistogram | None:
-    law = config.text("fieldlengthdistribution")
-    if law in ("uniform", "zipfian") and config.integer("minfieldlength") > config.integer("fieldlength"):
-        raise clash(config, "minfieldlength is greater than fieldlength", "minfieldlength", "fieldlength")
-    if law != "histogram":
+    distribution = config.text("fieldlengthdistribution")
+    if distribution in ("uniform", "zipfian") and config.integer("minfieldlength") > config.integer("fieldlength"):
+        raise conflict_error(config, "minfieldlength is greater than fieldlength", "minfieldlength", "fieldlength")
+    if distribution != "histogram":
         return None
     try:
         return read_length_histogram(Path(config.text("fieldlengthhistogram")).expanduser())
@@ -627,14 +636,14 @@ def _check_row_size(config: Config, max_field_length: int) -> None:
     if row > MAX_ROW_BYTES:
         size = f"records would have up to {row} bytes; the limit is {MAX_ROW_BYTES}"
         histogram = config.text("fieldlengthdistribution") == "histogram"
-        raise clash(config, size, "fieldlengthhistogram" if histogram else "fieldlength", "fieldcount")
+        raise conflict_error(config, size, "fieldlengthhistogram" if histogram else "fieldlength", "fieldcount")
     if (batch := row * config.integer("batch.size")) > MAX_BATCH_BYTES:
         size = f"a batch would have up to {batch} bytes; the limit is {MAX_BATCH_BYTES}"
-        raise clash(config, size, "batch.size", "fieldlength", "fieldcount")
+        raise conflict_error(config, size, "batch.size", "fieldlength", "fieldcount")
 
 
 def _mix_warnings(config: Config) -> list[str]:
-    fractions = {name: config.number(name) for name in PROPORTIONS}
+    fractions = {name: config.number(name) for name in PROPORTION_PROPERTIES}
     total = sum(fractions.values())
     if abs(total - 1) <= 1e-6:
         return []
@@ -655,19 +664,21 @@ def _duration_warnings(config: Config, operations: int | None) -> list[str]:
     return [f"with a duration of 0, the run ends after the workload's operationcount of {operations:,}; {advice}"]
 
 
-def _warnings_without_effect(config: Config, *, paced: bool) -> list[str]:
+def _missing_prerequisite_warnings(config: Config, *, paced: bool) -> list[str]:
     """Return warnings for properties that have no effect without a target rate or an SLO."""
     needs = {} if paced else dict.fromkeys(("arrivals", "catchup"), "a target rate (--target or --stages)")
     if not config.items("slo"):
         needs["slo.abort"] = "an SLO (--slo)"
     return [
-        no_effect(name, f"it needs {needed}", f"{_value_and_origin(config, name)} has no effect without {needed}")
+        no_effect_warning(
+            name, f"it needs {needed}", f"{_value_and_origin(config, name)} has no effect without {needed}"
+        )
         for name, needed in needs.items()
         if not config.is_default(name)
     ]
 
 
-def _latency(config: Config, *, paced: bool) -> tuple[Latency, list[str]]:
+def _displayed_latency(config: Config, *, paced: bool) -> tuple[Latency, list[str]]:
     """Return the kind of latency to show in result tables, and any warnings."""
     wanted = config.interval().latency or Latency.BOTH
     if paced:
@@ -689,12 +700,12 @@ def _interval_seconds(config: Config) -> float:
     other = config.interval().seconds
     if other is not None and config.rank("measurement.interval") >= config.rank("status.interval"):
         if config.rank("measurement.interval") == config.rank("status.interval") and other != seconds:
-            raise clash(config, "they set different intervals", "measurement.interval", "status.interval")
+            raise conflict_error(config, "they set different intervals", "measurement.interval", "status.interval")
         seconds = other
     return seconds if config.boolean("status") else 0.0
 
 
-def _endpoint(config: Config, text: str) -> str:
+def _parse_pd_endpoint(config: Config, text: str) -> str:
     address = text.removeprefix("http://").rstrip("/")
     if address.startswith("https://"):
         raise config.error("tikv.pd", f'"{printable(text)}" is not HOST:PORT; for TLS, also set tikv.ca')
@@ -705,7 +716,7 @@ def _endpoint(config: Config, text: str) -> str:
     return address
 
 
-def _file(config: Config, name: str) -> Path | None:
+def _readable_file(config: Config, name: str) -> Path | None:
     text = config.text(name)
     if not text:
         return None

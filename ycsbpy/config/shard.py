@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 from ycsbpy.clock import NS_PER_SECOND
 
-__all__ = ["MAX_SHARDS", "WHOLE", "Shard", "start_time_ns"]
+__all__ = ["MAX_SHARDS", "UNSHARDED", "Shard", "start_time_ns"]
 
 MAX_SHARDS = 1000
 
@@ -36,19 +36,19 @@ class Shard:
         return f"{self.index}/{self.count}"
 
     @property
-    def is_whole(self) -> bool:
+    def is_unsharded(self) -> bool:
         return self.count == 1
 
     def local_count(self, total: int) -> int:
         """Return how many of the first ``total`` operations belong to this shard."""
         return (total - self.index + self.count - 1) // self.count
 
-    def numbers(self, first: int, count: int) -> range:
+    def global_numbers(self, first: int, count: int) -> range:
         """Return the global numbers of ``count`` operations of this shard, starting at its local number ``first``."""
         return range(self.index + first * self.count, self.index + (first + count) * self.count, self.count)
 
 
-WHOLE = Shard()
+UNSHARDED = Shard()
 """The single shard of a load or run that is not distributed."""
 
 

@@ -10,8 +10,8 @@ from pathlib import Path
 
 __all__ = ["SYSBENCH_TESTS", "builtin_scenario_paths", "builtin_workload_names", "find_builtin_workload", "is_script"]
 
-_PACKAGE = Path(__file__).resolve().parents[1]
-_FOLDERS = (_PACKAGE / "_workloads", _PACKAGE.parent / "workloads")
+_PACKAGE_DIR = Path(__file__).resolve().parents[1]
+_WORKLOAD_FOLDERS = (_PACKAGE_DIR / "_workloads", _PACKAGE_DIR.parent / "workloads")
 _OLTP_TESTS = (
     *("read_write", "point_select", "read_only", "write_only"),
     *("update_index", "update_non_index", "insert", "delete"),
@@ -25,17 +25,17 @@ SYSBENCH_TESTS = {
 
 def find_builtin_workload(name: str) -> Path | None:
     """Return the path of the built-in workload file ``name``, or None if there is none."""
-    return next((folder / name for folder in _FOLDERS if name in _names(folder)), None)
+    return next((folder / name for folder in _WORKLOAD_FOLDERS if name in _workload_names_in(folder)), None)
 
 
 def builtin_workload_names() -> list[str]:
     """Return the sorted names of all built-in workload files."""
-    return sorted({name for folder in _FOLDERS for name in _names(folder)})
+    return sorted({name for folder in _WORKLOAD_FOLDERS for name in _workload_names_in(folder)})
 
 
 def builtin_scenario_paths() -> dict[str, Path]:
     """Return the paths of the built-in scenarios, keyed by name without ``.py``."""
-    return {path.stem: path for folder in reversed(_FOLDERS) for path in sorted(folder.glob("*.py"))}
+    return {path.stem: path for folder in reversed(_WORKLOAD_FOLDERS) for path in sorted(folder.glob("*.py"))}
 
 
 def is_script(name: str) -> bool:
@@ -44,5 +44,5 @@ def is_script(name: str) -> bool:
     return name.lower().endswith(".py") or (is_builtin and not Path(name).is_file())
 
 
-def _names(folder: Path) -> list[str]:
+def _workload_names_in(folder: Path) -> list[str]:
     return [path.name for path in folder.glob("*") if path.is_file() and not path.suffix]

@@ -14,7 +14,7 @@ from urllib.parse import unquote
 if TYPE_CHECKING:
     from pathlib import Path
 
-__all__ = ["TlsFiles", "connection_problem", "file_problem"]
+__all__ = ["TlsFiles", "explain_connection_error", "find_tls_file_error"]
 
 
 @dataclass(frozen=True)
@@ -26,8 +26,8 @@ class TlsFiles:
     key: Path | None = None
 
 
-_LAST_ERROR = re.compile(r"last error: (?:[A-Z_]+: )?(?:ipv[46]:)?(?P<address>\S+:\d+): (?P<rest>.*)")
-_WITH_TLS = tuple(
+_GRPC_LAST_ERROR_PATTERN = re.compile(r"last error: (?:[A-Z_]+: )?(?:ipv[46]:)?(?P<address>\S+:\d+): (?P<rest>.*)")
+_TLS_ERROR_MESSAGES = tuple(
     (re.compile(pattern), message)
     for pattern, message in (
         ("Hostname Verification", "its certificate is for another name or address"),
@@ -40,10 +40,10 @@ _WITH_TLS = tuple(
         ),
     )
 )
-_WITHOUT_TLS = re.compile("Socket closed|Connection reset")
+_CONNECTION_CLOSED_PATTERN = re.compile("Socket closed|Connection reset")
 
 
-def file_problem(ca: Path, cert: Path | None = None, key: Path | None = None) -> tuple[str, str] | None:
+def find_tls_file_error(ca: Path, cert: Path | None = None, key: Path | None = None) -> tuple[str, str] | None:
     """Check with OpenSSL that the PEM files are valid. Returns None, or the name of the invalid file (``ca``, ``cert``
     or ``key``) and the reason. The required strength of keys is only checked when connecting."""
     import ssl  # imported here because most runs do not use TLS
@@ -67,18 +67,18 @@ def file_problem(ca: Path, cert: Path | None = None, key: Path | None = None) ->
     return None
 
 
-def connection_problem(details: str, *, tls: bool, for_tls: str = "tikv.ca, --ca") -> tuple[str, str]:
+def explain_connection_error(details: str, *, tls: bool, tls_settings_hint: str = "tikv.ca, --ca") -> tuple[str, str]:
     """Extract the server's address (or an empty string) and the cause from gRPC's message about a failed connection.
 
-    ``tls`` is whether this client used TLS. ``for_tls`` names the settings that enable TLS, for the message.
+    ``tls`` is whether this client used TLS. ``tls_settings_hint`` names the settings that enable TLS, for the message.
     """
     line = " ".join(details.split())
-    match = _LAST_ERROR.search(line)
+    match = _GRPC_LAST_ERROR_PATTERN.search(line)
     address, rest = (unquote(match["address"]), match["rest"]) if match else ("", line)
     if not tls:
-        closed = _WITHOUT_TLS.search(rest)
-        return address, f"it closed the connection; perhaps it needs TLS ({for_tls})" if closed else rest
-    for pattern, message in _WITH_TLS:
+        closed = _CONNECTION_CLOSED_PATTERN.search(rest)
+        return address, f"it closed the connection; perhaps it needs TLS ({tls_settings_hint})" if closed else rest
+    for pattern, message in _TLS_ERROR_MESSAGES:
         if matched := pattern.search(rest):
             return address, message.format(**matched.groupdict())
     return address, rest

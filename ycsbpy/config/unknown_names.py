@@ -13,7 +13,7 @@ from ycsbpy.errors import did_you_mean
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["Misnomer", "hint_for", "hint_for_argument", "meant_property"]
+__all__ = ["ForeignProperty", "guess_property", "hint_for_argument", "hint_for_property"]
 
 _PROPERTY_SYNONYMS = {
     "threadcount": ("thread", "clients", "client", "concurrency", "numthreads", "vus", "users"),
@@ -34,7 +34,7 @@ _MIN_SIMILARITY = 0.7
 _TYPO_SIMILARITY = 0.85
 _SEPARATOR = re.compile(r"[._-]")
 
-_OTHER_ENDINGS = {
+_OPTION_SYNONYMS = {
     "passwd": ("password",),
     "user": ("username",),
     "username": ("user",),
@@ -44,7 +44,7 @@ _OTHER_ENDINGS = {
     "tls": ("sslmode",),
     "timeout": ("read_timeout",),
 }
-_TLS_ENDINGS = {
+_TLS_OPTION_SYNONYMS = {
     "(ssl|tls)?(ca|cacerts?|rootcert)(file|path)?": ("sslrootcert", "tls_ca", "tls_ca_file", "cacert_file"),
     "(ssl|tls)?cert(file|path)?": ("sslcert", "tls_cert", "cert_file"),
     "(ssl|tls)?key(file|path)?": ("sslkey", "tls_key", "key_file"),
@@ -65,7 +65,7 @@ _PYTHON_ARGUMENTS = {
     "fail_on": (),
 }
 """The arguments of ``ycsbpy.run`` that are not properties, each with the synonyms that users may try."""
-_IN_JAVA_YCSB = {
+_JAVA_YCSB_PROPERTY_HINTS = {
     "db.driver": "leave it out, because the database's name selects the driver",
     "db.batchsize": "write batch.size",
     "jdbc.batchupdateapi": "write batch.size",
@@ -75,11 +75,11 @@ _IN_JAVA_YCSB = {
 _JDBC_PREFIXES = ("db", "jdbc")
 
 
-class Misnomer(Property):
+class ForeignProperty(Property):
     """A database property that only other tools have. It is rejected as unknown, with ``meaning`` as the hint."""
 
 
-def hint_for(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:
+def hint_for_property(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:
     """Return a hint for an unknown property, such as ``'; did you mean "…"?'``, or an empty string.
 
     Flag names and common synonyms take priority over similar spellings. ``extra`` has the driver's properties.
@@ -90,7 +90,7 @@ def hint_for(name: str, table: Mapping[str, Property], extra: Sequence[Property]
         return f"; write --{name}"
     if hint := _hint_for_database(name.lower(), table, extra):
         return hint
-    if meant := meant_property(name, table):
+    if meant := guess_property(name, table):
         return f'; did you mean "{meant}"?'
     known = [entry.name for entry in table.values() if not entry.name.endswith(".*")]
     return did_you_mean(name.lower(), get_close_matches(name.lower(), known, cutoff=_MIN_SIMILARITY))
@@ -101,57 +101,59 @@ def hint_for_argument(name: str) -> str:
     if name in (*_PYTHON_ARGUMENTS, "junit"):
         return f"; {name}= is an argument of some functions, such as ycsbpy.run"
     for argument, synonyms in _PYTHON_ARGUMENTS.items():
-        if get_close_matches(_plain(name.lower()).removesuffix("path"), (argument, *synonyms), cutoff=_TYPO_SIMILARITY):
+        if get_close_matches(
+            _strip_separators(name.lower()).removesuffix("path"), (argument, *synonyms), cutoff=_TYPO_SIMILARITY
+        ):
             return f"; did you mean {argument}=?"
     return ""
 
 
-def meant_property(name: str, table: Mapping[str, Property]) -> str:
+def guess_property(name: str, table: Mapping[str, Property]) -> str:
     """Return the property that ``name`` matches as a flag, as a synonym or ignoring separators; "" if there is none."""
     effective = [entry for entry in table.values() if not entry.name.endswith(".*") and not entry.ignored]
     meanings = {word: meant for meant, synonyms in _PROPERTY_SYNONYMS.items() for word in synonyms}
     if "warehouses" in table:  # the size of TPC-C
         meanings["scale"] = "warehouses"
-    meanings |= {_plain(entry.flag): entry.name for entry in effective if entry.flag}
-    meanings |= {_plain(entry.name.removeprefix("tikv.")): entry.name for entry in effective}
-    meanings |= {_plain(entry.name): entry.name for entry in effective}
+    meanings |= {_strip_separators(entry.flag): entry.name for entry in effective if entry.flag}
+    meanings |= {_strip_separators(entry.name.removeprefix("tikv.")): entry.name for entry in effective}
+    meanings |= {_strip_separators(entry.name): entry.name for entry in effective}
     name = name.lower()
     spellings = [name, name.removeprefix("tikv.")]
     if name.startswith(("tikv.", "pd.")):  # tikv.pd.addresses, tikv.tls.ca
         spellings += [f"tikv.{word}" for word in _SEPARATOR.split(name)]
-    return next((meanings[spelling] for spelling in map(_plain, spellings) if spelling in meanings), "")
+    return next((meanings[spelling] for spelling in map(_strip_separators, spellings) if spelling in meanings), "")
 
 
 def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:
     """Return a hint if ``name`` is another client's name for one of the driver properties in ``extra``."""
-    if advice := _IN_JAVA_YCSB.get(name):
+    if advice := _JAVA_YCSB_PROPERTY_HINTS.get(name):
         return f"; {advice}"
-    prefix, _, ending = name.partition(".")
+    prefix, _, option = name.partition(".")
     is_jdbc = prefix in _JDBC_PREFIXES
     driver_prefixes = Counter(entry.name.partition(".")[0] for entry in extra if entry.section is Section.DRIVER)
     if driver_prefixes and not any(known.startswith(f"{prefix}.") for known in table):  # such as postgres. for pg.
         [(prefix, _)] = driver_prefixes.most_common(1)
     for entry in extra:
-        if isinstance(entry, Misnomer) and entry.name == f"{prefix}.{ending}":
+        if isinstance(entry, ForeignProperty) and entry.name == f"{prefix}.{option}":
             return f"; {entry.meaning}"
-    for meant in (f"{prefix}.{each}" for each in (ending, *_other_endings(ending))):
+    for meant in (f"{prefix}.{each}" for each in (option, *_option_synonyms(option))):
         if meant in table:
             return f'; did you mean "{meant}"?'
-    if ending in ("url", "uri", "dsn") and (is_jdbc or prefix in driver_prefixes):
+    if option in ("url", "uri", "dsn") and (is_jdbc or prefix in driver_prefixes):
         return '; write the URL, without "jdbc:", in place of the database\'s name'
-    may_be_variable = f"{prefix}.session.*" in table and (ending or name.startswith(("tidb_", "innodb_")))
+    may_be_variable = f"{prefix}.session.*" in table and (option or name.startswith(("tidb_", "innodb_")))
     if may_be_variable and not get_close_matches(name, table, cutoff=_TYPO_SIMILARITY):
         return f"; a session variable is set with -p {prefix}.session.NAME=VALUE"
     return ""
 
 
-def _other_endings(ending: str) -> tuple[str, ...]:
+def _option_synonyms(option: str) -> tuple[str, ...]:
     """Return the names that ycsbpy's drivers may use for another client's option, without the database prefix."""
-    for pattern, endings in _TLS_ENDINGS.items():
-        if re.fullmatch(pattern, _plain(ending)):
-            return endings
-    return _OTHER_ENDINGS.get(ending, ())
+    for pattern, options in _TLS_OPTION_SYNONYMS.items():
+        if re.fullmatch(pattern, _strip_separators(option)):
+            return options
+    return _OPTION_SYNONYMS.get(option, ())
 
 
-def _plain(name: str) -> str:
+def _strip_separators(name: str) -> str:
     return _SEPARATOR.sub("", name)

@@ -10,19 +10,19 @@ __all__ = ["config_folder", "state_folder"]
 
 def state_folder() -> Path:
     """Return ``$XDG_STATE_HOME/ycsbpy``, which holds playgrounds and the shell history. It may not exist yet."""
-    return _base("XDG_STATE_HOME", ".local/state") / "ycsbpy"
+    return _xdg_base_dir("XDG_STATE_HOME", ".local/state") / "ycsbpy"
 
 
 def config_folder() -> Path:
     """Return ``$XDG_CONFIG_HOME/ycsbpy``, which holds the user's properties file. It may not exist yet."""
-    return _base("XDG_CONFIG_HOME", ".config") / "ycsbpy"
+    return _xdg_base_dir("XDG_CONFIG_HOME", ".config") / "ycsbpy"
 
 
-def _base(variable: str, otherwise: str) -> Path:
+def _xdg_base_dir(variable: str, default: str) -> Path:
     given = os.environ.get(variable, "")
     if given.startswith("/"):  # the standard ignores relative paths
         return Path(given)
     try:
-        return Path.home() / otherwise
+        return Path.home() / default
     except RuntimeError:  # no HOME, and no entry in /etc/passwd
-        return Path("/") / otherwise
+        return Path("/") / default

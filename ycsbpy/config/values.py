@@ -26,10 +26,10 @@ __all__ = [
     "Latency",
     "MeasurementInterval",
     "Value",
+    "format_value",
     "parse_duration",
     "parse_value",
     "printable",
-    "shown",
 ]
 
 
@@ -70,7 +70,7 @@ class MeasurementInterval:
     def __str__(self) -> str:
         if self.latency is not None:
             return self.latency.value
-        return "" if self.seconds is None else shown(self.seconds)
+        return "" if self.seconds is None else format_value(self.seconds)
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,21 +87,31 @@ class AllowedErrors:
         return errors * 100 <= self.percent * started
 
     def __str__(self) -> str:
-        return str(self.count) if self.percent is None else f"{shown(self.percent)}%"
+        return str(self.count) if self.percent is None else f"{format_value(self.percent)}%"
 
 
 Value = int | float | bool | str | tuple[str, ...] | MeasurementInterval | AllowedErrors
 """The type of a parsed value."""
 
-_INTEGER = re.compile(r"[+-]?[0-9]+")
-_NUMBER = re.compile(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?")
-_GROUPED = re.compile(r"[0-9]{1,3}([,_' ][0-9]{3})+|[0-9]+(_[0-9]+)+")
-_SUFFIXED = re.compile(r"([0-9]+(?:\.[0-9]+)?) ?([kKmMgG])")
-_SUFFIX = {"k": 10**3, "m": 10**6, "g": 10**9}
+_INTEGER_PATTERN = re.compile(r"[+-]?[0-9]+")
+_NUMBER_PATTERN = re.compile(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?")
+_GROUPED_DIGITS_PATTERN = re.compile(r"[0-9]{1,3}([,_' ][0-9]{3})+|[0-9]+(_[0-9]+)+")
+_SUFFIXED_NUMBER_PATTERN = re.compile(r"([0-9]+(?:\.[0-9]+)?) ?([kKmMgG])")
+_MULTIPLIER_BY_SUFFIX = {"k": 10**3, "m": 10**6, "g": 10**9}
 _BOOLEANS = {"true": True, "yes": True, "on": True, "1": True, "false": False, "no": False, "off": False, "0": False}
-_SECONDS = {"d": 86400.0, "h": 3600.0, "min": 60.0, "ms": 1e-3, "m": 60.0, "sec": 1.0, "s": 1.0, "us": 1e-6, "µs": 1e-6}
-_DURATION_PART = re.compile(rf"([0-9]+(?:\.[0-9]+)?|\.[0-9]+) ?({'|'.join(_SECONDS)}) ?")
-_DURATION = re.compile(f"(?:{_DURATION_PART.pattern})+")
+_SECONDS_PER_UNIT = {
+    "d": 86400.0,
+    "h": 3600.0,
+    "min": 60.0,
+    "ms": 1e-3,
+    "m": 60.0,
+    "sec": 1.0,
+    "s": 1.0,
+    "us": 1e-6,
+    "µs": 1e-6,
+}
+_DURATION_PART = re.compile(rf"([0-9]+(?:\.[0-9]+)?|\.[0-9]+) ?({'|'.join(_SECONDS_PER_UNIT)}) ?")
+_DURATION_PATTERN = re.compile(f"(?:{_DURATION_PART.pattern})+")
 _MAX_DURATION_S = 1e8
 _MAX_NUMBER_CHARS = 64  # int() has a limit as well
 
@@ -127,17 +137,17 @@ def parse_value(kind: Kind, text: str, bounds: Bounds = Bounds()) -> Value:
 def parse_duration(text: str) -> float:
     """Parse a time such as ``30s``, ``1m30s``, ``500ms`` or ``30`` into seconds. Raises ``ValueError``."""
     text = text.strip().lower()
-    if _NUMBER.fullmatch(text) and 0 <= float(text) <= _MAX_DURATION_S:
+    if _NUMBER_PATTERN.fullmatch(text) and 0 <= float(text) <= _MAX_DURATION_S:
         return float(text)
-    if len(text) > _MAX_NUMBER_CHARS or not _DURATION.fullmatch(text):
+    if len(text) > _MAX_NUMBER_CHARS or not _DURATION_PATTERN.fullmatch(text):
         raise ValueError(f"{_quoted(text)} is not a duration; write for example 30s, 5m or 1h")
-    seconds = sum(float(number) * _SECONDS[unit] for number, unit in _DURATION_PART.findall(text))
+    seconds = sum(float(number) * _SECONDS_PER_UNIT[unit] for number, unit in _DURATION_PART.findall(text))
     if seconds > _MAX_DURATION_S:
-        raise ValueError(f"{_quoted(text)} is too long; the maximum is {shown(_MAX_DURATION_S)} s")
+        raise ValueError(f"{_quoted(text)} is too long; the maximum is {format_value(_MAX_DURATION_S)} s")
     return round(seconds, 9)
 
 
-def shown(value: Value) -> str:
+def format_value(value: Value) -> str:
     """Format a value as in a properties file; the reverse of ``parse_value``."""
     if isinstance(value, bool):
         return "true" if value else "false"
@@ -158,27 +168,27 @@ def _quoted(text: str) -> str:
     return f'"{printable(text, 40)}"'
 
 
-def _integer(text: str, bounds: Bounds) -> int:
+def _parse_integer(text: str, bounds: Bounds) -> int:
     if not text:
         raise ValueError("is empty; write a whole number")
-    if not _INTEGER.fullmatch(text) or len(text) > _MAX_NUMBER_CHARS:
-        guess = _meant_integer(text)
+    if not _INTEGER_PATTERN.fullmatch(text) or len(text) > _MAX_NUMBER_CHARS:
+        guess = _guess_integer(text)
         raise ValueError(f"{_quoted(text)} is not a whole number{'' if guess is None else f'; write {guess}'}")
     value = int(text)
     _check_range(value, bounds)
     return value
 
 
-def _meant_integer(text: str) -> int | None:
+def _guess_integer(text: str) -> int | None:
     """Guess the integer that the user meant by ``1e3``, ``1000.0``, ``1,000``, ``1_000`` or ``1k``."""
     if len(text) > _MAX_NUMBER_CHARS:
         return None
-    if _GROUPED.fullmatch(text):
+    if _GROUPED_DIGITS_PATTERN.fullmatch(text):
         return int(re.sub(r"[^0-9]", "", text))
     scale = 1
-    if suffixed := _SUFFIXED.fullmatch(text):
-        text, scale = suffixed[1], _SUFFIX[suffixed[2].lower()]
-    if not _NUMBER.fullmatch(text):
+    if suffixed := _SUFFIXED_NUMBER_PATTERN.fullmatch(text):
+        text, scale = suffixed[1], _MULTIPLIER_BY_SUFFIX[suffixed[2].lower()]
+    if not _NUMBER_PATTERN.fullmatch(text):
         return None
     try:
         exact = Decimal(text) * scale
@@ -189,46 +199,50 @@ def _meant_integer(text: str) -> int | None:
     return int(exact)
 
 
-def _number(text: str, bounds: Bounds) -> float:
+def _parse_number(text: str, bounds: Bounds) -> float:
     if not text:
         raise ValueError("is empty; write a number")
-    if not _NUMBER.fullmatch(text) or not math.isfinite(float(text)):
-        guess = _meant_number(text)
+    if not _NUMBER_PATTERN.fullmatch(text) or not math.isfinite(float(text)):
+        guess = _guess_number(text)
         raise ValueError(f"{_quoted(text)} is not a number{'' if guess is None else f'; write {guess}'}")
     value = float(text)
     try:
         _check_range(value, bounds)
     except ValueError as error:
         if bounds.maximum == 1 and 1 < value <= 100:
-            raise ValueError(f"{error}; write {shown(value / 100)} for {shown(value)} %") from None
+            raise ValueError(f"{error}; write {format_value(value / 100)} for {format_value(value)} %") from None
         raise
     return value
 
 
-def _meant_number(text: str) -> str | None:
+def _guess_number(text: str) -> str | None:
     """Guess the number that the user meant by ``95%`` or ``0,95``."""
-    if text.endswith("%") and _NUMBER.fullmatch(text[:-1].strip()):
-        return shown(float(text[:-1]) / 100)
-    if text.count(",") == 1 and _NUMBER.fullmatch(pointed := text.replace(",", ".")):
+    if text.endswith("%") and _NUMBER_PATTERN.fullmatch(text[:-1].strip()):
+        return format_value(float(text[:-1]) / 100)
+    if text.count(",") == 1 and _NUMBER_PATTERN.fullmatch(pointed := text.replace(",", ".")):
         return pointed
     return None
 
 
 def _check_range(value: float, bounds: Bounds, unit: str = "") -> None:
     if bounds.minimum is not None and value < bounds.minimum:
-        raise ValueError(f"{shown(value)}{unit} is too small; the minimum is {shown(bounds.minimum)}{unit}")
+        raise ValueError(
+            f"{format_value(value)}{unit} is too small; the minimum is {format_value(bounds.minimum)}{unit}"
+        )
     if bounds.maximum is not None and value > bounds.maximum:
-        raise ValueError(f"{shown(value)}{unit} is too large; the maximum is {shown(bounds.maximum)}{unit}")
+        raise ValueError(
+            f"{format_value(value)}{unit} is too large; the maximum is {format_value(bounds.maximum)}{unit}"
+        )
 
 
-def _boolean(text: str, _bounds: Bounds) -> bool:
+def _parse_boolean(text: str, _bounds: Bounds) -> bool:
     try:
         return _BOOLEANS[text.lower()]
     except KeyError:
         raise ValueError(f"{_quoted(text)} is neither true nor false") from None
 
 
-def _choice(text: str, bounds: Bounds) -> str:
+def _parse_choice(text: str, bounds: Bounds) -> str:
     for choice in bounds.choices:
         if choice.lower() == text.lower():
             return choice
@@ -237,40 +251,42 @@ def _choice(text: str, bounds: Bounds) -> str:
     raise ValueError(f"{_quoted(text)} is not one of its choices{hint}")
 
 
-def _time(text: str, bounds: Bounds) -> float:
-    seconds = float(text) if _NUMBER.fullmatch(text) else parse_duration(text)
+def _parse_seconds(text: str, bounds: Bounds) -> float:
+    seconds = float(text) if _NUMBER_PATTERN.fullmatch(text) else parse_duration(text)
     _check_range(seconds, Bounds(minimum=bounds.minimum or 0, maximum=bounds.maximum or _MAX_DURATION_S), " s")
     return seconds
 
 
-def _whole_seconds(text: str, bounds: Bounds) -> int:
-    if not (seconds := _time(text, bounds)).is_integer():
+def _parse_whole_seconds(text: str, bounds: Bounds) -> int:
+    if not (seconds := _parse_seconds(text, bounds)).is_integer():
         raise ValueError(f"{_quoted(text)} is not a whole number of seconds")
     return int(seconds)
 
 
-def _interval(text: str, bounds: Bounds) -> MeasurementInterval:
+def _parse_interval(text: str, bounds: Bounds) -> MeasurementInterval:
     for latency in Latency:
         if latency.value == text.lower():
             return MeasurementInterval(latency=latency)
     try:
-        return MeasurementInterval(seconds=(_number if _NUMBER.fullmatch(text) else _time)(text, bounds))
+        return MeasurementInterval(
+            seconds=(_parse_number if _NUMBER_PATTERN.fullmatch(text) else _parse_seconds)(text, bounds)
+        )
     except ValueError as error:
-        if _NUMBER.fullmatch(text):
+        if _NUMBER_PATTERN.fullmatch(text):
             raise
         raise ValueError(f"{_quoted(text)} is neither seconds nor op, intended or both") from error
 
 
-def _errors(text: str, _bounds: Bounds) -> AllowedErrors:
+def _parse_allowed_errors(text: str, _bounds: Bounds) -> AllowedErrors:
     if not text.endswith("%"):
-        return AllowedErrors(count=_integer(text, Bounds(minimum=0)))
-    percent = _number(text[:-1].strip(), Bounds())
+        return AllowedErrors(count=_parse_integer(text, Bounds(minimum=0)))
+    percent = _parse_number(text[:-1].strip(), Bounds())
     if not 0 <= percent <= 100:
         raise ValueError(f"{_quoted(text)} is not between 0% and 100%")
     return AllowedErrors(percent=percent)
 
 
-def _text(text: str, bounds: Bounds) -> str:
+def _parse_text(text: str, bounds: Bounds) -> str:
     try:
         text.encode()
     except UnicodeEncodeError:  # a command-line argument in another encoding
@@ -279,36 +295,38 @@ def _text(text: str, bounds: Bounds) -> str:
     return text
 
 
-def _path(text: str, bounds: Bounds) -> str:
+def _parse_path(text: str, bounds: Bounds) -> str:
     if "\0" in text:
         raise ValueError("cannot contain the character NUL")
     _check_length(len(text), "characters", bounds)
     return text
 
 
-def _items(text: str, bounds: Bounds) -> tuple[str, ...]:
-    items = tuple(item for part in _text(text, Bounds()).split(",") if (item := part.strip()))
+def _parse_list(text: str, bounds: Bounds) -> tuple[str, ...]:
+    items = tuple(item for part in _parse_text(text, Bounds()).split(",") if (item := part.strip()))
     _check_length(len(items), "items", bounds)
     return items
 
 
 def _check_length(length: int, unit: str, bounds: Bounds) -> None:
     if bounds.minimum is not None and length < bounds.minimum:
-        raise ValueError("is empty" if length == 0 else f"has {length} {unit}; the minimum is {shown(bounds.minimum)}")
+        raise ValueError(
+            "is empty" if length == 0 else f"has {length} {unit}; the minimum is {format_value(bounds.minimum)}"
+        )
     if bounds.maximum is not None and length > bounds.maximum:
-        raise ValueError(f"has {length} {unit}; the maximum is {shown(bounds.maximum)}")
+        raise ValueError(f"has {length} {unit}; the maximum is {format_value(bounds.maximum)}")
 
 
 _PARSERS: dict[Kind, Callable[[str, Bounds], Value]] = {
-    Kind.INT: _integer,
-    Kind.FLOAT: _number,
-    Kind.BOOL: _boolean,
-    Kind.CHOICE: _choice,
-    Kind.TEXT: _text,
-    Kind.PATH: _path,
-    Kind.LIST: _items,
-    Kind.INTERVAL: _interval,
-    Kind.ERRORS: _errors,
-    Kind.DURATION: _time,
-    Kind.SECONDS: _whole_seconds,
+    Kind.INT: _parse_integer,
+    Kind.FLOAT: _parse_number,
+    Kind.BOOL: _parse_boolean,
+    Kind.CHOICE: _parse_choice,
+    Kind.TEXT: _parse_text,
+    Kind.PATH: _parse_path,
+    Kind.LIST: _parse_list,
+    Kind.INTERVAL: _parse_interval,
+    Kind.ERRORS: _parse_allowed_errors,
+    Kind.DURATION: _parse_seconds,
+    Kind.SECONDS: _parse_whole_seconds,
 }

@@ -45,7 +45,7 @@ async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | Non
     watcher = StoreWatcher(pd, tls)
     try:
         summary = await run(order.with_observer(watcher))
-        diagnosis = await asyncio.to_thread(watcher.diagnosis, summary, is_whole=order.plan.shard.is_whole)
+        diagnosis = await asyncio.to_thread(watcher.diagnosis, summary, is_whole=order.plan.shard.is_unsharded)
     finally:
         watcher.close()
     return with_diagnosis(summary, diagnosis)

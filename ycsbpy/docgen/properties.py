@@ -15,7 +15,7 @@ import textwrap
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.describe import kind_text, known_to, missing, tools_text
+from ycsbpy.config.describe import describe_allowed_values, other_tools_list, other_tools_phrase, unsupported_values
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.propsfile import format_properties
@@ -77,7 +77,7 @@ def properties_page() -> str:
         parts.append(_table(("Property", "Default", "Values", "Meaning", "Known to"), map(_page_row, entries)))
     parts.append(f"## {Section.PEERS.value}\n")
     parts.append("Setting one of these to a value other than its default prints a warning.\n")
-    rows = [(_code(entry.name), _code(entry.default), entry.ignored, tools_text(entry)) for entry in ignored]
+    rows = [(_code(entry.name), _code(entry.default), entry.ignored, other_tools_list(entry)) for entry in ignored]
     parts.append(_table(("Property", "Default", "Why it has no effect", "Known to"), rows))
     return "\n".join(parts)
 
@@ -114,10 +114,10 @@ def _by_section() -> Iterator[tuple[Section, list[Property]]]:
 
 def _template_entry(entry: Property) -> str:
     flag = f"; flag {entry.flag}" if entry.flag else ""
-    lines = [_wrapped(entry.meaning), _wrapped(f"{kind_text(entry)}; {known_to(entry)}{flag}")]
+    lines = [_wrapped(entry.meaning), _wrapped(f"{describe_allowed_values(entry)}; {other_tools_phrase(entry)}{flag}")]
     if entry.default is None:
         lines.append(_wrapped(f"unset: {entry.unset}"))
-    if refused := missing(entry):
+    if refused := unsupported_values(entry):
         lines.append(_wrapped(f"not supported: {', '.join(refused)}"))
     if entry.default:
         lines.append("#" * entry.name.startswith(_LEFT_UNSET) + format_properties([(entry.name, entry.default)]))
@@ -135,11 +135,11 @@ def _page_row(entry: Property) -> tuple[str, str, str, str, str]:
         meaning += f" Flag: `{entry.flag}`."
     if entry.differs:
         meaning += f" *Why this default:* {entry.differs}."
-    if refused := missing(entry):
+    if refused := unsupported_values(entry):
         named = [value if " " in value else _code(value) for value in refused]
         meaning += f" *Not supported:* {', '.join(named)}."
     default = f"unset: {entry.unset}" if entry.default is None and entry.unset else _code(entry.default)
-    return _code(entry.name), default, kind_text(entry, code=True), meaning, tools_text(entry)
+    return _code(entry.name), default, describe_allowed_values(entry, code=True), meaning, other_tools_list(entry)
 
 
 def _table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:

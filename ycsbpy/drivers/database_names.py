@@ -6,9 +6,9 @@
 
 from __future__ import annotations
 
-from ycsbpy.config.config import BY_SCHEME, IN_URL, Placed
+from ycsbpy.config.config import URL_ORIGIN, URL_SCHEME_ORIGIN, Placed
 from ycsbpy.config.database_url import DatabaseUrl, is_url, scheme_of
-from ycsbpy.config.masking import remember
+from ycsbpy.config.masking import register_secrets
 from ycsbpy.drivers.server_names import SERVERS
 from ycsbpy.errors import UsageError
 
@@ -22,12 +22,14 @@ def split_database(text: str) -> tuple[str, dict[str, str]]:
     """
     if not is_url(text):
         return text, {}
-    remember("database", text)
+    register_secrets("database", text)
     scheme = scheme_of(text)
     for server in SERVERS:
         if server.url is not None and scheme in server.url.schemes:
-            values = {name: Placed(value, BY_SCHEME) for name, value in server.url.defaults.get(scheme, {}).items()}
-            values |= {name: Placed(value, IN_URL) for name, value in server.url.read(DatabaseUrl(text)).items()}
+            values = {
+                name: Placed(value, URL_SCHEME_ORIGIN) for name, value in server.url.defaults.get(scheme, {}).items()
+            }
+            values |= {name: Placed(value, URL_ORIGIN) for name, value in server.url.read(DatabaseUrl(text)).items()}
             return server.name, {f"{server.name}.{name}": value for name, value in values.items()}
     raise UsageError(f"{scheme}:// is not the URL of a database{_scheme_hint(scheme)}")
 

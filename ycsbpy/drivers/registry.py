@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config import PROPERTY_TABLE, TikvSettings
 from ycsbpy.config.go_ycsb import ONLY_IN_GO_YCSB
-from ycsbpy.config.unknown_names import Misnomer
+from ycsbpy.config.unknown_names import ForeignProperty
 from ycsbpy.config.values import Kind
 from ycsbpy.deprecated import OLD_DRIVERS, current_driver
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
@@ -149,11 +149,11 @@ def login_files() -> list[tuple[str, Path | str]]:
     return [file for server in SERVERS for file in server.login_files()]
 
 
-def _misnomers(database: str) -> list[Misnomer]:
+def _misnomers(database: str) -> list[ForeignProperty]:
     if (server := SERVER_DRIVERS.get(database)) is None:
         return []
     others = server.other_properties.items()
-    return [Misnomer(f"{server.name}.{name}", Kind.TEXT, None, advice) for name, advice in others]
+    return [ForeignProperty(f"{server.name}.{name}", Kind.TEXT, None, advice) for name, advice in others]
 
 
 def _unknown_driver(name: str) -> UsageError:

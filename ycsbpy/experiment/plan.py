@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.commands.find_capacity import build_search_job, capacity_search
 from ycsbpy.config import Config, Placed
-from ycsbpy.config.masking import MASK, masked, remember, trace_of
+from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerprint
 from ycsbpy.config.shipped_workloads import find_builtin_workload
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.database_names import split_database
@@ -329,7 +329,7 @@ class Plan:
 def parse_vary(text: str) -> tuple[str, list[str]]:
     """Parse ``NAME=A,B``. A value that contains commas must be in double quotes. Raises ``UsageError``."""
     name, equals, values = text.partition("=")
-    remember(name, values)
+    register_secrets(name, values)
     try:
         items = [value.strip() for value in next(csv.reader([values], skipinitialspace=True, strict=True))]
     except csv.Error:
@@ -354,7 +354,7 @@ def _variables(vary: Iterable[tuple[str, Sequence[Any]]], options: Options) -> d
             raise UsageError(f"--vary {printable(name)}: only the command of --before gets this value; name one")
         variables[name] = values
         for value in values:
-            remember(name, _text(value))
+            register_secrets(name, _text(value))
     count = math.prod(map(len, variables.values()))
     if not variables and options.repeat == 1:
         raise UsageError("a sweep needs --vary NAME=VALUE,VALUE, --suite or --repeat N")
@@ -403,7 +403,7 @@ def _number_masked_duplicates(cases: Sequence[Case]) -> list[Case]:
         for name, text in case.values.items():
             if len(numbers := alike[name, shown[name]]) > 1:
                 shown[name] += f" ({numbers[text]})"
-                hidden.append(trace_of(text))
+                hidden.append(secret_fingerprint(text))
         numbered.append(replace(case, shown=shown, hidden=tuple(hidden)))
     return numbered
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.masking import masked_broadly
+from ycsbpy.config.masking import legacy_masked
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.script import Script
@@ -66,5 +66,5 @@ def _as_in_b6362a7(plan: Plan, case: Case) -> str:
         of_scenario = case.identity.checksum
     elif isinstance(config, ScenarioConfig) and isinstance(config.source, Script):
         of_scenario = replace(config.source, modules="").checksum
-    settings = {name: masked_broadly(name, text) for name, text in case.settings.items()}
+    settings = {name: legacy_masked(name, text) for name, text in case.settings.items()}
     return plan.checksum_with(replace(case, hidden=()), settings, of_scenario)

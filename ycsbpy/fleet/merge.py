@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.properties import find_property
 from ycsbpy.config.property_class import Section
-from ycsbpy.config.shard import WHOLE, Shard
+from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_merged
 from ycsbpy.errors import RunError, UsageError
@@ -101,7 +101,7 @@ def _difference(document: Document, first: Document) -> str:
     """Describe the first setting that must match across shards but differs in two reports. Empty if all match."""
     pairs = {"command": (document.command, first.command), "database": (document.database, first.database)}
     pairs |= {"profile": (document.profile, first.profile), "seed": (str(document.seed), str(first.seed))}
-    shards = [Shard.parse(one.config.get("shard", str(WHOLE))).count for one in (document, first)]
+    shards = [Shard.parse(one.config.get("shard", str(UNSHARDED))).count for one in (document, first)]
     pairs["number of shards"] = (str(shards[0]), str(shards[1]))
     for name in sorted({*document.everything, *first.everything} - _PER_SHARD_PROPERTIES - {"seed"}):
         entry = find_property(name)

@@ -13,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy import errors
-from ycsbpy.config.masking import remember
+from ycsbpy.config.masking import register_secrets
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.fleet import messages
 from ycsbpy.fleet.counts import pack_series
@@ -164,7 +164,7 @@ def _unpack_job(order: messages.Order) -> messages.JobSpec:
     config = spec.config
     for name, entry in config.properties.items():
         if isinstance(value := config.value(name), str) and config.was_set(name):
-            remember(name, value, secret=entry.secret)
+            register_secrets(name, value, secret=entry.secret)
     return spec
 
 

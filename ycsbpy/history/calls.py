@@ -14,7 +14,7 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
 from ycsbpy.config.input_files import MIB, file_name, numbered_lines
-from ycsbpy.config.json_lines import choice_field, json_object, typed_field
+from ycsbpy.config.json_lines import choice_field, parse_json_object, typed_field
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import Format
 from ycsbpy.ops import Outcome
@@ -92,7 +92,7 @@ def _calls_in(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[Call], 
     for number, line in lines:
         members = None
         try:
-            members = json_object(line)
+            members = parse_json_object(line)
             _FORMAT.version_of(members, f"{name}:{number}")
             if str(members.get("kind")).lower() == "end":
                 for later, _ in lines:

@@ -6,7 +6,7 @@ from time import monotonic_ns
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.config.settings import WorkloadSettings
-from ycsbpy.config.values import shown
+from ycsbpy.config.values import format_value
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.errors import NotSupportedError, RunError
 from ycsbpy.history.calls import value_of, write_call, write_end
@@ -36,7 +36,7 @@ def check_history_settings(config: Config) -> Config:
     values.
     """
     for name, needed in _NEEDED.items():
-        if config.was_set(name) and shown(config.value(name) or "") != needed:
+        if config.was_set(name) and format_value(config.value(name) or "") != needed:
             raise config.error(name, f"--history needs {name}={needed}")
         config = config.with_value(name, needed, "--history")
     for name in _WITHOUT:

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
-from ycsbpy.config.config import BY_SCHEME
+from ycsbpy.config.config import URL_SCHEME_ORIGIN
 from ycsbpy.config.masking import MASK
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shipped_workloads import builtin_scenario_paths
@@ -36,7 +36,7 @@ def validate_check_option(job: Job, *, is_worker: bool) -> None:
         return
     if not job.workload.checks_table:
         raise job.config.error(_CHECK, "this workload has no checks of its own; ycsbpy verify data reads its records")
-    if not job.settings.shard.is_whole and not is_worker:
+    if not job.settings.shard.is_unsharded and not is_worker:
         raise job.config.error(_CHECK, "other shards may still write; run ycsbpy verify data when all have ended")
 
 
@@ -101,7 +101,7 @@ def _verify_command(job: Job, document: Document) -> str:
     for name, text in config.non_default().items():
         is_for_runs = config.properties[name].section in _NOT_FOR_CHECKS or name.startswith("weight.")
         is_derived = config.settings[name]._is_derived  # noqa: SLF001  the command finds such a value again
-        is_in_command = config.rank(name) >= Rank.OPTION or config.origin(name) == BY_SCHEME
+        is_in_command = config.rank(name) >= Rank.OPTION or config.origin(name) == URL_SCHEME_ORIGIN
         if not is_in_command or is_for_runs or is_derived:
             continue
         if text == MASK:

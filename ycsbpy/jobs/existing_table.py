@@ -87,7 +87,7 @@ def fetch_manifest(database: str, config: Config) -> Manifest | None:
 
 def is_empty(database: str, config: Config) -> bool:
     """Return whether the table has no keys. Raises ``ClusterError`` if it cannot be read."""
-    return query_table(database, config, None, lambda _, table: table.is_empty(), otherwise=True)
+    return query_table(database, config, None, lambda _, table: table.is_empty(), default=True)
 
 
 def uses_metadata(database: str, config: Config, driver: DriverBase | None) -> bool:
@@ -110,11 +110,11 @@ def query_table(
     config: Config,
     driver: DriverBase | None,
     query: Callable[[Driver | SyncDriver, Table], Awaitable[T]],
-    otherwise: Other,
+    default: Other,
 ) -> T | Other:
     """Open the table on a separate connection, and call ``query`` with it.
 
-    Return the result, or ``otherwise`` if there is no cluster or the driver has no catalog.
+    Return the result, or ``default`` if there is no cluster or the driver has no catalog.
     """
 
     async def connect_and_query() -> T | Other:
@@ -123,9 +123,9 @@ def query_table(
                 connection = connected(database, config, lambda _: None, may_start=False, guarded=False, like=driver)
                 opened = await stack.enter_async_context(connection)
             except NoClusterError:
-                return otherwise
+                return default
             if (table := open_table(opened, config)) is None:
-                return otherwise
+                return default
             await table.refresh()
             return await query(opened, table)
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
-from ycsbpy.config.no_effect import no_effect
+from ycsbpy.config.no_effect import no_effect_warning
 from ycsbpy.config.resumed import set_by_resume
 from ycsbpy.drivers.capabilities import Intent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
@@ -112,17 +112,17 @@ def intent_of(job: Job, warn: Notify, *, is_new: bool) -> Intent:
 
 
 def _check_dropdata(job: Job, warn: Notify) -> None:
-    if job.drops and (not job.settings.shard.is_whole or job.config.integer("insertstart")):
+    if job.drops and (not job.settings.shard.is_unsharded or job.config.integer("insertstart")):
         raise job.config.error("dropdata", "a part of a load would drop the other parts; use ycsbpy drop before them")
     if job.command != "load" and replace(job, command="load").drops:
-        warn(no_effect("dropdata", "a table is dropped only before a load"))
+        warn(no_effect_warning("dropdata", "a table is dropped only before a load"))
 
 
 def _check_inserts_of_shard(job: Job) -> None:
     """Raise ``UsageError`` if another shard could insert records while this one looks for the first unused record
     number."""
     settings, workload = job.settings, job.workload
-    if job.command == "load" or settings.shard.is_whole or not settings.insert_from_found:
+    if job.command == "load" or settings.shard.is_unsharded or not settings.insert_from_found:
         return
     if workload.appends_from:
         raise job.config.error(

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
-from ycsbpy.config.resumed import RESUME
+from ycsbpy.config.resumed import RESUME_ORIGIN
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import (
     ClusterError,
@@ -182,7 +182,7 @@ async def _fill_holes(
     )
     for config in refill.loads:
         if not running.stop.reason:
-            load = Job.of("load", job.database, config.with_value("seed", str(job.seed), RESUME))
+            load = Job.of("load", job.database, config.with_value("seed", str(job.seed), RESUME_ORIGIN))
             seed_values(load, load.workload)
             plan = replace(phase_plans(load, load_first=False)[-1], seconds=None, interval=0.0, slos=())
             await _run_unmeasured(running, plan, load.workload, driver, clock)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import clash
+from ycsbpy.config.settings import conflict_error
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, free_memory, lack_of_memory
 
@@ -37,7 +37,7 @@ def check_memory(job: Job, choice: DriverChoice | None) -> None:
         max(1, settings.shard.local_count(settings.threadcount)) * settings.batch, settings.operations or math.inf
     )
     if lack := lack_of_memory("the records in flight", int(in_flight) * record * COPIES_IN_FLIGHT):
-        raise clash(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")
+        raise conflict_error(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")
     _check_kept(job, kept, record)
 
 

@@ -28,7 +28,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         phase=Phase.LOAD if job.command == "load" else Phase.RUN,
         count=settings.operations,
         clients=shard.local_count(settings.threadcount),
-        all_clients=0 if shard.is_whole else settings.threadcount,
+        all_clients=0 if shard.is_unsharded else settings.threadcount,
         allows_workers=workers_unsupported_error(job) is None and job.preload is None,  # replay has no --workers
         target=settings.target,
         seconds=settings.max_seconds,
@@ -40,7 +40,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         finds_all=job.finds_all,
         allowed_misses=job.config.allowed_errors("allowmisses"),
         stops_if_empty=not (job.existing_data or job.config.as_go_ycsb or is_cache(job.config)),
-        slos=tuple(one for one in job.slos if shard.is_whole or one.of_target or one.figure != "rate"),
+        slos=tuple(one for one in job.slos if shard.is_unsharded or one.of_target or one.figure != "rate"),
         shard=shard,
         abort_after=settings.abort_seconds,
         stages=settings.stages,

@@ -62,7 +62,7 @@ class Ready(NamedTuple):
 async def found(job: Job, database: Database, notify: Notify) -> AsyncIterator[None]:
     """Discover the job's database, or start one for the duration of the context."""
     deferred_error = None if job.completion is None else job.completion.otherwise
-    may_start = job.settings.shard.is_whole and not job.existing_data and deferred_error is None
+    may_start = job.settings.shard.is_unsharded and not job.existing_data and deferred_error is None
     async with AsyncExitStack() as stack:
         try:
             await stack.enter_async_context(database.found(notify, may_start=may_start))
@@ -150,7 +150,7 @@ async def _check_clients(running: RunningJob, driver: Driver | SyncDriver) -> No
     Shards skip this check: they must connect together to be spread evenly behind a load balancer.
     """
     job = running.job
-    if job.settings.shard.is_whole:
+    if job.settings.shard.is_unsharded:
         await try_clients(phase_plans(job, load_first=False)[-1], job.workload, driver, running.stop, running.notify)
 
 
@@ -192,7 +192,7 @@ async def _insert_after_existing(running: RunningJob, driver: Driver | SyncDrive
         return workload
     free = await first_free(driver, workload, workload.appends_from)
     start_ns = job.settings.start_at_ns
-    if not job.settings.shard.is_whole and start_ns is not None and SystemClock().wall_ns() >= start_ns:
+    if not job.settings.shard.is_unsharded and start_ns is not None and SystemClock().wall_ns() >= start_ns:
         raise ClusterError(
             "too late for --start-at: other shards may insert already, so the first free record number cannot be "
             "found; start all shards again with a later time"

@@ -103,5 +103,5 @@ def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tup
             size = job.config.integer("fieldcount") * job.config.integer("fieldlength")
             counters = replace(counters, record_bytes=size)
         recorded = replace(recorded, _counters=replace(counters, probes=probes))
-    diagnosis = diagnose_recorded(summary, recorded, is_whole=job.settings.shard.is_whole)
+    diagnosis = diagnose_recorded(summary, recorded, is_whole=job.settings.shard.is_unsharded)
     return with_diagnosis(replace(summary, diagnosis=None), diagnosis)

@@ -16,7 +16,7 @@ def workers_unsupported_error(job: Job) -> UsageError | None:
     """Return the error that explains why the job cannot run on workers, or ``None`` if it can."""
     if job.driver is not None:
         return UsageError("workers: they cannot use an open driver of this process; name a database instead")
-    if not job.settings.shard.is_whole:
+    if not job.settings.shard.is_unsharded:
         return job.config.error("shard", "--workers divides the work itself; use only one of the two")
     if job.outputs.history:
         return NotSupportedError("--workers: --history must record all writes in one process; leave one of the two out")

@@ -15,7 +15,7 @@ from functools import cache
 from types import NoneType, UnionType
 from typing import Any, Literal, TypeVar, Union, get_args, get_origin, get_type_hints
 
-from ycsbpy.config.masking import without_controls
+from ycsbpy.config.masking import replace_control_chars
 
 __all__ = ["InvalidFieldError", "checked", "declare", "made_of", "plain", "plain_fields"]
 
@@ -103,7 +103,7 @@ def _converted(kind: Any, value: Any) -> Any:
         return _number(kind, value)
     if kind in _TYPE_DESCRIPTIONS:
         _expect(value, kind)
-        return without_controls(value) if kind is str else value
+        return replace_control_chars(value) if kind is str else value
     if kind in (Any, object):
         exact = {dict: dict[str, Any], list: list[Any], str: str, float: float}.get(type(value))
         return value if exact is None else checked(exact, value)

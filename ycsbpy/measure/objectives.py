@@ -10,7 +10,7 @@ import re
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from ycsbpy.config.values import printable, shown
+from ycsbpy.config.values import format_value, printable
 from ycsbpy.errors import ObjectiveMissed, UsageError, did_you_mean
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.measure.series_names import is_successful, kind_of
@@ -231,11 +231,11 @@ class Objective:
 
     def _limit_text(self) -> str:
         if self.figure == "errors" or self.of_target:
-            return f"{shown(self.limit)}%"
+            return f"{format_value(self.limit)}%"
         if self.figure == "rate":
-            return shown(self.limit)
+            return format_value(self.limit)
         unit, size = next((entry for entry in _UNITS if self.limit >= entry[1]), _UNITS[-1])
-        return f"{shown(self.limit / size)}{unit}"
+        return f"{format_value(self.limit / size)}{unit}"
 
     def _sentence(self, value: float, *, met: bool) -> str:
         """Format the verdict, as in ``READ.p99 was 7.1 ms, 42% above the limit of 5ms``."""
@@ -341,4 +341,4 @@ def _percentile(rank: str) -> str:
         digits = rank.replace(".", "")
         example = f"p{digits[:2]}.{digits[2:]}" if len(digits) > 2 and float(rank) > 100 else "p99"
         raise ValueError(f"p{rank} is not a percentile; write {example}")
-    return f"p{shown(float(rank))}"
+    return f"p{format_value(float(rank))}"

@@ -15,7 +15,7 @@ from typing import IO, TYPE_CHECKING, Any, ClassVar, Protocol, Self, TypeVar, ov
 
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.masking import without_controls
+from ycsbpy.config.masking import replace_control_chars
 from ycsbpy.measure.overview import Glance
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.ops import TOTAL
@@ -135,7 +135,7 @@ class Window:
             start_ns,
             end_ns,
             {
-                without_controls(name): WindowSeries(*map(CoarseCounts.decode, counts))
+                replace_control_chars(name): WindowSeries(*map(CoarseCounts.decode, counts))
                 for name, counts in series.items()
             },
             {

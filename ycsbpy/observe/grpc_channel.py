@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.tls import connection_problem
+from ycsbpy.config.tls import explain_connection_error
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
@@ -44,5 +44,5 @@ def call_problem(error: Any, timeout_s: float, *, tls: bool) -> str:
         return "connection refused"
     if "address lookup failed" in details or "resolution" in details:
         return "the host name cannot be resolved"
-    address, problem = connection_problem(details, tls=tls)
+    address, problem = explain_connection_error(details, tls=tls)
     return problem[:160] if address else f"{code.lower()}: {problem[:160]}"

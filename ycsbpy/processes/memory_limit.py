@@ -66,8 +66,8 @@ class _Full(BaseException):
 class Growth:
     """Tracks a growing data structure, and aborts the job while enough memory remains for a clean shutdown."""
 
-    def __init__(self, what: str) -> None:
-        self._what = what
+    def __init__(self, label: str) -> None:
+        self._what = label
         self._unchecked = 0
 
     def add(self, size: int) -> None:
@@ -97,8 +97,8 @@ def memory_errors_in_one_line() -> Iterator[None]:
         raise RunError(f"out of memory{reason}; {limit}") from None
 
 
-def lack_of_memory(what: str, size: int) -> str:
+def lack_of_memory(label: str, size: int) -> str:
     """Return an error message if ``size`` bytes exceed the memory limit, or else an empty string."""
     if size <= (limit := memory_limit()):
         return ""
-    return f"{what} would need about {size / 2**30:,.1f} GiB of memory, but the limit here is {limit / 2**30:,.1f} GiB"
+    return f"{label} would need about {size / 2**30:,.1f} GiB of memory, but the limit here is {limit / 2**30:,.1f} GiB"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.settings import PROPORTIONS
+from ycsbpy.config.settings import PROPORTION_PROPERTIES
 from ycsbpy.report.caveats import different_hits
 from ycsbpy.report.measured import differing
 from ycsbpy.report.variants import LEVEL, SERVER, WORKLOAD, has_changed_statements, name_of, run_info_of
@@ -28,7 +28,7 @@ __all__ = [
 ]
 
 _LATENCY_LEVEL = 0.005
-_TEST = {"command", WORKLOAD, *PROPORTIONS, "minscanlength", "maxscanlength", "scanlengthdistribution"}
+_TEST = {"command", WORKLOAD, *PROPORTION_PROPERTIES, "minscanlength", "maxscanlength", "scanlengthdistribution"}
 DATA_SIZE = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fieldlengthdistribution"}
 
 

@@ -18,7 +18,7 @@ from importlib.metadata import PackageNotFoundError, version
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.input_files import MIB, file_name, read_json
-from ycsbpy.config.masking import MASK, masked, masked_arguments, remember, safe_text, without_controls
+from ycsbpy.config.masking import MASK, masked, masked_arguments, register_secrets, replace_control_chars, safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import Format
@@ -149,7 +149,9 @@ def _safe_fields(document: Document) -> dict[str, Any]:
     """Return a document's text fields without secrets and control characters. Problems are already sanitised."""
     safe: dict[str, Any] = {}
     for part in ("config", "everything", "cluster", "driver"):
-        safe[part] = {name: without_controls(masked(name, str(text))) for name, text in getattr(document, part).items()}
+        safe[part] = {
+            name: replace_control_chars(masked(name, str(text))) for name, text in getattr(document, part).items()
+        }
     if arguments := document.environment.get("arguments"):
         safe["environment"] = {**document.environment, "arguments": masked_arguments(arguments)}
     safe["warnings"] = tuple(map(safe_text, document.warnings))
@@ -165,7 +167,7 @@ def _safe_phase(phase: Summary) -> Summary:
     attempts = phase.attempts
     if attempts is not None:
         attempts = replace(attempts, failed=added({safe_text(name): n} for name, n in attempts.failed.items()))
-    stores = {store: without_controls(address) for store, address in phase.stores.items()}
+    stores = {store: replace_control_chars(address) for store, address in phase.stores.items()}
     example = safe_text(phase.integrity_example)
     return replace(phase, errors=errors, attempts=attempts, stores=stores, integrity_example=example)
 
@@ -262,7 +264,7 @@ def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Docume
     for name, value in checked(dict, data.get("environment", {}), "environment").items():
         checked(_ENVIRONMENT.get(name, Any), value, "environment", name)
     for name, text in checked(dict[str, str], data.get("config"), "config").items():
-        remember(name, text)  # earlier versions did not mask all secrets, and problems can repeat them
+        register_secrets(name, text)  # earlier versions did not mask all secrets, and problems can repeat them
     stored = checked(list, data.get("phases"), "phases")
     if len(stored) > _MAX_PHASES:
         raise InvalidFieldError(f"are too many; the limit is {_MAX_PHASES}", "phases")

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.masking import without_controls
+from ycsbpy.config.masking import replace_control_chars
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.load_steps import mean_batch_sizes
@@ -30,7 +30,7 @@ _PLAIN = OutputSettings()
 def properties_lines(properties: Mapping[str, str]) -> list[str]:
     """List the effective properties, sorted, between lines of asterisks as in go-ycsb."""
     title = " properties ".join(["*" * 17] * 2)
-    lines = (without_controls(f'"{name}"="{value}"') for name, value in sorted(properties.items()))
+    lines = (replace_control_chars(f'"{name}"="{value}"') for name, value in sorted(properties.items()))
     return [title, *(line.replace("\n", "\\n") for line in lines), RULE]
 
 

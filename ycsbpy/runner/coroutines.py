@@ -49,7 +49,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
         custom_kinds = {kind for kind, method in enumerate(methods) if method not in driver_methods}
         methods = phase.retries.coroutines(methods, custom_kinds)
     clients = _Clients(phase, methods)
-    tasks = [clients.start(number) for number in plan.shard.numbers(0, plan.busy_clients)]
+    tasks = [clients.start(number) for number in plan.shard.global_numbers(0, plan.busy_clients)]
     watchdog = asyncio.create_task(clients.stop_at_deadline()) if phase.dispenser.schedule else None
 
     def on_stop() -> None:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy._native.workload import Turns
-from ycsbpy.config.shard import WHOLE, Shard
+from ycsbpy.config.shard import UNSHARDED, Shard
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -48,7 +48,7 @@ class Dispenser(Turns):
         count: int | None,
         schedule: Schedule | None = None,
         deadline_ns: int | None = None,
-        shard: Shard = WHOLE,
+        shard: Shard = UNSHARDED,
         catch_up: str = "burst",
     ) -> None:
         super().__init__(count, schedule, deadline_ns, shard, catch_up)
@@ -70,5 +70,5 @@ class Dispenser(Turns):
         """
         if self.schedule is None:
             return ()
-        numbers = self.shard.numbers(self.begun + self.given_up, self.not_begun().dropped - self.given_up)
+        numbers = self.shard.global_numbers(self.begun + self.given_up, self.not_begun().dropped - self.given_up)
         return self.schedule.waits(numbers, self.stopped_ns)

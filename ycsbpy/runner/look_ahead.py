@@ -181,7 +181,7 @@ class LookAhead:
         plan, queue = self._plan, self.queue
         try:
             queue.generate_block(
-                generate, plan.phase, plan.shard.numbers(queue.count, count - queue.count), plan.batch > 1
+                generate, plan.phase, plan.shard.global_numbers(queue.count, count - queue.count), plan.batch > 1
             )
         except _NumberedInsertsError:
             pass  # ``_unsupported_reason`` reports it
@@ -198,7 +198,7 @@ class LookAhead:
         self._watch.late_ns += max(0, min(now_ns, deadline_ns or now_ns) - max(waiting_since_ns, due_ns))
 
     def _number_at(self, index: int) -> int:
-        return self._plan.shard.numbers(index, 1)[0]
+        return self._plan.shard.global_numbers(index, 1)[0]
 
     # -- after the engine has ended
 

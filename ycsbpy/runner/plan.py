@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.shard import WHOLE, Shard
+from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.config.stages import mean_rate
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.measure.summary import summary_of
@@ -63,7 +63,7 @@ class PhasePlan:
     allowed_errors: AllowedErrors = field(default_factory=AllowedErrors)
     finds_all: bool = False
     slos: tuple[Objective, ...] = ()
-    shard: Shard = WHOLE
+    shard: Shard = UNSHARDED
     abort_after: float = 0.0
     """The phase is aborted after missing an SLO for this many seconds; 0 means never."""
     stages: tuple[Stage, ...] = ()

@@ -67,7 +67,7 @@ def _limits_by_work(plan: PhasePlan) -> Iterator[int]:
 
 def advice_on_processes(plan: PhasePlan, driver: DriverBase) -> str:
     """Return advice for the user when Python was the bottleneck of a phase."""
-    if not plan.shard.is_whole:
+    if not plan.shard.is_unsharded:
         return _advice_for_shards(plan.shard.count)
     if not plan.allows_workers:
         return "lower the load, because --workers cannot divide this kind of run"

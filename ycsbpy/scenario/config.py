@@ -8,10 +8,10 @@ from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
-from ycsbpy.config.no_effect import no_effect
+from ycsbpy.config.no_effect import no_effect_warning
 from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS, is_script
-from ycsbpy.config.values import Kind, printable, shown
+from ycsbpy.config.values import Kind, format_value, printable
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario import traits
 from ycsbpy.scenario.definition import RETRIES, Step, checked_mode, checked_weight
@@ -133,7 +133,9 @@ class ScenarioConfig(LoadConfig):
         if command != "load" and not self.is_default("batch.size"):
             if self.is_example("batch.size"):
                 return config.without("batch.size")
-            return config.without("batch.size").with_warning(no_effect("batch.size", "it is for the scenario's load"))
+            return config.without("batch.size").with_warning(
+                no_effect_warning("batch.size", "it is for the scenario's load")
+            )
         if command == "load" and not self.was_set("batch.size"):
             return config.with_value("batch.size", str(self.default_batch_size()), DEFAULT_BATCH_SIZE_ORIGIN)
         return config
@@ -205,11 +207,13 @@ def _checksum_of(source: Script | Scenario) -> str | None:
 
 
 def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
-    timestamps = shown(bool(scenario.read_timestamps))
+    timestamps = format_value(bool(scenario.read_timestamps))
     return [
         *map(_with_sysbench_names, scenario.parameters.values()),
         *(
-            Property(f"weight.{name}", Kind.FLOAT, shown(float(step.weight)), "Its weight.", minimum=0, maximum=1e18)
+            Property(
+                f"weight.{name}", Kind.FLOAT, format_value(float(step.weight)), "Its weight.", minimum=0, maximum=1e18
+            )
             for name, step in scenario.operations.items()
         ),
         Property(
@@ -303,7 +307,7 @@ def _warnings(config: Config, scenario: Scenario) -> list[str]:
     warnings: list[str] = []
     if unused:
         text = f"the scenario does not use {', '.join(unused)}"
-        warnings.append(no_effect(unused, "the scenario does not use it", text))
+        warnings.append(no_effect_warning(unused, "the scenario does not use it", text))
     if scenario._traits.external and config.text("table") != scenario.properties["table"]:  # noqa: SLF001  ours
         warnings.append(f"--table names only the scenario's metadata; {traits.advice_on_tables(scenario)}")
     if scenario.schema_steps and not scenario.loads_in_blocks:

@@ -10,10 +10,10 @@ from collections.abc import Callable, Coroutine, Iterable
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast, overload
 
-from ycsbpy.config.masking import remember
+from ycsbpy.config.masking import register_secrets
 from ycsbpy.config.properties import find_property
 from ycsbpy.config.property_class import Property
-from ycsbpy.config.values import Kind, shown
+from ycsbpy.config.values import Kind, format_value
 from ycsbpy.drivers.access import ISOLATION_LEVELS
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import TOTAL
@@ -229,12 +229,12 @@ class Scenario:
             if type(default) is not int:
                 raise UsageError(f"{name}: the default must be an int, because it has subset, not {default!r:.40}")
             self._subset_parameters.add(name)
-        remember(name, shown(default))
+        register_secrets(name, format_value(default))
         self._parameter_defaults[name] = default
         kind = Kind.CHOICE if choices else _KINDS[type(default)]
         try:
             self.parameters[name] = Property(
-                name, kind, shown(default), meaning, choices=tuple(choices), minimum=minimum, maximum=maximum
+                name, kind, format_value(default), meaning, choices=tuple(choices), minimum=minimum, maximum=maximum
             )
         except ValueError as error:
             raise UsageError(str(error)) from None

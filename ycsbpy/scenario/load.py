@@ -10,8 +10,8 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.resumed import CHANGES_KEY, NOT_IDEMPOTENT_ERROR, RESUME_REWRITE_ORIGIN
-from ycsbpy.config.shard import WHOLE, Shard
+from ycsbpy.config.resumed import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR, RESUME_REWRITE_ORIGIN
+from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.load_steps import StepSize, records_in
@@ -72,7 +72,7 @@ class _RecordPerformer(Performer):
 
     async def _retry(self, operation: Operation) -> Result:
         result: Result = await self._idempotent.execute(operation)
-        if result.error in (NOT_IDEMPOTENT_ERROR, CHANGES_KEY):
+        if result.error in (NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR):
             self.unrepeatable.add(operation.number)
             return self.in_doubt[operation.number]
         return result
@@ -96,7 +96,7 @@ class ScenarioLoad(ScenarioWorkload):
         self.sizes = self._ycsbpy_steps = tuple(
             StepSize(task.step.name, len(task.records), task.batch_size) for task in self._tasks
         )
-        self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else WHOLE
+        self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else UNSHARDED
         self._in_flight: dict[tuple[int, int], int] = {}
         """The phase-wide number of each running operation, keyed by its kind and first record."""
         self._record_performers: dict[int, _RecordPerformer] = {}

@@ -118,9 +118,9 @@ class LoadConfig(ConfigWithWorkload):
                 return f"record {index:,} of {step.name}" if index else f"the first missing record of {step.name}"
         return "after_load"
 
-    def _end_of_load(self) -> int:
+    def _total_load_count(self) -> int:
         if not (steps := self.numbered_steps()):
-            return super()._end_of_load()
+            return super()._total_load_count()
         return steps[-1].numbers.stop + int(self.has_after_load)
 
     def check_load(self) -> None:
@@ -128,7 +128,7 @@ class LoadConfig(ConfigWithWorkload):
 
         Only workers can wait for each other between steps.
         """
-        if self.integer("recordcount") and not self._end_of_load():
+        if self.integer("recordcount") and not self._total_load_count():
             raise UsageError("each load step has the count 0, so there is nothing to load")
         if self.has_order and (name := self.dividing_property()):
             reason = "the parts of this load would not wait for each other, which its steps and after_load need"

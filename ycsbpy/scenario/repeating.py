@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from ycsbpy.config.resumed import CHANGES_KEY, NOT_IDEMPOTENT_ERROR
+from ycsbpy.config.resumed import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.ops import Outcome
 from ycsbpy.scenario.db import Db, Table
@@ -102,7 +102,9 @@ class IdempotentDb(Db):
 
     def _check_unchanged(self, value_read: bytes | None, value: bytes) -> None:
         if value_read is not None and value_read != value:
-            self._reject(CHANGES_KEY, "this call changes a value that it has read, which is not safe to do twice")
+            self._reject(
+                READ_MODIFY_WRITE_ERROR, "this call changes a value that it has read, which is not safe to do twice"
+            )
 
     def _reject(self, error: str, reason: str) -> NoReturn:
         """Reject a non-idempotent call. The record fails even if the load step catches the exception."""

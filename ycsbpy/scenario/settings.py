@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config import Rank
-from ycsbpy.config.no_effect import no_effect
+from ycsbpy.config.no_effect import no_effect_warning
 from ycsbpy.scenario.definition import RETRIES
 
 if TYPE_CHECKING:
@@ -55,7 +55,7 @@ def scenario_warnings(scenario: Scenario, config: Config, database: str, capabil
         return
     for name in _without_effect(scenario, config, capabilities):
         if not config.is_example(name):
-            yield no_effect(name, f"it is for TiKV, not for {database}")
+            yield no_effect_warning(name, f"it is for TiKV, not for {database}")
     is_pessimistic = settings.pessimistic or any(step.transaction == "pessimistic" for step in scenario.steps)
     if is_pessimistic and not capabilities.locks_keys and not settings.is_raw:
         yield f"{database} has no locks: a pessimistic transaction does not wait, but is retried after a conflict"

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.values import shown
+from ycsbpy.config.values import format_value
 from ycsbpy.errors import RunError
 from ycsbpy.scenario.load_config import FOUND_IN_TABLES
 from ycsbpy.scenario.traits import external_parameter
@@ -36,7 +36,7 @@ async def with_found_size(config: LoadConfig, driver: DriverBase) -> Config:
         if name := external_parameter(scenario, config):
             raise RunError(f"{name}: the tables cannot be used: {error}") from error
         return config  # the command itself reports that the scenario's tables are missing
-    values = {name: shown(value) for name, value in found.items() if name not in given}
+    values = {name: format_value(value) for name, value in found.items() if name not in given}
     completed: Config = config
     for name, text in values.items():
         completed = completed.with_value(name, text, FOUND_IN_TABLES)

@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, cast
 
-from ycsbpy.config.values import printable, shown
+from ycsbpy.config.values import format_value, printable
 from ycsbpy.errors import UsageError
 from ycsbpy.scenario.steps import call_plain, table_names
 
@@ -83,7 +83,7 @@ def for_partial_load(config: LoadConfig) -> Config:
     if not config.dividing_property() or not config.has_order or config.continues_load():
         return config
     declared = config.scenario._traits.partial_load
-    values = {name: shown(value) for name, value in declared.items() if not config.was_set(name)}
+    values = {name: format_value(value) for name, value in declared.items() if not config.was_set(name)}
     adapted: Config = config
     for name, text in values.items():
         adapted = adapted.with_value(name, text, _IN_PARTS)

@@ -11,8 +11,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NoReturn
 
 from ycsbpy.config import Rank
-from ycsbpy.config.masking import MASK, masked_broadly, trace_of
-from ycsbpy.config.settings import PROPORTIONS
+from ycsbpy.config.masking import MASK, legacy_masked, secret_fingerprint
+from ycsbpy.config.settings import PROPORTION_PROPERTIES
 from ycsbpy.config.values import printable
 from ycsbpy.errors import PropertyError
 from ycsbpy.formats import Format
@@ -88,7 +88,7 @@ def _usual_values(config: Config) -> dict[str, str]:
 
 def as_in_releases(manifest: Mapping[str, str]) -> dict[str, str]:
     """Return manifest properties as earlier releases stored them. They masked more secrets, such as ``tokens=500``."""
-    shown = {name: masked_broadly(name, text) for name, text in manifest.items()}
+    shown = {name: legacy_masked(name, text) for name, text in manifest.items()}
     return {name: text for name, text in shown.items() if name in _PROPERTIES or MASK not in text}
 
 
@@ -113,7 +113,7 @@ def _secret_traces(config: Config) -> dict[str, str]:
 
 
 def _trace(config: Config, name: str) -> str:
-    return trace_of(str(config.value(name)))
+    return secret_fingerprint(str(config.value(name)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -280,7 +280,7 @@ class Manifest:
                     raise config.error(name, f"the table {table} was loaded with a secret in it; pass the value again")
                 where = f"the manifest of the table {table}"
                 config = config if wanted[name] == stored else config.with_value(name, stored, where)
-            elif stored not in (wanted[name], masked_broadly(name, wanted[name])):
+            elif stored not in (wanted[name], legacy_masked(name, wanted[name])):
                 _raise_contradiction(config, name, f"was loaded with {printable(stored)}; {advice}")
         return config
 
@@ -363,7 +363,7 @@ def _with_misses(config: Config, records: int, advice: str) -> Config:
     wanted = config.integer("recordcount")
     values = {"recordcount": str(records), "absentreadfraction": f"{1 - records / wanted:.6g}"}
     flags = " ".join(f"-p {name}={text}" for name, text in values.items())
-    is_plain = not any(config.value(name) for name in (*PROPORTIONS[1:], "insertstart", "insertcount"))
+    is_plain = not any(config.value(name) for name in (*PROPORTION_PROPERTIES[1:], "insertstart", "insertcount"))
     if not (config.as_go_ycsb and is_plain):
         _raise_contradiction(
             config, "recordcount", f"has {records} records; {advice}; for reads that miss, write {flags}"

@@ -48,7 +48,7 @@ class Part(NamedTuple):
             shard=shard.index,
             shards=shard.count,
             batch=settings.batch,
-            recordcount=config._end_of_load(),  # noqa: SLF001  ours
+            recordcount=config._total_load_count(),  # noqa: SLF001  ours
         )
 
     def record_at(self, offset: int) -> int:

@@ -13,7 +13,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.resumed import CHANGES_KEY, NOT_IDEMPOTENT_ERROR
+from ycsbpy.config.resumed import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.runner.stop import REFUSED_CALL
@@ -154,7 +154,7 @@ class IdempotencyGuard(NullObserver):
     def check(self, summary: Summary) -> None:
         """Raise ``UsageError`` if the resumed load attempted a call that is not idempotent."""
         if (rejection := _find_rejected_call(summary.errors)) is not None:
-            advice = reload_advice(self._table, has_only_keys=rejection.error == CHANGES_KEY)
+            advice = reload_advice(self._table, has_only_keys=rejection.error == READ_MODIFY_WRITE_ERROR)
             raise UsageError(
                 f"--resume would repeat records that may be there: {rejection.example}; {advice} (--force continues, if "
                 "you know that a repeated record changes nothing)"
@@ -162,4 +162,4 @@ class IdempotencyGuard(NullObserver):
 
 
 def _find_rejected_call(errors: Iterable[ErrorCount]) -> ErrorCount | None:
-    return next((one for one in errors if one.error in (NOT_IDEMPOTENT_ERROR, CHANGES_KEY)), None)
+    return next((one for one in errors if one.error in (NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR)), None)

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.resumed import RESUME
+from ycsbpy.config.resumed import RESUME_ORIGIN
 from ycsbpy.config.settings import is_cache
-from ycsbpy.config.shard import WHOLE, Shard
+from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.ops import Phase
 from ycsbpy.tables.deleted_records import deleted_records
 from ycsbpy.tables.holes import Acknowledged, HoleSearch, numbers_its_records, stretch_of
@@ -79,7 +79,7 @@ def _load_of(config: Config, part: Part, records: range, lowest: int) -> Config:
     batches, index = divmod(records.start - part.first, part.batch)
     start, shard = records.start - index, Shard((part.shard - batches) % part.shards, part.shards)
     if part.shards == 1 or start < lowest:
-        start, shard = records.start, WHOLE
+        start, shard = records.start, UNSHARDED
     for name, value in {"insertstart": start, "insertcount": records.stop - start, "shard": shard}.items():
-        config = config.with_value(name, str(value), RESUME)
+        config = config.with_value(name, str(value), RESUME_ORIGIN)
     return config

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.resumed import RESUME, RESUME_REWRITE_ORIGIN
+from ycsbpy.config.resumed import RESUME_ORIGIN, RESUME_REWRITE_ORIGIN
 from ycsbpy.config.settings import RunSettings
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
@@ -51,7 +51,7 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
     stored = stored_parts(table, config)
     parts = [part for part in stored.values() if part is not None]
     await lifecycle_for(config).check_resume(table, config)
-    same = [part for part in parts if part.recordcount == config._end_of_load()]  # noqa: SLF001  ours
+    same = [part for part in parts if part.recordcount == config._total_load_count()]  # noqa: SLF001  ours
     if not same:  # machines that share a load may each have their own recordcount
         manifest.taken(config, {"recordcount": manifest.properties["recordcount"]}, _ADVICE_TO_KEEP)
         if None in stored.values():
@@ -97,7 +97,7 @@ def _with_manifest(config: Config, manifest: Manifest) -> Config:
     if is_explicit(config, "recordcount"):
         del values["recordcount"]
     if config.value("seed") is None and manifest.seed is not None:
-        config = config.with_value("seed", str(manifest.seed), RESUME)
+        config = config.with_value("seed", str(manifest.seed), RESUME_ORIGIN)
     return manifest.taken(config, values, _ADVICE_TO_KEEP)
 
 
@@ -114,7 +114,7 @@ def _with_range(config: Config, same: list[Part], parts: list[Part]) -> Config:
     end = Part.of(config).end
     latest = max((part for part in same if part.end == end), key=lambda part: part.next, default=None)
     if latest is not None and not is_explicit(config, "batch.size"):
-        config = config.with_value("batch.size", str(latest.batch), RESUME)
+        config = config.with_value("batch.size", str(latest.batch), RESUME_ORIGIN)
     return config
 
 
@@ -173,8 +173,8 @@ def _turn_of(part: Part, record: int) -> int:
 
 
 def _with_records(config: Config, first: int, end: int) -> Config:
-    config = config.with_value("insertstart", str(first), RESUME)
-    return config.with_value("insertcount", str(end - first), RESUME)
+    config = config.with_value("insertstart", str(first), RESUME_ORIGIN)
+    return config.with_value("insertcount", str(end - first), RESUME_ORIGIN)
 
 
 def _resume_error(config: Config, reason: str) -> UsageError:

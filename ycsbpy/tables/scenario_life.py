@@ -255,7 +255,7 @@ class ScenarioLifecycle(DataLifecycle):
         wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
         results: dict[str, object] | None = dict.fromkeys(step.name for step in resets)
         assert results is not None
-        if broadcast is None and not shard.is_whole and (names := sorted(wanted & results.keys())):
+        if broadcast is None and not shard.is_unsharded and (names := sorted(wanted & results.keys())):
             raise UsageError(f"--shard: only the first shard gets the result of {names[0]}; use --workers instead")
         if shard.index == 0:
             if table is not None and not job.config.boolean("ignoremanifest"):
@@ -382,4 +382,4 @@ def _is_first(job: Work) -> bool:
 
 
 def _is_alone(job: Work) -> bool:
-    return job.settings.shard.is_whole and not job.config.was_set("insertcount")
+    return job.settings.shard.is_unsharded and not job.config.was_set("insertcount")

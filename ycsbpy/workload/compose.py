@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy._native.workload import key_name
 from ycsbpy.config import make_config
-from ycsbpy.config.settings import YCSB_EXPONENT
+from ycsbpy.config.settings import YCSB_ZIPFIAN_EXPONENT
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.ops import Phase
 from ycsbpy.workload.core import CoreWorkload
@@ -116,11 +116,11 @@ class UniformKeys(Keys):
 
 @dataclass(frozen=True, slots=True)
 class _ZipfKeys(Keys):
-    exponent: float = YCSB_EXPONENT
+    exponent: float = YCSB_ZIPFIAN_EXPONENT
 
     def properties(self) -> Properties:
         """Return the YCSB properties for this key distribution."""
-        other = {} if self.exponent == YCSB_EXPONENT else {"zipfian.exponent": self.exponent}
+        other = {} if self.exponent == YCSB_ZIPFIAN_EXPONENT else {"zipfian.exponent": self.exponent}
         return {"requestdistribution": self.law, **other}
 
 

@@ -81,13 +81,13 @@ def keep_given_table(original: Workload, copy: Workload) -> Workload:
     return copy
 
 
-def with_default_table(config: Config, table: str, where: str) -> Config:
+def with_default_table(config: Config, table: str, origin: str) -> Config:
     """Return the configuration with ``table`` as the default. It overrides a workload's declared table only if the user
     set a table explicitly."""
-    changed = config.with_value("table", table, where)
+    changed = config.with_value("table", table, origin)
     if _is_explicit(config):
         return changed
-    return replace(changed, settings={**changed.settings, "table": Setting(table, where, Rank.FILE)})
+    return replace(changed, settings={**changed.settings, "table": Setting(table, origin, Rank.FILE)})
 
 
 def table_warnings(workload: Workload, config: Config) -> list[str]:

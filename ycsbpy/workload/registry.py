@@ -110,23 +110,23 @@ def _current_folder() -> Iterator[None]:
         sys.path.remove(folder)
 
 
-def _load(name: str, where: str) -> type[Workload]:
+def _load(name: str, origin: str) -> type[Workload]:
     if name.endswith(".py"):
-        raise UsageError(f"{where}: workload: a scenario is not a property; write ycsbpy run {name}")
+        raise UsageError(f"{origin}: workload: a scenario is not a property; write ycsbpy run {name}")
     before_foreign_code()
     workload: object
     try:
         if ":" in name:
             module, _, attribute = name.partition(":")
-            with _current_folder() if where in COMMAND_LINE else nullcontext():
+            with _current_folder() if origin in COMMAND_LINE else nullcontext():
                 workload = getattr(import_module(module), attribute)
         else:
             points = [point for point in entry_points(group=GROUP) if point.name == name]
             if not points:
-                raise UsageError(f'{where}: workload: there is no "{name}"{did_you_mean(name, workload_names())}')
+                raise UsageError(f'{origin}: workload: there is no "{name}"{did_you_mean(name, workload_names())}')
             workload = points[0].load()
     except (ImportError, AttributeError) as error:
-        raise UsageError(f"{where}: workload: {name} could not be imported: {error}") from error
+        raise UsageError(f"{origin}: workload: {name} could not be imported: {error}") from error
     if not (isinstance(workload, type) and issubclass(workload, Workload)):
-        raise UsageError(f"{where}: workload: {name} is not a subclass of ycsbpy.Workload")
+        raise UsageError(f"{origin}: workload: {name} is not a subclass of ycsbpy.Workload")
     return workload

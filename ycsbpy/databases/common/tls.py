@@ -7,7 +7,7 @@ import ssl
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
-from ycsbpy.config.tls import file_problem
+from ycsbpy.config.tls import find_tls_file_error
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -65,7 +65,7 @@ def tls_context(
         given, missing = (cert, key) if "cert" in files else (key, cert)
         raise config.error(given, f"needs {missing} too")
     first = "ca" if "ca" in files else "cert"
-    if files and (problem := file_problem(files[first], files.get("cert"), files.get("key"))):
+    if files and (problem := find_tls_file_error(files[first], files.get("cert"), files.get("key"))):
         role, reason = problem
         raise config.error(names[first if role == "ca" else role], reason)
     context = TlsContext(ssl.PROTOCOL_TLS_CLIENT)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from ycsbpy.config.tls import connection_problem
+from ycsbpy.config.tls import explain_connection_error
 from ycsbpy.databases.common.connections import Connections, Connector, SharedConnection, one_line
 from ycsbpy.databases.common.renewals import Renewals
 from ycsbpy.databases.common.settings import address_text, go_seconds
@@ -212,7 +212,9 @@ class EtcdConnector(Connector[Channel]):
         if isinstance(error, grpc.aio.AioRpcError):
             error = Exception(error.details())
         has_tls = self._credentials is not None
-        _, reason = connection_problem(one_line(error), tls=has_tls, for_tls="https:// in etcd.endpoints")
+        _, reason = explain_connection_error(
+            one_line(error), tls=has_tls, tls_settings_hint="https:// in etcd.endpoints"
+        )
         if "user name is empty" in reason:
             return "it needs a user; set etcd.username and etcd.password, or etcd.cert_file"
         return reason

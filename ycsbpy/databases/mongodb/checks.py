@@ -37,7 +37,7 @@ _FIELD_BYTES = 7
 """BSON's overhead for a binary field, in addition to the name and value."""
 _FRAME_BYTES = 64
 """The maximum overhead of a write statement, in addition to the key and fields."""
-_DIGITS = 20
+_MAX_KEY_DIGITS = 20
 _SNAPSHOT = "repeatable read"
 _IMPOSSIBLE_CONCERNS = {
     79: "the replica set has no write concern of that name",
@@ -60,7 +60,9 @@ def statement_bytes(key_bytes: int, fields: Collection[str], value_bytes: int) -
 
 def check_record_size(intent: Intent) -> None:
     config = intent.config
-    numbered = len(config.text("keyprefix").encode(errors="replace")) + max(config.integer("zeropadding"), _DIGITS)
+    numbered = len(config.text("keyprefix").encode(errors="replace")) + max(
+        config.integer("zeropadding"), _MAX_KEY_DIGITS
+    )
     size = statement_bytes(max(numbered, config.integer("maxkeylength")), field_names(config), intent.max_record_bytes)
     if intent.max_record_bytes and size > COMMAND_BYTES:
         raise NotSupportedError(

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from pymongo import ReadPreference
 from pymongo.errors import InvalidName, OperationFailure
 
-from ycsbpy.config.config import IN_URL
+from ycsbpy.config.config import URL_ORIGIN
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line
 from ycsbpy.databases.mongodb.sessions import LATEST
@@ -57,7 +57,7 @@ class Databases:
         self._admin = _home(client, ADMIN)
         self._of_url = client.get_default_database(self.default.name).name
         self._was_chosen = config.was_set("mongodb.db")
-        self.must_search = self._of_url == ADMIN != self.default.name and config.origin("mongodb.url") == IN_URL
+        self.must_search = self._of_url == ADMIN != self.default.name and config.origin("mongodb.url") == URL_ORIGIN
         self._tables_in_admin: set[str] = set()
         self._privileges: list[Document] = []
         self._homes: dict[str, Home] = {}

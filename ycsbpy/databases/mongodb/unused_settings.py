@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.no_effect import no_effect
+from ycsbpy.config.no_effect import no_effect_warning
 from ycsbpy.config.values import printable
 from ycsbpy.databases.mongodb.sessions import url_login, url_options
 
@@ -60,7 +60,7 @@ def _of_login(config: Config) -> Iterator[str]:
     if not config.text("mongodb.username"):
         if not config.is_default("mongodb.authdb"):
             text = "mongodb.authdb: has no effect without mongodb.username; in mongodb.url, write authSource"
-            yield no_effect("mongodb.authdb", "it needs mongodb.username", text)
+            yield no_effect_warning("mongodb.authdb", "it needs mongodb.username", text)
         return
     if url_login(config):
         yield "mongodb.url: its user has no effect, because mongodb.username is set"
@@ -85,7 +85,7 @@ def _of_tls(config: Config, connector: MongoConnector) -> Iterator[str]:
             if options.get(name, "").endswith("=true"):
                 yield f"mongodb.url: {options[name]} does not turn on TLS, so there is none; add tls=true"
     if config.boolean("mongodb.tls_skip_verify") and (tls is None or tls.verify_mode):
-        yield no_effect(
+        yield no_effect_warning(
             "mongodb.tls_skip_verify",
             "it needs TLS",
             "mongodb.tls_skip_verify: has no effect without tls=true in mongodb.url",

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 from asyncmy.constants import CLIENT, ER
 from asyncmy.errors import MySQLError
 
-from ycsbpy.config.config import BY_SCHEME, IN_URL
+from ycsbpy.config.config import URL_ORIGIN, URL_SCHEME_ORIGIN
 from ycsbpy.config.database_url import without_empty
 from ycsbpy.config.masking import safe_text
-from ycsbpy.config.no_effect import no_effect
+from ycsbpy.config.no_effect import no_effect_warning
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.common.renewals import Renewals
@@ -116,7 +116,7 @@ class _Mysql(Dialect):
 
     def __init__(self, config: Config) -> None:
         socket = str(Path(config.text("mysql.socket")).expanduser()) if config.value("mysql.socket") else ""
-        is_in_url = config.origin("mysql.port") in (IN_URL, BY_SCHEME)
+        is_in_url = config.origin("mysql.port") in (URL_ORIGIN, URL_SCHEME_ORIGIN)
         port = _TIDB_PORT if is_in_url and config.integer("mysql.port") == _TIDB_PORT else _PORT
         instances = [host_and_port(config, "tidb.instances", one, port) for one in config.items("tidb.instances")]
         if socket and instances:
@@ -552,7 +552,7 @@ class MysqlDriver(SqlDriver):
             if intent.is_scenario:
                 self.dialect.names_statements = False
             else:
-                intent.warn(no_effect("mysql.prepare", "it is for scenarios, such as oltp"))
+                intent.warn(no_effect_warning("mysql.prepare", "it is for scenarios, such as oltp"))
         return super().checks(intent)
 
     async def check_server(self, intent: Intent) -> None:

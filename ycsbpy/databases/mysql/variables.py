@@ -59,7 +59,7 @@ class Variable(NamedTuple):
 
     name: str
     literal: str
-    where: str
+    origin: str
 
     @property
     def assignment(self) -> str:
@@ -80,7 +80,7 @@ class Variable(NamedTuple):
         return min(seconds, _MAX_STALENESS_WAIT_S)
 
     def error(self, reason: str) -> PropertyError:
-        return PropertyError(_PREFIX + printable(self.name), safe_text(reason), self.where)
+        return PropertyError(_PREFIX + printable(self.name), safe_text(reason), self.origin)
 
 
 def session_variables(config: Config) -> list[Variable]:

@@ -16,8 +16,8 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.no_effect import no_effect
-from ycsbpy.config.values import printable, shown
+from ycsbpy.config.no_effect import no_effect_warning
+from ycsbpy.config.values import format_value, printable
 from ycsbpy.errors import PropertyError
 
 if TYPE_CHECKING:
@@ -77,7 +77,7 @@ _SYSTEM_FOLDER = "/etc/postgresql-common"
 
 class _Value(NamedTuple):
     text: str
-    where: str
+    origin: str
 
 
 def is_socket_folder(host: str) -> bool:
@@ -96,7 +96,7 @@ def with_service_and_variables(config: Config, *, is_url: bool) -> Config:
             continue
         if not (condition := _unmet_condition(variable, is_url=is_url, has_host=has_host)):
             values[option] = _Value(text, variable)
-        elif text != shown(config.value(f"pg.{option}") or ""):
+        elif text != format_value(config.value(f"pg.{option}") or ""):
             config = config.with_warning(f"{variable}: has no effect: it applies only to {condition}; set pg.{option}")
     if config.value("pg.service"):
         values |= _service(config, _Value(config.text("pg.service"), config.origin("pg.service")))
@@ -121,14 +121,14 @@ def _with_values(config: Config, values: Mapping[str, _Value]) -> Config:
     texts = {option: value.text for option, value in values.items() if not config.was_set(f"pg.{option}")}
     if "," in texts.get("port", ""):
         own_hosts = {"host": config.text("pg.host")} if config.was_set("pg.host") else {}
-        texts = with_ports_in_hosts(texts | own_hosts, values["port"].where)
+        texts = with_ports_in_hosts(texts | own_hosts, values["port"].origin)
     for option, text in texts.items():
-        name, where = f"pg.{option}", (values.get(option) or values["port"]).where
+        name, origin = f"pg.{option}", (values.get(option) or values["port"]).origin
         entry = config.properties[name]
         if not entry.ignored:
-            config = config.with_value(name, text, where)
+            config = config.with_value(name, text, origin)
         elif text != entry.default:
-            config = config.with_warning(no_effect(name, entry.ignored, where=where))
+            config = config.with_warning(no_effect_warning(name, entry.ignored, where=origin))
     return config
 
 
@@ -138,14 +138,14 @@ def _settings_without_effect(config: Config) -> Iterator[str]:
             yield f"{variable}: has no effect: {reason}"
     if all(map(is_socket_folder, config.text("pg.host").split(","))):
         if config.text("pg.sslmode") not in ("disable", "allow", "prefer"):
-            yield no_effect("pg.sslmode", "a Unix socket has no TLS", where=config.origin("pg.sslmode"))
+            yield no_effect_warning("pg.sslmode", "a Unix socket has no TLS", where=config.origin("pg.sslmode"))
     elif not any(map(config.was_set, ("pg.sslmode", "pg.sslrootcert", "pg.sslcert"))):
         for variable in ("PGSSLROOTCERT", "PGSSLCERT"):
             if os.environ.get(variable, "") not in ("", "system"):
                 yield f"{variable}: has no effect unless the server demands TLS; set pg.sslmode"
 
 
-def with_ports_in_hosts(options: Mapping[str, str], where: str) -> dict[str, str]:
+def with_ports_in_hosts(options: Mapping[str, str], origin: str) -> dict[str, str]:
     """Merge libpq's separate host and port lists into the single ``HOST:PORT`` list of ``pg.host``.
 
     >>> with_ports_in_hosts({"host": "a,::1,c", "port": "1,2,"}, "PGPORT")
@@ -157,7 +157,7 @@ def with_ports_in_hosts(options: Mapping[str, str], where: str) -> dict[str, str
     hosts = (options.get("host") or options.get("hostaddr", "")).split(",")
     ports = result.pop("port").split(",")
     if len(hosts) != len(ports):
-        raise PropertyError("pg.port", f"has {len(ports)} ports; write one, or one for each host", where)
+        raise PropertyError("pg.port", f"has {len(ports)} ports; write one, or one for each host", origin)
     return result | {"host": ",".join(map(_host_with_port, hosts, ports))}
 
 
@@ -196,12 +196,12 @@ def _service(config: Config, service: _Value) -> dict[str, _Value]:
         try:
             lines = file.read_text(errors="replace").splitlines() if file.is_file() else []
         except OSError as error:
-            raise PropertyError("pg.service", f"{printable(str(file))}: {error.strerror}", service.where) from None
+            raise PropertyError("pg.service", f"{printable(str(file))}: {error.strerror}", service.origin) from None
         lines = [line.strip() for line in lines]
         if (heading := f"[{service.text}]") in lines:
             return _section(config, file, lines, lines.index(heading) + 1)
     paths = " or ".join(printable(str(file)) for file in files)
-    raise PropertyError("pg.service", f"there is no [{printable(service.text, 60)}] in {paths}", service.where)
+    raise PropertyError("pg.service", f"there is no [{printable(service.text, 60)}] in {paths}", service.origin)
 
 
 def _section(config: Config, file: Path, lines: list[str], first: int) -> dict[str, _Value]:
@@ -213,13 +213,13 @@ def _section(config: Config, file: Path, lines: list[str], first: int) -> dict[s
             break
         if not line or line.startswith("#"):
             continue
-        where = f"{printable(str(file))}:{number}"
+        origin = f"{printable(str(file))}:{number}"
         if line.startswith("ldap"):
-            raise PropertyError("pg.service", "LDAP is not supported; write the options into the file", where)
+            raise PropertyError("pg.service", "LDAP is not supported; write the options into the file", origin)
         option, equals, text = line.partition("=")
         option = "db" if option == "dbname" else option
         if not equals or option == "service" or f"pg.{option}" not in config.properties:
-            raise PropertyError("pg.service", "write OPTION=VALUE, with an option of libpq", where)
+            raise PropertyError("pg.service", "write OPTION=VALUE, with an option of libpq", origin)
         if text:
-            values.setdefault(option, _Value(text, where))
+            values.setdefault(option, _Value(text, origin))
     return values

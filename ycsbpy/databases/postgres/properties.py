@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import fields, replace
 
-from ycsbpy.config.config import Config, ServerHost
+from ycsbpy.config.config import Config, ServerHostProperty
 from ycsbpy.config.property_class import Property, Refusal
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.postgres import libpq
@@ -19,8 +19,8 @@ _HOST = (
 )
 
 
-class _PostgresHost(ServerHost):
-    def complete(self, config: Config, *, is_url: bool) -> Config:
+class _PostgresHost(ServerHostProperty):
+    def apply_client_defaults(self, config: Config, *, is_url: bool) -> Config:
         return libpq.with_service_and_variables(config, is_url=is_url)
 
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.masking import remember
+from ycsbpy.config.masking import register_secrets
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.sampler import name_of_sessions
 from ycsbpy.databases.common.settings import address_text, host_and_port
@@ -103,7 +103,7 @@ class PostgresSettings:
                     raise
                 mode = "disable"  # nobody has asked for TLS, so an unusable file in ~/.postgresql is no error
         password = config.text("pg.password") or os.environ.get("PGPASSWORD", "")
-        remember("pg.password", password)
+        register_secrets("pg.password", password)
         first = servers[0]
         login = Login(
             host=first.host,

@@ -7,7 +7,7 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Self
 
-from ycsbpy.config.no_effect import no_effect
+from ycsbpy.config.no_effect import no_effect_warning
 from ycsbpy.config.property_class import Property, Refusal
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.common.settings import go_seconds, go_time_property, host_and_port, of_go_ycsb
@@ -174,9 +174,9 @@ def settings_without_effect(config: Config) -> Iterator[str]:
     for name in _LIMITS:
         if config.was_set(name) and 0 < go_seconds(config, name) < limit_s:
             reason = f"a request has a single timeout, which is the {limit_s:g} s of {longest}"
-            yield no_effect(name, reason, f"{name} has no effect: {reason}")
+            yield no_effect_warning(name, reason, f"{name} has no effect: {reason}")
     if config.integer("redis.max_redirects") > 0 and config.text("redis.mode") != "cluster":
-        yield no_effect(
+        yield no_effect_warning(
             "redis.max_redirects", "it needs a cluster", "redis.max_redirects has no effect without redis.mode=cluster"
         )
     needs_tls = [name for name in (*_TLS_FILES.values(), _SKIP_VERIFY) if config.value(name)]

@@ -12,7 +12,7 @@ from abc import ABC, abstractmethod
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from ycsbpy.config.shard import WHOLE
+from ycsbpy.config.shard import UNSHARDED
 from ycsbpy.databases.common.cancellations import Cancellations
 from ycsbpy.databases.common.connections import Connector, one_line
 from ycsbpy.databases.common.settings import address_text
@@ -157,7 +157,7 @@ class Dialect(Connector[SqlConnection]):
     """Whether a statement is prepared once for a connection. Otherwise its text is sent with each call."""
     prepared_limit: int | None = None
     """The server-wide limit on prepared statements, if there is one."""
-    shard = WHOLE
+    shard = UNSHARDED
     is_run = False
     has_pooler = False
     only_reads = False
@@ -188,7 +188,7 @@ class Dialect(Connector[SqlConnection]):
 
     def connections_for(self, clients: int) -> int:
         """Return the number of connections to open: one per client, and in an unsharded run at least one per server."""
-        return max(clients, len(self.addresses)) if self.shard.is_whole else clients
+        return max(clients, len(self.addresses)) if self.shard.is_unsharded else clients
 
     def address_of(self, number: int, skipped: int = 0) -> tuple[str, int]:
         """Return the server address for a client's connection.

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.cluster.benchmark_feed import BenchmarkFeed, playground_at
 from ycsbpy.config import TikvSettings
-from ycsbpy.config.values import printable, shown
+from ycsbpy.config.values import format_value, printable
 from ycsbpy.databases.tikv.disk_space import check_free_space, disks_watched
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.find_cluster import Cluster, cluster_for
@@ -89,7 +89,7 @@ class TikvDatabase(Database):
         if job.splits:
             check_pre_split(job.workload, self.choice.driver_class)
         if (settings := settings_of(job.workload)) and settings.largest_record > _USUAL_ROW_BYTES:
-            mib = shown(round(settings.largest_record / 2**20, 1))
+            mib = format_value(round(settings.largest_record / 2**20, 1))
             warn(f"records have up to {mib} MiB; TiKV rejects those above 8 MiB unless raft-entry-max-size is raised")
 
     @property

@@ -28,7 +28,7 @@ from typing import TYPE_CHECKING, ClassVar
 from ycsbpy._native.workload import RowResults
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import TikvSettings
-from ycsbpy.config.tls import connection_problem
+from ycsbpy.config.tls import explain_connection_error
 from ycsbpy.databases.tikv.errors import Failure, Proof, snake_case
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
@@ -230,7 +230,7 @@ class TikvDriver(Driver):
         line = sentence.format(pd=",".join(self.settings.pd))
         if failure.name == "not_bootstrapped":  # the text of PD's error adds nothing
             return ClusterError(line)
-        address, problem = connection_problem(failure.detail, tls=self.settings.ca is not None)
+        address, problem = explain_connection_error(failure.detail, tls=self.settings.ca is not None)
         detail = textwrap.shorten(f"{address}: {problem}" if address else problem, 200, placeholder=" …")
         if detail.startswith(line):
             return ClusterError(detail)

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Self, TypeVar
 import grpc
 from google.protobuf.message import DecodeError, Message
 
-from ycsbpy.config.tls import connection_problem
+from ycsbpy.config.tls import explain_connection_error
 from ycsbpy.errors import ClusterError, DriverError
 from ycsbpy.proto import pdpb_pb2 as pdpb
 
@@ -215,7 +215,7 @@ class PdClient:
 
     def _text(self, error: grpc.RpcError) -> str:
         with contextlib.suppress(AttributeError):
-            address, problem = connection_problem(error.details() or "", tls=self._credentials is not None)
+            address, problem = explain_connection_error(error.details() or "", tls=self._credentials is not None)
             return problem if address else f"{error.code().name}: {problem}"
         return str(error)
 

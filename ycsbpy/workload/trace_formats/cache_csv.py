@@ -79,10 +79,10 @@ class CacheCsv(LineFormat):
         indexes = {_meaning(column): index for index, column in enumerate(columns)}
         self._key, self._op = indexes["key"], indexes["op"]
         self._time = self._column(indexes.get("optime"), self._seconds)
-        self._size = self._column(indexes.get("size"), partial(_whole, maximum=MAX_ROW_BYTES))
-        self._key_size = self._column(indexes.get("keysize"), partial(_whole, maximum=MAX_KEY_BYTES))
-        self._ttl = self._column(indexes.get("ttl"), partial(_whole, maximum=MAX_TTL))
-        self._count = self._column(indexes.get("opcount"), partial(_whole, maximum=_MAX_OP_COUNT, default=1))
+        self._size = self._column(indexes.get("size"), partial(_parse_int, maximum=MAX_ROW_BYTES))
+        self._key_size = self._column(indexes.get("keysize"), partial(_parse_int, maximum=MAX_KEY_BYTES))
+        self._ttl = self._column(indexes.get("ttl"), partial(_parse_int, maximum=MAX_TTL))
+        self._count = self._column(indexes.get("opcount"), partial(_parse_int, maximum=_MAX_OP_COUNT, default=1))
         self._has_times = "optime" in indexes
 
     def requests(self, line: str, number: int) -> list[Request]:
@@ -149,7 +149,7 @@ class _Column(dict[str, _Number]):
         return number
 
 
-def _whole(column: str, cell: str, maximum: int, default: int = 0) -> int:
+def _parse_int(column: str, cell: str, maximum: int, default: int = 0) -> int:
     try:
         number = int(cell.removesuffix(".0"))
     except ValueError:

@@ -12,7 +12,7 @@ import math
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.config.json_lines import choice_field, json_object, typed_field, unexpected
+from ycsbpy.config.json_lines import choice_field, field_error, parse_json_object, typed_field
 from ycsbpy.config.settings import MAX_ROW_BYTES
 from ycsbpy.formats import Format
 from ycsbpy.ops import OpKind
@@ -67,7 +67,7 @@ class JsonLinesFormat(LineFormat):
         self._unknown: dict[str, int] = {}
 
     def requests(self, line: str, number: int) -> list[Request]:
-        # The limits of ``json_object`` cost more than parsing. Only unknown members need them: each known one has
+        # The limits of ``parse_json_object`` cost more than parsing. Only unknown members need them: each known one has
         # stricter limits of its own. A wrong line is parsed again, for the message.
         try:
             members, end = _DECODER.raw_decode(line)
@@ -76,7 +76,7 @@ class JsonLinesFormat(LineFormat):
                 return [self._request(members, line, number)]
         except (ValueError, OverflowError, RecursionError):
             pass
-        members = json_object(line)
+        members = parse_json_object(line)
         if len(self._unknown) <= MAX_LISTED_NAMES:
             self._unknown |= {name: self._unknown.get(name, number) for name in members if name not in _KNOWN}
         return [self._request(members, line, number)]
@@ -88,20 +88,20 @@ class JsonLinesFormat(LineFormat):
         as_bytes = version == 1 and "number" in members and line.isascii()
         kind = choice_field(members, "kind", _KINDS)
         key = checked_key(_encoded(typed_field(members, "key", (str,), "a string"), as_bytes))
-        size = _whole(members, "size", MAX_ROW_BYTES) if "size" in members else None
-        ttl = _whole(members, "ttl", MAX_TTL) if "ttl" in members else None
+        size = _parse_int(members, "size", MAX_ROW_BYTES) if "size" in members else None
+        ttl = _parse_int(members, "ttl", MAX_TTL) if "ttl" in members else None
         fields = _fields(members) if "fields" in members else None
         values = _values(members, as_bytes) if "values" in members else None
         if kind in _WRITES and values is None and size is None:
             raise ValueError(f'{_named(kind)} needs "values", {_VALUES}, or a "size" in bytes')
         if kind not in _WRITES and values is not None:
             raise ValueError(f'{_named(kind)} has no "values"; they are only for writes')
-        length = _whole(members, "scan_length", MAX_SCAN) if "scan_length" in members else None
+        length = _parse_int(members, "scan_length", MAX_SCAN) if "scan_length" in members else None
         is_plain = fields is None and values is None and length is None
         details = None if is_plain else packed((fields, values, 1 if length is None else length))
         at = members.get("at")
         if at is not None and not (type(at) is float and -MAX_TIME <= at <= MAX_TIME):
-            at = _number(members, "at", -MAX_TIME, MAX_TIME, "a number of seconds")
+            at = _parse_number(members, "at", -MAX_TIME, MAX_TIME, "a number of seconds")
         return Request(at, kind, key, size, ttl or 0, details)
 
     def warnings(self) -> list[str]:
@@ -124,7 +124,7 @@ def _encoded(text: str, as_bytes: bool) -> bytes:
         raise ValueError("a \\uXXXX escape is only one half of a surrogate pair; write both halves") from None
 
 
-def _number(members: dict[str, Any], name: str, minimum: float, maximum: float, expected: str) -> float | None:
+def _parse_number(members: dict[str, Any], name: str, minimum: float, maximum: float, expected: str) -> float | None:
     if (value := members.get(name)) is None:
         return None
     try:
@@ -132,17 +132,17 @@ def _number(members: dict[str, Any], name: str, minimum: float, maximum: float, 
     except ValueError:
         number = math.nan
     if not minimum <= number <= maximum:
-        raise unexpected(members, name, expected)
+        raise field_error(members, name, expected)
     return number
 
 
-def _whole(members: dict[str, Any], name: str, maximum: int) -> int | None:
+def _parse_int(members: dict[str, Any], name: str, maximum: int) -> int | None:
     if type(value := members[name]) is int and 0 <= value <= maximum:
         return value
     expected = f"a whole number from 0 to {maximum}"
-    number = _number(members, name, 0, maximum, expected)
+    number = _parse_number(members, name, 0, maximum, expected)
     if number is not None and not number.is_integer():
-        raise unexpected(members, name, expected)
+        raise field_error(members, name, expected)
     return None if number is None else int(number)
 
 
@@ -150,7 +150,7 @@ def _fields(members: dict[str, Any]) -> list[str] | None:
     fields = members.get("fields")
     if fields is None or (type(fields) is list and all(type(name) is str for name in fields)):
         return fields
-    raise unexpected(members, "fields", 'a list of names, such as ["field0"]')
+    raise field_error(members, "fields", 'a list of names, such as ["field0"]')
 
 
 def _values(members: dict[str, Any], as_bytes: bool) -> dict[str, bytes] | None:
@@ -159,9 +159,9 @@ def _values(members: dict[str, Any], as_bytes: bool) -> dict[str, bytes] | None:
     try:
         names, texts = "".join(values), "".join(values.values())
     except (TypeError, AttributeError):  # no object, or something in it is no text
-        raise unexpected(members, "values", _VALUES) from None
+        raise field_error(members, "values", _VALUES) from None
     if not names.isprintable():
-        raise unexpected(members, "values", _VALUES)
+        raise field_error(members, "values", _VALUES)
     if texts.isascii():
         return {name: text.encode() for name, text in values.items()}
     return {name: _encoded(text, as_bytes) for name, text in values.items()}

@@ -31,7 +31,7 @@ on_one = on(
 
 @pytest.fixture(autouse=True)
 def _nothing_is_known(monkeypatch, tmp_path):
-    monkeypatch.setattr("ycsbpy.config.masking._known", set())
+    monkeypatch.setattr("ycsbpy.config.masking._known_secrets", set())
     monkeypatch.chdir(tmp_path)
 
 
