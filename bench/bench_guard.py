@@ -17,7 +17,7 @@ from bench_scale import cluster
 from harness import machine
 
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv.transaction_signs import Signs, transaction_signs
+from ycsbpy.databases.tikv.transaction_signs import TxnDataEvidence, detect_txn_data
 
 BAR_S = 1.0
 SIZES = ((3, 3), (1000, 10), (100_000, 50))
@@ -27,7 +27,7 @@ def search(pd: str) -> tuple[float, float]:
     """Seconds and CPU seconds of one search, with new connections."""
     settings = TikvSettings.from_config(make_config({"tikv.pd": pd}))
     began, cpu = time.perf_counter(), time.process_time()
-    assert asyncio.run(transaction_signs(settings, b"usertable:", 20)) == Signs()
+    assert asyncio.run(detect_txn_data(settings, b"usertable:", 20)) == TxnDataEvidence()
     return time.perf_counter() - began, time.process_time() - cpu
 
 

@@ -77,7 +77,7 @@ cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
         Reply reply
         bool only_prepares
         bool is_uncached
-        size_t displaced
+        size_t statements_evicted
         void send(uint64_t, string_view) except +
         void describe(string_view) except +
         size_t receive(string_view) except +

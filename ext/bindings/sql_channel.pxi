@@ -22,7 +22,7 @@ cdef extern from "Python.h":
 cdef enum:  # `Effect` in ycsbpy/databases/sql/statements/parsing.py
     READS
     WRITES
-    STEERS
+    CONTROLS_TRANSACTION
     COMMITS
     UNKNOWN_EFFECT
 
@@ -153,7 +153,7 @@ cdef class SqlChannel(Channel):
             return request.fail(self.errors.lost("connection_lost", self.problem, True))
         if request.is_done:  # it was cancelled
             return request.fail(request.error)
-        if request.guard is not None and not codec.reply.is_in_transaction and statement.effect != STEERS:
+        if request.guard is not None and not codec.reply.is_in_transaction and statement.effect != CONTROLS_TRANSACTION:
             return request.fail(self.errors.outside_of_transaction())
         self.current = request
         self.was_in_transaction = codec.reply.is_in_transaction
@@ -199,7 +199,7 @@ cdef class SqlChannel(Channel):
     cdef send_current(self):
         cdef StatementCodec* codec = self.codec.get()
         cdef SqlStatement statement = self.current.statement
-        self.is_reversible = statement.effect == STEERS or (self.was_in_transaction and statement.effect < STEERS)
+        self.is_reversible = statement.effect == CONTROLS_TRANSACTION or (self.was_in_transaction and statement.effect < CONTROLS_TRANSACTION)
         codec.parameters.swap(self.current.parameters)
         codec.only_prepares = self.current.only_prepares
         codec.is_uncached = statement.is_uncached
@@ -264,9 +264,9 @@ cdef class SqlChannel(Channel):
             return
         if self.type_queries is not None and self.handle_type_reply(reply):
             return
-        if self.codec.get().displaced != 0:
-            self.errors.displaced(self.server, self.codec.get().displaced)
-            self.codec.get().displaced = 0
+        if self.codec.get().statements_evicted != 0:
+            self.errors.statements_evicted(self.server, self.codec.get().statements_evicted)
+            self.codec.get().statements_evicted = 0
         rows, error = None, self.error_in(reply)
         if not self.is_open:
             return
@@ -305,7 +305,7 @@ cdef class SqlChannel(Channel):
             rows.changed = reply.rows
         rows._is_query = effect == READS and reply.columns != 0
         rows._bytes_written = request.size if rows.changed != 0 else 0
-        if not reply.is_in_transaction and effect != READS and effect != STEERS and not request.only_prepares:
+        if not reply.is_in_transaction and effect != READS and effect != CONTROLS_TRANSACTION and not request.only_prepares:
             self.has_committed = True
         return rows
 

@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 from planted_causes import recorded
 
-from ycsbpy.databases.common.sampler import ActivitySample, Sampler, Seen
-from ycsbpy.databases.common.watcher import Reading, Sample, ServerWatcher
+from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup
+from ycsbpy.databases.common.watcher import CounterSample, ServerReading, ServerWatcher
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.known_fields import plain
 from ycsbpy.measure.waits import Activity, Wait
@@ -22,7 +22,7 @@ def summary():
 
 
 def result_of(summary, *looks, apart_s=0.1):
-    sampler = Sampler(None, 0.1)
+    sampler = ActivitySampler(None, 0.1)
     for number, look in enumerate(looks):
         sampler.add(look, apart_s, summary.started_wall_ns / 1e9 + number * apart_s)
     return sampler.result(summary)
@@ -39,14 +39,16 @@ def result_of(summary, *looks, apart_s=0.1):
     ],
 )
 def test_a_statement_is_recognised_although_it_is_cut_or_rewritten(summary, shown):
-    look = ActivitySample([Seen(Activity.ROW_LOCK, shown, 3), Seen(Activity.IDLE, "", 5)], holder=Activity.SYNC)
+    look = ActivitySample(
+        [SessionGroup(Activity.ROW_LOCK, shown, 3), SessionGroup(Activity.IDLE, "", 5)], blocker_activity=Activity.SYNC
+    )
     waits = result_of(summary, look, look)
     assert waits.waits == (Wait("row_lock", TELLERS, hits=6, seconds=0.6),)
     assert (waits.samples, waits.sessions, waits.holders) == (2, 8, {"sync": 2})
 
 
 def test_no_text_is_kept_that_is_not_the_scenarios(summary):
-    looks = (ActivitySample([Seen(Activity.RUNNING, f"SELECT 'secret {number}'", 1)]) for number in range(3000))
+    looks = (ActivitySample([SessionGroup(Activity.RUNNING, f"SELECT 'secret {number}'", 1)]) for number in range(3000))
     waits = result_of(summary, *looks)
     assert [(wait.statement, wait.hits) for wait in waits.waits] == [("", 3000)]
     assert "secret" not in str(plain(waits))
@@ -54,7 +56,7 @@ def test_no_text_is_kept_that_is_not_the_scenarios(summary):
 
 def test_the_time_line_of_a_long_run_stays_small(summary):
     an_hour = replace(summary, elapsed_ns=3600 * 10**9)
-    waits = result_of(an_hour, *[ActivitySample([Seen(Activity.LOG, "", 4)])] * 36_000)
+    waits = result_of(an_hour, *[ActivitySample([SessionGroup(Activity.LOG, "", 4)])] * 36_000)
     assert 120 <= len(waits.times_s) <= 240
     assert set(waits.over_time["log"]) == {4.0}
 
@@ -71,7 +73,9 @@ def test_a_server_that_refuses_or_hangs_costs_only_the_samples(summary, hangs):
             raise OSError("refused")
 
         async def read():
-            return Reading({"db:1": Sample({})}, sampler=Sampler(look, 0.001, close=lambda: closed.append(True)))
+            return ServerReading(
+                {"db:1": CounterSample({})}, sampler=ActivitySampler(look, 0.001, close=lambda: closed.append(True))
+            )
 
         watcher = ServerWatcher(read)
         await watcher.begin(reads=True)
@@ -95,7 +99,7 @@ def test_only_large_tables_that_our_statements_can_have_scanned_are_named(summar
 
     async def watch():
         async def read():
-            return Reading({"db:1": Sample(next(readings))})
+            return ServerReading({"db:1": CounterSample(next(readings))})
 
         watcher = ServerWatcher(read)
         await watcher.begin(reads=True)
@@ -120,7 +124,7 @@ def test_no_pause_is_shorter_than_the_minimum(monkeypatch, min_pause_s, shortest
                 enough.set()
             return ActivitySample([])
 
-        sampler = Sampler(look, 0.25, min_pause_s=min_pause_s)
+        sampler = ActivitySampler(look, 0.25, min_pause_s=min_pause_s)
         sampler.start()
         await enough.wait()
         await sampler.stop()

@@ -8,7 +8,7 @@ import pytest
 import reportkit
 from phasekit import MS, Numbered, go, taking
 
-from ycsbpy.databases.common.watcher import Reading, Sample, ServerWatcher
+from ycsbpy.databases.common.watcher import CounterSample, ServerReading, ServerWatcher
 from ycsbpy.diagnosis.conclusion import diagnose_merged, diagnose_recorded
 from ycsbpy.measure.diagnosis import Diagnosis, counters_of
 from ycsbpy.measure.server_facts import Counters, Setup
@@ -40,7 +40,7 @@ def watched(*readings):
 
 
 def reading(identity="", **counters):
-    return Reading({"db:1": Sample(counters, identity)}, Setup(True, 1, settings={"cache": "1 GiB"}))
+    return ServerReading({"db:1": CounterSample(counters, identity)}, Setup(True, 1, settings={"cache": "1 GiB"}))
 
 
 def grown(**growth):
@@ -105,7 +105,7 @@ def test_counters_that_cannot_be_compared_cost_one_note(last, reason):
     ],
 )
 def test_the_line_about_writes_holds_for_the_whole_phase(first, last, text):
-    assert write_text(watched(Reading(setup=first), Reading(setup=last)).setup) == f"acknowledged {text}"
+    assert write_text(watched(ServerReading(setup=first), ServerReading(setup=last)).setup) == f"acknowledged {text}"
 
 
 def run_of(read_ms, write_ms, target=None):

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 from tidb_recordings import answers, recorded, statement_counters
 
-from ycsbpy.databases.tidb.summary import grown, rows_of
+from ycsbpy.databases.tidb.summary import parse_rows, row_deltas
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.diagnosis import counters_of, subject_in
 from ycsbpy.measure.statement_words import normalize_statement
@@ -117,10 +117,10 @@ def test_only_our_statements_are_kept():
 
 
 def test_a_statement_that_was_evicted_counts_from_zero():
-    first, last = map(rows_of, answers("hot_row_in_transaction")["answers"])
-    assert grown(last, last) == []
+    first, last = map(parse_rows, answers("hot_row_in_transaction")["answers"])
+    assert row_deltas(last, last) == []
     anew = {f"{key} later": row for key, row in first.items()}
-    assert grown(last, anew) == [*first.values()]
+    assert row_deltas(last, anew) == [*first.values()]
 
 
 @pytest.mark.parametrize(

@@ -20,7 +20,7 @@ def check(server_id):
     async def rows_after(_statements, _query):
         return [("server_id", server_id)]
 
-    driver = SimpleNamespace(rows_after=rows_after, dialect=SimpleNamespace(address="db1:4000"))
+    driver = SimpleNamespace(execute_then_query=rows_after, dialect=SimpleNamespace(address="db1:4000"))
     asyncio.run(check_same_cluster(driver, SimpleNamespace(pd=("pd1:2379",), tls_files=None)))
 
 
@@ -36,19 +36,19 @@ def test_only_the_pd_that_knows_the_node_is_taken(monkeypatch):
 )
 def test_a_node_that_calls_itself_localhost_is_not_looked_for_on_the_clients_machine(pd, asked, monkeypatch):
     monkeypatch.setattr(nodes, "status_page", lambda *_: "tidb_server_maxprocs 4")
-    read = nodes.read_nodes(["10.0.0.7:1", "127.0.0.1:2"], PdHttp([pd]))
+    read = nodes.read_node_metrics(["10.0.0.7:1", "127.0.0.1:2"], PdHttp([pd]))
     assert [address for address, figures in read.items() if figures] == asked
 
 
 def test_a_node_that_has_restarted_or_is_silent_is_left_out_and_named():
     first, last = map(nodes.parse_node_metrics, answers("healthy_b_pd")["metrics"])
-    alone = nodes.growth_of({"a": first}, {"a": last})
-    among_others = nodes.growth_of(
+    alone = nodes.node_metric_deltas({"a": first}, {"a": last})
+    among_others = nodes.node_metric_deltas(
         {"a": first, "b": first, "c": {}}, {"a": last, "b": {**last, "started": 1.0}, "c": last}
     )
     assert alone.requests
     assert (among_others.requests, among_others.counters) == (alone.requests, alone.counters)
-    assert (alone.gap, among_others.gap[-4:]) == ("", "b, c")
+    assert (alone.missing_data_reason, among_others.missing_data_reason[-4:]) == ("", "b, c")
 
 
 def test_regions_are_counted_in_the_range_of_each_table():

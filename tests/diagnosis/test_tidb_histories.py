@@ -10,7 +10,7 @@ from tidb_recordings import answers, recorded
 
 from ycsbpy.databases.common.watcher import ServerWatcher
 from ycsbpy.databases.tidb import ddl_jobs
-from ycsbpy.databases.tidb.counters import read_tidb
+from ycsbpy.databases.tidb.counters import read_tidb_stats
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import counters_of
@@ -50,7 +50,7 @@ def watched(statement=SCAN, digest=DIGEST, *, jobs=((), ()), refuses=False, time
         ]
 
     async def read():
-        return replace(await read_tidb(query, query, "tidb:4000", "t", SimpleNamespace(close=None)), sampler=None)
+        return replace(await read_tidb_stats(query, query, "tidb:4000", "t", SimpleNamespace(close=None)), sampler=None)
 
     async def watch():
         watcher = ServerWatcher(read)

@@ -215,7 +215,7 @@ def test_a_search_goes_on_if_one_worker_is_refused(monkeypatch):
 def test_a_worker_that_is_lost_between_steps_is_in_the_result(links):
     async def search(run, order):
         await run(order)
-        links[1].lost("it has ended")
+        links[1].on_lost("it has ended")
         return await run(order)
 
     document = run_job(replace(job_of(), search=search), executor=on_workers("2"))
@@ -237,7 +237,7 @@ class Wrong(Numbered):
 def test_wrong_data_counts_although_its_worker_is_lost(monkeypatch):
     def hear(crew, member, data, hear=WorkerPool._hear):
         if isinstance(unpack(data), Result):
-            member.link.lost("it has ended")
+            member.link.on_lost("it has ended")
         hear(crew, member, data)
 
     monkeypatch.setattr(WorkerPool, "_hear", hear)

@@ -171,7 +171,7 @@ std::string requests(std::istream& words) {
 }
 
 std::string meaning(const tikv::Meaning& found) {
-    return std::string(found.name) + ' ' + std::to_string(static_cast<int>(found.verdict.proof));
+    return std::string(found.name) + ' ' + std::to_string(static_cast<int>(found.verdict.guarantee));
 }
 
 std::string region_meaning(const std::string& message) {

@@ -242,10 +242,10 @@ void test_region_errors() {
 
 void test_verdicts() {
     using enum kvproto::RegionErrorKind;
-    CHECK(tikv::judge(raft_entry_too_large).proof == tikv::Proof::always_rejected);
-    CHECK(tikv::judge(not_leader).proof == tikv::Proof::attempt_dead);
-    CHECK(tikv::judge(stale_command).proof == tikv::Proof::nothing);
-    CHECK(tikv::judge(undetermined_result).proof == tikv::Proof::nothing);
+    CHECK(tikv::judge(raft_entry_too_large).guarantee == tikv::ApplyGuarantee::always_rejected);
+    CHECK(tikv::judge(not_leader).guarantee == tikv::ApplyGuarantee::attempt_dead);
+    CHECK(tikv::judge(stale_command).guarantee == tikv::ApplyGuarantee::nothing);
+    CHECK(tikv::judge(undetermined_result).guarantee == tikv::ApplyGuarantee::nothing);
     CHECK(tikv::judge(server_is_busy).next == tikv::Next::long_pause);
     CHECK(tikv::store_error("max key size exceeded, size: 9000, limit: 8192").name == "key_too_large");
     CHECK(tikv::store_error("oh").name == "store_error");

@@ -16,7 +16,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from native.http2_harness import build
 
-from ycsbpy.databases.tikv.errors import REGION_ERRORS, Failure, Proof, region_failure, store_failure
+from ycsbpy.databases.tikv.errors import REGION_ERRORS, ApplyGuarantee, Failure, region_failure, store_failure
 from ycsbpy.proto import errorpb_pb2 as errorpb
 
 if TYPE_CHECKING:
@@ -66,15 +66,18 @@ def program() -> Path:
     return build(Path(__file__).parent / "kvproto_harness.cpp")
 
 
-def natively(program: Path, questions: Iterable[tuple[str, bytes]]) -> list[tuple[str, Proof]]:
+def natively(program: Path, questions: Iterable[tuple[str, bytes]]) -> list[tuple[str, ApplyGuarantee]]:
     asked = "".join(f"{what} {data.hex() or '-'}\n" for what, data in questions)
     ran = subprocess.run([program], input=asked, capture_output=True, text=True, check=False)
     assert ran.returncode == 0, ran.stderr
-    return [(name, Proof(int(proof))) for name, _, proof in (line.partition(" ") for line in ran.stdout.splitlines())]
+    return [
+        (name, ApplyGuarantee(int(proof)))
+        for name, _, proof in (line.partition(" ") for line in ran.stdout.splitlines())
+    ]
 
 
-def expected(failure: Failure) -> tuple[str, Proof]:
-    return failure.name, failure.proof
+def expected(failure: Failure) -> tuple[str, ApplyGuarantee]:
+    return failure.name, failure.guarantee
 
 
 def region_error(*kinds: str, message: str = "") -> bytes:
@@ -89,7 +92,9 @@ def test_region_errors(program: Path) -> None:
     cases = list(product(["", *KINDS], MESSAGES))
     found = natively(program, [("region", region_error(*filter(None, [k]), message=m)) for k, m in cases])
     assert found == [expected(region_failure(*case)) for case in cases]
-    assert [proof for _, proof in found[: len(MESSAGES)]] == [Proof.ATTEMPT_DEAD] * 3 + [Proof.NOTHING] * 6
+    assert [proof for _, proof in found[: len(MESSAGES)]] == [ApplyGuarantee.NOT_APPLIED] * 3 + [
+        ApplyGuarantee.NOTHING
+    ] * 6
 
 
 def test_an_error_that_says_two_things_proves_nothing(program: Path) -> None:

@@ -12,7 +12,7 @@ from ycsbpy._native.workload import DOMAIN_LOAD, OperationSource
 from ycsbpy.config import TikvSettings, WorkloadSettings, make_config
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.lock_answers import LockRequestDispatcher
-from ycsbpy.databases.tikv.lookups import Lookups
+from ycsbpy.databases.tikv.lookups import PdLookupThread
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 
 if TYPE_CHECKING:
@@ -60,7 +60,7 @@ def run_engine(
         defaults["transactions"] = (True, True, 0)
     engine = Engine(source, **{**defaults, **arguments})
     directory = PdDirectory(settings, KeyCodec(is_txn=resolver is not None))
-    lookups = Lookups(engine, directory, needs_timestamps=resolver is not None)
+    lookups = PdLookupThread(engine, directory, needs_timestamps=resolver is not None)
     locks = None if resolver is None else LockRequestDispatcher(engine, resolver, 5.0)
     recorder = Recorder(KINDS, 4, response=False)
     if connects_first:

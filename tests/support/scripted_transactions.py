@@ -146,7 +146,7 @@ class Settled:
 
     def __init__(self, *, locks: Sequence[LockResolution | None] = (), commits: Sequence[int | str] = ()) -> None:
         """``locks`` are the answers of ``resolve``; with ``None``, there is none. ``commits`` are the answers of
-        ``settle``: a commit timestamp, 0, or why it cannot be found out."""
+        ``resolve_commit``: a commit timestamp, 0, or why it cannot be found out."""
         self._locks = list(locks) or [LockResolution(LockState.REMOVED)]
         self._commits = list(commits)
         self.asked: list[Any] = []
@@ -158,7 +158,7 @@ class Settled:
             answer.set_result(prepared)
         return answer
 
-    def settle(self, start_ts: int, primary: bytes, keys: Sequence[bytes], *, seconds: float) -> Future[int]:
+    def resolve_commit(self, start_ts: int, primary: bytes, keys: Sequence[bytes], *, seconds: float) -> Future[int]:
         self.asked.append((start_ts, primary, keys))
         answer: Future[int] = Future()
         commit_ts = self._commits.pop(0)

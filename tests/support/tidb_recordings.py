@@ -13,7 +13,7 @@ from functools import cache
 from pathlib import Path
 
 from ycsbpy.databases.tidb import summary as statement_summary
-from ycsbpy.databases.tidb.nodes import growth_of, parse_node_metrics, with_requests
+from ycsbpy.databases.tidb.nodes import node_metric_deltas, parse_node_metrics, with_tidb_request_times
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.report.document import from_json
@@ -33,7 +33,7 @@ def answers(name):
 
 def statement_counters(name, statements):
     raw = answers(name)
-    rows = statement_summary.grown(*map(statement_summary.rows_of, raw["answers"]))
+    rows = statement_summary.row_deltas(*map(statement_summary.parse_rows, raw["answers"]))
     plans = {(digest, plan_digest): plan for digest, plan_digest, plan in raw["plans"]}
     return statement_summary.counters_of(rows, statements, raw["table"], plans)
 
@@ -47,8 +47,8 @@ def recorded(name):
     growth = {name: value for name, value in counters.growth.items() if name.startswith("machine_")}
     growth |= statement_counters(name, {text for counts in summary.calls.values() for text in counts.statements})
     if metrics := answers(name)["metrics"]:
-        nodes = growth_of(*({"node": parse_node_metrics(text)} for text in metrics))
+        nodes = node_metric_deltas(*({"node": parse_node_metrics(text)} for text in metrics))
         growth |= nodes.counters
-        stores = tuple(with_requests(store, nodes.requests) for store in stores)
+        stores = tuple(with_tidb_request_times(store, nodes.requests) for store in stores)
     found = replace(summary.diagnosis, stores=stores, _counters=replace(counters, growth=growth))
     return replace(document, phases=(replace(summary, diagnosis=diagnose_recorded(summary, found)),))

@@ -71,7 +71,7 @@ class SqlStatement:
     converts a value of an uncommon type, or raises ``TypeError``.
 
     ``types`` is a ``ParameterTypes`` for PostgreSQL, and ``origins`` maps each parameter to its placeholder there.
-    ``shapes`` is a ``Shapes`` if some values require rewriting the text. With ``is_uncached``, PostgreSQL does not keep
+    ``shapes`` is a ``StatementRewriter`` if some values require rewriting the text. With ``is_uncached``, PostgreSQL does not keep
     the prepared statement.
     """
 
@@ -209,7 +209,7 @@ class TransactionSender(SqlSender):
         """Send an internal transaction control statement, such as ``ROLLBACK``."""
 
 class Insert:
-    """An ``INSERT`` statement whose rows can be buffered and sent in bulk. The native base class of ``PlainInsert``."""
+    """An ``INSERT`` statement whose rows can be buffered and sent in bulk. The native base class of ``MergeableInsert``."""
 
     placeholder_count: int
     row_bytes: int

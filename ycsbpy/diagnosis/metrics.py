@@ -108,7 +108,7 @@ def _any_of(names: Iterable[str]) -> str:
     return f"(?:{'|'.join(first + (_any_of(rest) if any(rest) else '') for first, rest in rests.items())})"
 
 
-_LINE = re.compile(rf"\n({_any_of(_NAMES)})(\{{.*\}})? (?!0\n)(\S+)".encode())
+_METRIC_LINE = re.compile(rf"\n({_any_of(_NAMES)})(\{{.*\}})? (?!0\n)(\S+)".encode())
 _LABEL = re.compile(r'(\w+)="([^"]*)"')
 _MAX_LINE_BYTES = 1 << 16
 
@@ -119,10 +119,10 @@ def parse(chunks: Iterable[bytes]) -> dict[str, float]:
     for chunk in chunks:
         text = rest + chunk
         end = max(0, text.rfind(b"\n"))
-        lines += _LINE.findall(text, 0, end)
+        lines += _METRIC_LINE.findall(text, 0, end)
         rest = text[end : end + _MAX_LINE_BYTES]
     metrics: dict[str, float] = defaultdict(float)
-    for metric, labels, number in (*lines, *_LINE.findall(rest)):
+    for metric, labels, number in (*lines, *_METRIC_LINE.findall(rest)):
         try:
             name = _name(_NAMES[metric.decode()], dict(_LABEL.findall(labels.decode())))
             value = float(number)

@@ -17,7 +17,12 @@ __all__ = ["setup_of_stores"]
 _SYNC = "raftstore.sync-log"
 """The setting that can disable Raft log syncs. Only embedded stores and TiKV before 5.0 have it; later ones always
 sync."""
-_SETTINGS = ("stores", "storage.block-cache.capacity", "raftstore.store-pool-size", "raftstore.apply-pool-size")
+_REPORTED_SETTINGS = (
+    "stores",
+    "storage.block-cache.capacity",
+    "raftstore.store-pool-size",
+    "raftstore.apply-pool-size",
+)
 
 
 def setup_of_stores(stores: Sequence[Store], wanted_replicas: int) -> Setup | None:
@@ -29,5 +34,5 @@ def setup_of_stores(stores: Sequence[Store], wanted_replicas: int) -> Setup | No
     if any(store.config for store in stores):
         syncs = all(store.config.get(_SYNC) != "false" for store in stores)
     deciding = {name: info[name] for name in (_SYNC,) if name in info}
-    settings = {name: info[name] for name in _SETTINGS if name in info}
+    settings = {name: info[name] for name in _REPORTED_SETTINGS if name in info}
     return Setup(syncs, replicas // 2 + 1 if replicas else 0, replicas, deciding, settings)

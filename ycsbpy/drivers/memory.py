@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 
 __all__ = ["MemoryDriver", "MemoryTables", "SortedKeys"]
 
-_DONE = Result(Outcome.OK)
-_MISSING = Result(Outcome.NOT_FOUND)
+_OK_RESULT = Result(Outcome.OK)
+_NOT_FOUND_RESULT = Result(Outcome.NOT_FOUND)
 
 
 class _Table:
@@ -65,7 +65,7 @@ class MemoryTables:
     def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         row = self._table(table).rows.get(key)
         if row is None:
-            return _MISSING
+            return _NOT_FOUND_RESULT
         return Result(Outcome.OK, row if fields is None else _only_fields(row, fields))
 
     def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
@@ -84,21 +84,21 @@ class MemoryTables:
     def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         count_growth(len(key), values.values())
         self._table(table).put(key, self._in_order(dict(values)))
-        return _DONE
+        return _OK_RESULT
 
     def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         stored = self._table(table)
         old = stored.rows.get(key)
         if old is None:
-            return _MISSING
+            return _NOT_FOUND_RESULT
         count_growth(0, values.values())
         new = {**old, **values}
         stored.rows[key] = new if len(new) == len(old) else self._in_order(new)
-        return _DONE
+        return _OK_RESULT
 
     def delete(self, table: str, key: bytes) -> Result:
         self._table(table).remove(key)
-        return _DONE
+        return _OK_RESULT
 
     def pairs(self, table: str) -> MemoryPairs:
         """Return a table's key-value store, which is separate from its YCSB records."""

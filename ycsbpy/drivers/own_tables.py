@@ -100,7 +100,7 @@ class Purpose(StrEnum):
 class Rights:
     """The tables and objects that a scenario's schema hook may drop, truncate or replace."""
 
-    purpose: Purpose
+    hook: Purpose
     names: Sequence[str]
     """All table names declared in ``tables=``."""
     tables: Sequence[str]
@@ -110,7 +110,7 @@ class Rights:
     replaceable: Sequence[DatabaseObject]
     """The objects that the scenario has created but does not own. Only the scenario's statements may remove them."""
     notify: Callable[[str], None]
-    foreign_serials: Collection[str] = ()
+    unowned_table_ids: Collection[str] = ()
     """The server's internal ids of all tables that existed before the hook ran and do not belong to the scenario."""
     mistaken: set[str] = field(default_factory=set)
     """The user's existing tables that the scenario has tried to create, and therefore wrongly treats as its own."""
@@ -214,7 +214,7 @@ class ScenarioTableManager(ABC):
         """Return the tables whose current identity matches the identity recorded in the metadata."""
         return [name for name, identity in present.items() if recorded.get(name) == identity]
 
-    def lasting_identity(self, identity: str) -> str:
+    def stable_identity(self, identity: str) -> str:
         """Return the part of a table's identity that survives a rebuild. ``proven`` accepts it as a recorded
         identity."""
         return identity

@@ -67,7 +67,7 @@ class WorkerPool:
         self._result: Document | None = None
         for worker in self._workers:
             worker.link.heard = partial(self._hear, worker)
-            worker.link.lost = partial(self._lose, worker)
+            worker.link.on_lost = partial(self._lose, worker)
 
     async def begin(self, job: bytes) -> None:
         """Send the pickled ``JobSpec`` to the workers and wait until all have validated the job. Re-raises a worker's

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 __all__ = ["dask_workers"]
 
 _TOPIC = "ycsbpy"
-_CONNECT_S = 10
+_CONNECT_TIMEOUT_S = 10
 _WATCH_S = 0.25
 _TRIPS = 20
 _GOOD_TRIP_NS = 5_000_000
@@ -49,7 +49,9 @@ async def dask_workers(address: str) -> AsyncIterator[Sequence[Link]]:
         raise DriverError(f"--workers {address} needs Dask; run python -m pip install distributed ({error})") from error
     logging.getLogger("distributed").setLevel(logging.CRITICAL)  # worker failures appear in the report
     try:
-        client = await Client(address, asynchronous=True, name="ycsbpy", set_as_default=False, timeout=_CONNECT_S)
+        client = await Client(
+            address, asynchronous=True, name="ycsbpy", set_as_default=False, timeout=_CONNECT_TIMEOUT_S
+        )
     except (OSError, ValueError, TypeError) as error:
         raise ClusterError(f"--workers {address}: no scheduler responds: {error}") from error
     async with AsyncExitStack() as stack:
@@ -64,7 +66,7 @@ async def dask_workers(address: str) -> AsyncIterator[Sequence[Link]]:
 
 async def _close(client: Any) -> None:
     with suppress(TimeoutError, OSError):
-        await asyncio.wait_for(client.close(), _CONNECT_S)
+        await asyncio.wait_for(client.close(), _CONNECT_TIMEOUT_S)
 
 
 async def _hosts(client: Any, where: str) -> dict[str, str]:
@@ -121,7 +123,7 @@ def _heard(links: dict[str, _DaskLink], event: tuple[float, dict[str, Any]]) -> 
 
 def _changed(links: dict[str, _DaskLink], event: tuple[float, dict[str, Any]]) -> None:
     if event[1].get("action") == "remove-worker" and event[1].get("worker") in links:
-        links[event[1]["worker"]].lost("the worker ended")
+        links[event[1]["worker"]].on_lost("the worker ended")
 
 
 class _DaskLink(Link):
@@ -165,16 +167,16 @@ class _DaskLink(Link):
                 async with asyncio.timeout(HEARTBEAT_TIMEOUT_S):
                     await self._client.run(_deliver, self.key, data, workers=[self.address])
             except (OSError, TimeoutError, ValueError):  # otherwise the other workers would wait forever
-                self.lost("a message has not reached it")
+                self.on_lost("a message has not reached it")
 
     async def _follow(self) -> None:
         try:
             await self._future
         except Exception as error:  # noqa: BLE001  Dask raises many kinds if a worker or the scheduler is lost
             if type(error).__name__ == "FutureCancelledError":
-                self.lost("the connection to the scheduler was lost")
+                self.on_lost("the connection to the scheduler was lost")
             else:
-                self.lost(f"{type(error).__name__}: {error}")
+                self.on_lost(f"{type(error).__name__}: {error}")
 
 
 # ---- on a worker

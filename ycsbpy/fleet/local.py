@@ -130,7 +130,7 @@ class _SocketLink(Link, asyncio.Protocol):
 
     def connection_lost(self, _error: Exception | None) -> None:
         self.is_closed.set()
-        self.lost("its process has ended")
+        self.on_lost("its process has ended")
 
     def data_received(self, data: bytes) -> None:
         received = self._received

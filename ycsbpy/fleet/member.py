@@ -37,7 +37,7 @@ _FINAL_CHECKS_TIMEOUT_S = 600.0
 
 
 class Link(ABC):
-    """The message channel to one worker. Calls ``heard`` for each message, and ``lost`` with a reason if the worker is
+    """The message channel to one worker. Calls ``heard`` for each message, and ``on_lost`` with a reason if the worker is
     gone."""
 
     lead_ns: int
@@ -49,7 +49,7 @@ class Link(ABC):
         self.clock_offset_ns = 0
         """How far the worker's monotonic clock is ahead of the parent's."""
         self.heard: Callable[[bytes], None] = lambda _: None
-        self.lost: Callable[[str], None] = lambda _: None
+        self.on_lost: Callable[[str], None] = lambda _: None
 
     async def open(self) -> None:  # noqa: B027  optional
         """Set up the channel before the first message is sent."""

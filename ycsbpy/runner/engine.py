@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 __all__ = ["CountingEngine", "ReadyEngine", "ready_engine", "serving_engine"]
 
-_CONNECT_S = 2.0
+_CONNECT_TIMEOUT_S = 2.0
 """How long the phase waits for connections before it begins without them."""
 
 _PING_S = 1.0
@@ -85,7 +85,7 @@ async def serving_engine(
 async def _prepare(native: NativeEngine, stop: StopSignal) -> None:
     cancel = partial(_cancel, native)
     with stop.listening(cancel):
-        await to_its_end(partial(native.connect, _CONNECT_S), cancel=cancel)
+        await to_its_end(partial(native.connect, _CONNECT_TIMEOUT_S), cancel=cancel)
 
 
 def _cancel(native: NativeEngine) -> None:

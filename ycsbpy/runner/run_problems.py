@@ -94,7 +94,7 @@ _ON_PURPOSE = {
     "READ": "; -p absentreadfraction=SHARE asks for misses",
     "UPDATE": "; -p blindupdates=true writes without a load",
 }
-_ADVICE = {
+_ADVICE_BY_ERROR = {
     "ttl_not_enabled": " (TTLs need a cluster with storage.enable-ttl = true)",
     "disk_full": " (a store has less free space than its storage.reserve-space)",
 }
@@ -282,7 +282,7 @@ def describe_top_error(errors: Sequence[ErrorCount], calls: Mapping[str, CallCou
     first = commonest_error(count for count in errors if count.error != INTERRUPTED)
     if first is None:
         return ""
-    text = first.error + _ADVICE.get(first.error, "")
+    text = first.error + _ADVICE_BY_ERROR.get(first.error, "")
     if first.error in CONFLICTS and calls is not None:
         text += f" ({_advice_on_conflict(first.error, calls.get(first.kind))})"
     if _is_in_scenario(first):

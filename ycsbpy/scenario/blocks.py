@@ -167,13 +167,13 @@ class BatchLoader:
             count = await RecordLoop(db, function, source, records, self)
             await db._with_reply(self._finish(transaction, _moved(records[:count], self.offset)))
         except Exception as error:
-            transaction.name_caller(db._failure or error)
+            transaction.attach_source_line(db._failure or error)
             raise
         return count
 
     async def _finish(self, transaction: Any, records: range) -> None:
         """Flush the buffered inserts, and complete the transaction's entry in the batch log."""
-        await transaction.send_rest()
+        await transaction.flush_inserts()
         if self.log is not None and not (await transaction.sql(*self.log.finish_entry(records))).changed:
             raise UsageError("a statement has rolled back a batch of the load; leave transactions to ycsbpy")
 

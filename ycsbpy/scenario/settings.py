@@ -31,7 +31,7 @@ class CallSettings(NamedTuple):
     mode."""
     pessimistic: bool
     retries: int
-    seconds: float
+    timeout_s: float
     """The timeout in seconds, unless the database has its own setting."""
     read_timestamps: bool
 
@@ -42,7 +42,7 @@ class CallSettings(NamedTuple):
             is_raw=has_only_keys and config.text("tikv.type") == "raw",
             pessimistic=config.boolean("tikv.pessimistic"),
             retries=config.integer("txn.retries") if has_only_keys or config.was_set("txn.retries") else RETRIES,
-            seconds=config.number("tikv.timeout"),
+            timeout_s=config.number("tikv.timeout"),
             read_timestamps=config.boolean("scenario.readtimestamps"),
         )
 

@@ -43,7 +43,7 @@ __all__ = [
     "with_parameters",
 ]
 
-_DONE = Result(Outcome.OK)
+_OK_RESULT = Result(Outcome.OK)
 
 
 def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
@@ -59,7 +59,7 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
         has_transactions=scenario.has_transactions,
         pessimistic=settings.pessimistic,
         retries=settings.retries,
-        seconds=getattr(access, "call_seconds", None) or settings.seconds,
+        seconds=getattr(access, "call_seconds", None) or settings.timeout_s,
         database="TiKV" if driver.needs_tikv else driver.name,
     )
     if not isinstance(access, Sessions):
@@ -136,14 +136,16 @@ class Performer(StepCall):
         mode = table.mode(step.transaction) if self._is_transaction else None
         db_type = IdempotentDb if isinstance(table, IdempotentTable) else Db
         function = failing_if_cancelled_inside(function)
-        super().__init__(function, table, DrawSource(seed, phase), mode, db_type=db_type, client=CLIENT, done=_DONE)
+        super().__init__(
+            function, table, DrawSource(seed, phase), mode, db_type=db_type, client=CLIENT, done=_OK_RESULT
+        )
         if table.has_sessions:
             self.tally.statements = table.access.statements
 
     def _result_of_error(self, db: Db, error: BaseException) -> Result:
         """Convert an exception from a scenario's function to the operation's result. Called from Cython."""
         if ends_as_expected(db, error):
-            return _DONE
+            return _OK_RESULT
         of_transaction = error if self._is_transaction and isinstance(error, AccessError) else None
         failure = database_failure(db, of_transaction)
         if failure is None:

@@ -65,7 +65,7 @@ async def call_once(step: Step, scenario: Scenario, config: Config, driver: Driv
     """
     with unmeasured_db(scenario, config, driver, only_reads=only_reads) as db:
         result = await call_step(db, step, scenario, config)
-    setting = getattr(db._table.access, "first_setting", "")  # noqa: SLF001  only SQL servers have it
+    setting = getattr(db._table.access, "first_session_change", "")  # noqa: SLF001  only SQL servers have it
     if setting and step in scenario.lookups.values():
         connection_log().setting_before_run = printable(safe_data(" ".join(setting.split())), 80)
     return result

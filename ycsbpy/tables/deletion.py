@@ -94,7 +94,7 @@ class Deletion:
         if stored is not None and not stored.properties["keyprefix"].startswith(inner):
             table.uses_metadata, table.metadata, stored = False, {}, None  # the metadata belongs to the table a
         self.all_keys = all_keys
-        self.start = _bytes(inner)
+        self.start = _encode(inner)
         has_scenario_tables = self._lifecycle.drops_recorded_objects(table)
         created = CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
         if created is not None and (created.tables or created.objects) and not has_scenario_tables:
@@ -251,7 +251,7 @@ class Deletion:
                     chosen.append(key)
                 else:
                     result.kept += 1
-                    stored_key = _bytes(self._table.name + self._table.catalog.separator) + key
+                    stored_key = _encode(self._table.name + self._table.catalog.separator) + key
                     result.example = min(result.example or stored_key, stored_key)
         if self._heartbeat is not None:
             await self._heartbeat.check()
@@ -287,5 +287,5 @@ class Deletion:
         return self._has_rows and (b":" not in key[len(self.start) :] or self._records.is_numbered(key))
 
 
-def _bytes(text: str) -> bytes:
+def _encode(text: str) -> bytes:
     return text.encode(errors="surrogateescape")

@@ -175,7 +175,7 @@ class Inventory:
             rights.mistaken = set(created.mistaken)
         return rights
 
-    async def foreign_serials(self, state: Ownership) -> set[str]:
+    async def unowned_table_ids(self, state: Ownership) -> set[str]:
         """Return the database's internal ids of the user's tables. A rename does not change these ids."""
         identities = [
             *(state.present[name] for name in state.owned_tables),
@@ -183,10 +183,10 @@ class Inventory:
         ]
         return await self.table_manager.serials() - {"", *map(self.table_manager.serial_of, identities)}
 
-    async def without_renamed(self, names: Sequence[str], foreign_serials: Collection[str]) -> list[str]:
+    async def without_renamed(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
         """Filter out the names to which one of the user's tables has been renamed."""
-        present = await self.table_manager.identities(names) if foreign_serials else {}
-        return [name for name in names if self.table_manager.serial_of(present.get(name, "")) not in foreign_serials]
+        present = await self.table_manager.identities(names) if unowned_table_ids else {}
+        return [name for name in names if self.table_manager.serial_of(present.get(name, "")) not in unowned_table_ids]
 
     # -- for a run without a load, such as that of a cache
 
@@ -194,7 +194,7 @@ class Inventory:
         if self.uses_metadata and self.names:
             state = await self.ownership()
             if absent := set(self.names) - state.present.keys():
-                self._serials_before_run = await self.foreign_serials(state)
+                self._serials_before_run = await self.unowned_table_ids(state)
                 self.absent = absent
 
     async def claim_appeared(self) -> None:

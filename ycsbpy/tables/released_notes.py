@@ -62,11 +62,11 @@ async def narrowed(
             kept[each] = Reason.BEFORE_RUN
         elif each.reference not in of_load and (each.kind == "table" or scenario._resets):
             kept[each] = Reason.DOUBTFUL
-    doubtful = {manager.lasting_identity(each.identity) for each in renamed}
+    doubtful = {manager.stable_identity(each.identity) for each in renamed}
     tables = {
         name: identity
         for name, identity in created_objects.tables.items()
-        if manager.lasting_identity(identity) not in doubtful
+        if manager.stable_identity(identity) not in doubtful
     }
     return replace(
         created_objects, tables=tables, objects=tuple(each for each in created_objects.objects if each not in kept)

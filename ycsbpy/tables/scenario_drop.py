@@ -173,7 +173,7 @@ class ScenarioDrop:
 
     async def _drop_after_steps(self, state: Ownership, notify: Callable[[str], None]) -> None:
         """Drop the objects that the scenario still owns after ``before_drop``, which may have renamed tables."""
-        manager, lasting = self._table_manager, self._table_manager.lasting_identity
+        manager, lasting = self._table_manager, self._table_manager.stable_identity
         present = await manager.identities(state.owned_tables)
         tables = [name for name in present if lasting(present[name]) == lasting(state.present[name])]
         objects = await manager.proven_objects(state.created.objects)

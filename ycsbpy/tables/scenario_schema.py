@@ -39,7 +39,7 @@ __all__ = [
     "wait_until_created",
 ]
 
-_WAIT_S, _WAIT_PER_TABLE_S, _PAUSE_S = 120.0, 2.0, 0.1
+_WAIT_S, _WAIT_PER_TABLE_S, _POLL_INTERVAL_S = 120.0, 2.0, 0.1
 """The base timeout, extra timeout per table, and poll interval while waiting for the first shard's schema."""
 _RESTART_S = 5.0
 _ADVICE_TO_REPLACE = "; if an earlier version of ycsbpy has created the object, load -p dropdata=true replaces it"
@@ -100,14 +100,14 @@ async def wait_until_created(inventory: Inventory, notify: Notify) -> None:
     if not inventory.uses_metadata or not inventory.names:
         return
     limit_s = _WAIT_S + _WAIT_PER_TABLE_S * len(inventory.names)
-    for turn in range(round(limit_s / _PAUSE_S)):
+    for turn in range(round(limit_s / _POLL_INTERVAL_S)):
         if (entry := await inventory.read_created_objects()) is not None and entry.is_ready:
             state = await inventory.ownership()
             if not state.foreign and not state.missing:
                 return
-        if turn == round(2 / _PAUSE_S):
+        if turn == round(2 / _POLL_INTERVAL_S):
             notify("waiting for the part of the load that begins with record 0, which creates the tables …")
-        await asyncio.sleep(_PAUSE_S)
+        await asyncio.sleep(_POLL_INTERVAL_S)
     raise ClusterError(f"no part of the load has created its tables within {limit_s:.0f} s; start the first one")
 
 
@@ -198,7 +198,7 @@ class _GuardedCall:
     @asynccontextmanager
     async def running(self) -> AsyncIterator[Guard]:
         """Guard the statements sent within the context, and record the created objects, even after a failure."""
-        self._rights.foreign_serials = await self._inventory.foreign_serials(self._before)
+        self._rights.unowned_table_ids = await self._inventory.unowned_table_ids(self._before)
         await self._prepare_for_kill()
         try:
             with guarded(self._guard):
@@ -221,14 +221,14 @@ class _GuardedCall:
     async def _prepare_for_kill(self) -> None:
         """Store object identities that survive a table rebuild, in case the command is killed before recording new
         ones."""
-        before, lasting = self._before, self._table_manager.lasting_identity
+        before, lasting = self._before, self._table_manager.stable_identity
         await self._inventory.kept_store.write(self._kept)
         self._entry = replace(
             before.created,
             tables={**before.created.tables, **{name: lasting(before.present[name]) for name in before.owned_tables}},
             objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.created.objects),
         )
-        if self._rights.purpose is not Purpose.SCHEMA and before.has_metadata and self._entry != before.stored:
+        if self._rights.hook is not Purpose.SCHEMA and before.has_metadata and self._entry != before.stored:
             await self._inventory.write(self._entry)
 
     async def _record_planned(self, objects: Sequence[DatabaseObject]) -> None:
@@ -238,7 +238,7 @@ class _GuardedCall:
     async def _record_failure(self, error: BaseException) -> None:
         """Record what a failed function has created. During the schema, retry briefly: the server may be restarting."""
         deadline_s = time.monotonic()
-        if isinstance(error, ClusterError) and self._rights.purpose is Purpose.SCHEMA:
+        if isinstance(error, ClusterError) and self._rights.hook is Purpose.SCHEMA:
             deadline_s += _RESTART_S
         while True:
             with suppress(ClusterError):  # the function's own error is more useful
@@ -246,12 +246,12 @@ class _GuardedCall:
                 return
             if time.monotonic() >= deadline_s:
                 return
-            await asyncio.sleep(_PAUSE_S)
+            await asyncio.sleep(_POLL_INTERVAL_S)
 
     async def _record_result(self, *, has_failed: bool) -> None:
-        inventory, purpose = self._inventory, self._rights.purpose
+        inventory, purpose = self._inventory, self._rights.hook
         holdings = await self._guard.holdings(has_failed=has_failed)
-        claimable = await inventory.without_renamed(holdings.tables, self._rights.foreign_serials)
+        claimable = await inventory.without_renamed(holdings.tables, self._rights.unowned_table_ids)
         entry = self._with_sent(replace(self._entry, objects=tuple(holdings.objects)))
         if purpose is Purpose.SCHEMA:
             entry = await self._with_created_tables(entry, claimable, has_failed=has_failed)

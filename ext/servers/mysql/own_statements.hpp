@@ -91,7 +91,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     void prepare() {
         _prepared.evict_if_full(_text.size(), [this](std::uint32_t handle) {
             _packets.close_statement(out, handle);
-            ++displaced;
+            ++statements_evicted;
         });
         const std::size_t start = Packets::begin_request(out, kPrepare);
         std::replace_copy(_text.begin(), _text.end(), out.room(_text.size()), kPlaceholder, '?');

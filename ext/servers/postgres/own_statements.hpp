@@ -157,7 +157,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     void prepare(std::string_view text) {
         _prepared.evict_if_full(text.size(), [this](std::uint32_t handle) {
             close_statement(out, _prefix, handle);
-            ++displaced;
+            ++statements_evicted;
         });
         _handle = ++_last_handle;
         _text_bytes = text.size();

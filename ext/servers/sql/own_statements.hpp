@@ -225,8 +225,8 @@ class StatementCodec {
     /// Whether `send` prepares the statement without executing it. If it is prepared already, or the cache is full,
     /// nothing is written and the reply is complete at once.
     bool only_prepares = false;
-    bool is_uncached = false;   ///< whether to use PostgreSQL's unnamed statement
-    std::size_t displaced = 0;  ///< the number of statements evicted from the cache
+    bool is_uncached = false;            ///< whether to use PostgreSQL's unnamed statement
+    std::size_t statements_evicted = 0;  ///< the number of statements evicted from the cache
 };
 
 }  // namespace ycsbpy::sql

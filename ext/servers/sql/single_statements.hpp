@@ -188,7 +188,7 @@ class SingleStatements final : public servers::Codec {
                 return;
             }
             Known& statement = *std::exchange(_statement, nullptr);
-            statement.counts.evictions += std::exchange(_protocol->displaced, 0);
+            statement.counts.evictions += std::exchange(_protocol->statements_evicted, 0);
             if (_call == nullptr) {
                 return prepare_next();  // if this statement was rejected, its first call gets the error
             }

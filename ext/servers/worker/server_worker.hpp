@@ -331,9 +331,9 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
         pool.next_query_ns = now + kOutdatedQueryIntervalNs;
         const CodecArgs response = _context.query_python({"outdated", std::to_string(misled.ticket), message});
-        const std::set<std::string> tickets(response.begin(), response.end());
+        const std::set<std::string> slot_ids(response.begin(), response.end());
         for (const auto& connection : _connections) {
-            if (connection != nullptr && tickets.contains(std::to_string(connection->ticket))) {
+            if (connection != nullptr && slot_ids.contains(std::to_string(connection->ticket))) {
                 connection->is_outdated = true;
                 update_pool(*connection);
                 close_if_done(*connection);

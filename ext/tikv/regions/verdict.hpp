@@ -13,7 +13,7 @@
 namespace ycsbpy::tikv {
 
 /// What an error guarantees about whether the request was applied.
-enum class Proof : std::uint8_t {
+enum class ApplyGuarantee : std::uint8_t {
     nothing,          ///< the request may have been applied, or may still be applied
     attempt_dead,     ///< this attempt was not applied and never will be
     always_rejected,  ///< no attempt of the same request will ever be applied
@@ -29,7 +29,7 @@ enum class Next : std::uint8_t {
 };
 
 struct Verdict {
-    Proof proof;
+    ApplyGuarantee guarantee;
     Next next;
 };
 
@@ -38,38 +38,38 @@ struct Verdict {
     switch (kind) {
         case not_leader:
         case epoch_not_match:
-            return {Proof::attempt_dead,
+            return {ApplyGuarantee::attempt_dead,
                     Next::at_once};  // if the error has newer Region information; otherwise the caller relocates
         case key_not_in_region:
         case store_not_match:
         case mismatch_peer_id:
         case is_witness:
         case recovery_in_progress:
-            return {Proof::attempt_dead, Next::relocate};
+            return {ApplyGuarantee::attempt_dead, Next::relocate};
         case server_is_busy:
         case disk_full:
-            return {Proof::attempt_dead, Next::long_pause};
+            return {ApplyGuarantee::attempt_dead, Next::long_pause};
         case region_not_initialized:
         case max_timestamp_not_synced:
         case proposal_in_merging_mode:
         case flashback_in_progress:
         case flashback_not_prepared:
-            return {Proof::attempt_dead, Next::pause};
+            return {ApplyGuarantee::attempt_dead, Next::pause};
         case raft_entry_too_large:
-            return {Proof::always_rejected, Next::give_up};
+            return {ApplyGuarantee::always_rejected, Next::give_up};
         // Stores also return these errors for requests that were proposed before the peer lost its leadership or was
         // removed. The new leader may still commit such a request.
         case region_not_found:
-            return {Proof::nothing, Next::relocate};
+            return {ApplyGuarantee::nothing, Next::relocate};
         case stale_command:
         case read_index_not_ready:
         case data_is_not_ready:
         case bucket_version_not_match:
         case undetermined_result:
         case message_only:
-            return {Proof::nothing, Next::pause};
+            return {ApplyGuarantee::nothing, Next::pause};
     }
-    return {Proof::nothing, Next::pause};
+    return {ApplyGuarantee::nothing, Next::pause};
 }
 
 /// A classified error: its stable name, whether the request may have been applied, and how to retry.
@@ -107,7 +107,7 @@ struct Known {
 /// message. The messages listed here are sent before the request is proposed to Raft. Others (disk errors, engine
 /// errors, a dropped callback) may be sent afterwards.
 [[nodiscard]] inline Meaning region_error(const kvproto::RegionError& error) noexcept {
-    static constexpr Verdict kNotProposed{Proof::attempt_dead, Next::pause};
+    static constexpr Verdict kNotProposed{ApplyGuarantee::attempt_dead, Next::pause};
     static constexpr std::array<detail::Known, 3> kMessages{{
         {"raft: proposal dropped", {"proposal_dropped", kNotProposed}},  // usually during a leader transfer
         {"discard due to", {"request_discarded", kNotProposed}},         // the Region's queue was closed
@@ -120,7 +120,7 @@ struct Known {
     }
     // Requests that still waited when the peer was removed. Others have the message "region N not found".
     if (error.kind == kvproto::RegionErrorKind::region_not_found && error.message == "region is not found") {
-        return {"region_not_found", {Proof::attempt_dead, Next::relocate}};
+        return {"region_not_found", {ApplyGuarantee::attempt_dead, Next::relocate}};
     }
     return {kvproto::kRegionErrorNames[static_cast<std::size_t>(error.kind)], judge(error.kind)};
 }
@@ -128,7 +128,7 @@ struct Known {
 /// Classify the `error` text of a response. The texts listed here reject an invalid request. After any other, the
 /// request may have been applied.
 [[nodiscard]] inline Meaning store_error(std::string_view text) noexcept {
-    static constexpr Verdict kRefused{Proof::always_rejected, Next::give_up};
+    static constexpr Verdict kRefused{ApplyGuarantee::always_rejected, Next::give_up};
     static constexpr std::array<detail::Known, 12> kTexts{{
         {"max key size exceeded", {"key_too_large", kRefused}},
         {"keytoolarge", {"key_too_large", kRefused}},
@@ -144,7 +144,7 @@ struct Known {
         {"invalidkeyrangemode", {"invalid_key_mode", kRefused}},
     }};
     const Meaning* const known = detail::meaning_of(text, kTexts);
-    return known != nullptr ? *known : Meaning{"store_error", {Proof::nothing, Next::give_up}};
+    return known != nullptr ? *known : Meaning{"store_error", {ApplyGuarantee::nothing, Next::give_up}};
 }
 
 }  // namespace ycsbpy::tikv

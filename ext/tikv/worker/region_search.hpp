@@ -60,7 +60,7 @@ class RegionSearch {
             const std::string_view problem = (*response)->problem;
             self().attempt_failed(client, index, "no_region",
                                   problem.empty() ? "PD knows no leader of the Region" : problem,
-                                  {tikv::Proof::attempt_dead, tikv::Next::pause}, now);
+                                  {tikv::ApplyGuarantee::attempt_dead, tikv::Next::pause}, now);
         }
     }
 
@@ -68,7 +68,7 @@ class RegionSearch {
         kvproto::RegionError error;
         if (!kvproto::read_region_error(response.region_error, error)) {
             self().attempt_failed(client, index, "region_error", "it cannot be read",
-                                  {tikv::Proof::nothing, tikv::Next::relocate}, now);
+                                  {tikv::ApplyGuarantee::nothing, tikv::Next::relocate}, now);
             return;
         }
         if (error.kind == kvproto::RegionErrorKind::store_not_match) {  // another store has this address by now

@@ -84,9 +84,10 @@ class UnresponsiveStores {
             }
             for (const auto& [index, unsent] : waiting) {
                 const bool is_dead = unsent || !connection->is_ready();
-                self().attempt_failed(self()._clients[index], index, name, connection->detail(),
-                                      {is_dead ? tikv::Proof::attempt_dead : tikv::Proof::nothing, tikv::Next::pause},
-                                      now);
+                self().attempt_failed(
+                    self()._clients[index], index, name, connection->detail(),
+                    {is_dead ? tikv::ApplyGuarantee::attempt_dead : tikv::ApplyGuarantee::nothing, tikv::Next::pause},
+                    now);
             }
         }
     }
@@ -103,7 +104,8 @@ class UnresponsiveStores {
         self()._shared.pd_queries.suspect_store(client.store_id);
         ++client.attempts;
         const auto [name, detail] = _stores.reason(client.store_id);
-        self().attempt_failed(client, index, name, detail, {tikv::Proof::attempt_dead, tikv::Next::pause}, now);
+        self().attempt_failed(client, index, name, detail, {tikv::ApplyGuarantee::attempt_dead, tikv::Next::pause},
+                              now);
     }
 
   private:
@@ -146,7 +148,8 @@ class UnresponsiveStores {
             const bool may_be_sent = connection.abandon(client.slot);
             self().attempt_failed(
                 client, index, "store_silent", "the store did not respond, and another one is now the leader",
-                {may_be_sent ? tikv::Proof::nothing : tikv::Proof::attempt_dead, tikv::Next::at_once}, now);
+                {may_be_sent ? tikv::ApplyGuarantee::nothing : tikv::ApplyGuarantee::attempt_dead, tikv::Next::at_once},
+                now);
         }
     }
 

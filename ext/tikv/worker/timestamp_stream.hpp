@@ -13,7 +13,7 @@
 
 namespace ycsbpy::engine {
 
-/// A TSO stream to PD. It passes responses to `received` of its `Owner`, which is `Timestamps`.
+/// A TSO stream to PD. It passes responses to `received` of its `Owner`, which is `TsoClient`.
 template <class Owner>
 class TimestampStream final : public ServerStream {
   public:

@@ -467,7 +467,7 @@ class Transactions {
         }
         if (error.kind == kvproto::KeyErrorKind::abort) {
             const tikv::Meaning meaning = tikv::store_error(error.body);
-            name = meaning.verdict.proof == tikv::Proof::always_rejected ? meaning.name : name;
+            name = meaning.verdict.guarantee == tikv::ApplyGuarantee::always_rejected ? meaning.name : name;
             if (error.body.find("PessimisticLockNotFound") != std::string_view::npos) {
                 name = "lock_lost";
                 detail = "a store has lost a lock of the transaction, and another one has used the key";

@@ -115,8 +115,10 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
 
     /// Handle a unary call that failed although its connection is still open.
     void on_unary_failed(std::uint32_t index, std::string_view detail, bool is_dead) {
-        attempt_failed(_clients[index], index, "call_failed", detail,
-                       {is_dead ? tikv::Proof::attempt_dead : tikv::Proof::nothing, tikv::Next::pause}, loop::now_ns());
+        attempt_failed(
+            _clients[index], index, "call_failed", detail,
+            {is_dead ? tikv::ApplyGuarantee::attempt_dead : tikv::ApplyGuarantee::nothing, tikv::Next::pause},
+            loop::now_ns());
     }
 
     void on_response(std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
@@ -125,7 +127,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         _times.on_response(client.times, response, sent_ns, now);
         if (response.command == 0) {
             attempt_failed(client, index, "not_supported", "the store does not know this command",
-                           {tikv::Proof::attempt_dead, tikv::Next::give_up}, now);
+                           {tikv::ApplyGuarantee::attempt_dead, tikv::Next::give_up}, now);
         } else if (response.has_region_error) {
             region_error(client, index, response, now);
         } else if (_plan.transactions.are_on) {
@@ -369,11 +371,12 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         _times.failed(client.times, client.sent_ns);
         client.last_error = name;
         client.last_detail = detail;
-        if (client.writes() && verdict.proof == tikv::Proof::nothing) {
+        if (client.writes() && verdict.guarantee == tikv::ApplyGuarantee::nothing) {
             client.uncertain = true;
         }
         if (verdict.next == tikv::Next::give_up || (client.uncertain && !may_send_twice(client))) {
-            const bool certain = !client.writes() || !client.uncertain || verdict.proof == tikv::Proof::always_rejected;
+            const bool certain =
+                !client.writes() || !client.uncertain || verdict.guarantee == tikv::ApplyGuarantee::always_rejected;
             finish(client, index, certain ? Outcome::failed : Outcome::unknown, name, detail, now);
             return;
         }

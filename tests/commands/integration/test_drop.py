@@ -9,7 +9,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
 from ycsbpy.databases.tikv import deletion
-from ycsbpy.databases.tikv.region_calls import Call
+from ycsbpy.databases.tikv.region_calls import StoreRpc
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.errors import PropertyError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
@@ -32,7 +32,7 @@ class Database:
 
     def do(self, work):
         async def connected():
-            async with deletion.keys_of(self.settings) as keys:
+            async with deletion.open_key_deleter(self.settings) as keys:
                 return await work(keys)
 
         return asyncio.run(connected())
@@ -64,7 +64,7 @@ def pd(tikv_clusters):
 @pytest.mark.real
 @pytest.mark.parametrize(("kind", "a"), [("raw", "a"), ("txn", "x")])
 def test_neighbours_and_foreign_keys_stay(pd, kind, a, monkeypatch):
-    monkeypatch.setattr(deletion, "PAGE", 7)
+    monkeypatch.setattr(deletion, "PAGE_KEYS", 7)
     database = Database(pd, kind)
     database.load(f"{a}b")
     database.load(f"{a}/load-")
@@ -113,7 +113,9 @@ def test_the_locks_of_a_killed_load_are_resolved(pd):
         key, now = b"locked:user1", await keys._client.timestamps.next(keys._deadline())
         request = kvrpcpb.PrewriteRequest(primary_lock=key, start_version=now, lock_ttl=300)
         request.mutations.add(key=key, value=ROW)
-        await keys._regions.run(Call("KvPrewrite", kvrpcpb.PrewriteResponse, lambda: request), key, keys._deadline())
+        await keys._regions.run(
+            StoreRpc("KvPrewrite", kvrpcpb.PrewriteResponse, lambda: request), key, keys._deadline()
+        )
 
     database = Database(pd, "txn")
     before = database.all_keys()

@@ -13,7 +13,7 @@ from ycsbpy.config import TikvSettings
 from ycsbpy.databases.tikv import deletion, leftovers
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.python_driver import new_calls
-from ycsbpy.databases.tikv.region_calls import Call
+from ycsbpy.databases.tikv.region_calls import StoreRpc
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 pytestmark = pytest.mark.real
@@ -59,14 +59,14 @@ def leave_locks(cluster, keys, ttl_ms):
     """Like a pessimistic transaction that is killed after it has locked keys, the first one as its primary key."""
 
     async def lock():
-        async with deletion.keys_of(settings_of(cluster, **TXN)) as all_keys:
+        async with deletion.open_key_deleter(settings_of(cluster, **TXN)) as all_keys:
             now = await all_keys._client.timestamps.next(all_keys._deadline())
             for key in keys:
                 request = kvrpcpb.PessimisticLockRequest(
                     primary_lock=keys[0], start_version=now, for_update_ts=now, lock_ttl=ttl_ms
                 )
                 request.mutations.add(op=kvrpcpb.PessimisticLock, key=key)
-                call = Call("KvPessimisticLock", kvrpcpb.PessimisticLockResponse, lambda request=request: request)
+                call = StoreRpc("KvPessimisticLock", kvrpcpb.PessimisticLockResponse, lambda request=request: request)
                 assert not (await all_keys._regions.run(call, key, all_keys._deadline())).errors
 
     asyncio.run(lock())
@@ -84,7 +84,7 @@ def test_raw_work_is_possible_after_a_split_table_of_transactions(cluster):
 
 
 def test_stale_locks_on_absent_keys_are_resolved(cluster, monkeypatch):
-    monkeypatch.setattr(deletion, "PAGE", 4)
+    monkeypatch.setattr(deletion, "PAGE_KEYS", 4)
     table = {"tikv.pd": cluster.pd_address, "table": "stale", **TXN}
     ycsbpy.load(properties=table, recordcount=10)
     leave_locks(cluster, [b"stale:absent", b"stale:zero"], 500)
@@ -144,7 +144,7 @@ def test_the_files_of_a_table_are_freed(cluster, kind, records, field, is_flushe
     table = f"--table large{records} -p tikv.type={kind}"
     succeeds(cluster, f"load {table} -p recordcount={records} -p fieldlength={field} --threads 8")
     if is_flushed:
-        everything = deletion.Deleted(b"", b"\xff", stores={store.id: store.address for store in cluster.stores})
+        everything = deletion.DeletionStats(b"", b"\xff", stores={store.id: store.address for store in cluster.stores})
         asyncio.run(leftovers._compact(everything, settings_of(cluster, **TXN)))
     assert file_bytes() > 9_000_000
     assert "compacted the table's range on 1 store" in succeeds(cluster, f"drop {table} --yes")

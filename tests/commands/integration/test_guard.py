@@ -13,12 +13,12 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
 from ycsbpy.databases.tikv import disk_space
 from ycsbpy.databases.tikv import transaction_signs as signs
-from ycsbpy.databases.tikv.disk_reserve import Reserve, reserve_of
+from ycsbpy.databases.tikv.disk_reserve import DiskReserve, compute_reserve
 from ycsbpy.databases.tikv.errors import UNREACHABLE_PD
 from ycsbpy.databases.tikv.find_cluster import Cluster
-from ycsbpy.databases.tikv.guard import OWN_CLUSTERS, Guard
-from ycsbpy.databases.tikv.keyspace import is_of_tidb
-from ycsbpy.databases.tikv.pd_client import Calls, PdClient
+from ycsbpy.databases.tikv.guard import OWN_CLUSTERS_ENV_VAR, ClusterGuard
+from ycsbpy.databases.tikv.keyspace import is_tidb_key
+from ycsbpy.databases.tikv.pd_client import PdCallGroup, PdClient
 from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.databases.tikv.region_calls import CallFailed
@@ -102,7 +102,7 @@ def test_the_report_records_an_override(shared, tmp_path):
 
 
 def test_a_playground_may_mix_both_kinds_but_not_split(shared, monkeypatch):
-    monkeypatch.setenv(OWN_CLUSTERS, shared)
+    monkeypatch.setenv(OWN_CLUSTERS_ENV_VAR, shared)
     assert "Mixed data" in [problem.title for problem in load(shared, table="mixed").problems]
     with pytest.raises(UsageError, match="splitting it at raw keys"):
         load(shared, table="mixed", presplit=4)
@@ -113,7 +113,7 @@ def test_a_region_that_cannot_be_read_is_not_taken_for_an_empty_one(shared, monk
         raise CallFailed([UNREACHABLE_PD])
 
     monkeypatch.setattr(PdDirectory, "gc_safe_point", lambda _: 0)
-    monkeypatch.setattr(signs, "_first_version", fails)
+    monkeypatch.setattr(signs, "_first_mvcc_key", fails)
     with pytest.raises(ClusterError, match="cannot tell whether this cluster has transactional data"):
         load(shared)
 
@@ -133,7 +133,7 @@ def test_the_other_signs_and_a_new_cluster():
 
         with closing(PdClient(TikvSettings.from_config(config_of(pd)))) as client:
             request = pdpb.UpdateGCSafePointRequest(safe_point=7)
-            client.call(Calls(), "UpdateGCSafePoint", request, pdpb.UpdateGCSafePointResponse)
+            client.call(PdCallGroup(), "UpdateGCSafePoint", request, pdpb.UpdateGCSafePointResponse)
         with pytest.raises(UsageError, match="GC safe point is 7"):
             load(pd)
         load(pd, presplit=2, **txn)
@@ -155,7 +155,7 @@ def test_the_other_signs_and_a_new_cluster():
     ],
 )
 def test_only_bounds_that_a_dropped_table_can_leave_are_no_sign(key, is_sign):
-    assert signs._is_sign(memcomparable(key)) == is_sign
+    assert signs._proves_txn_data(memcomparable(key)) == is_sign
 
 
 def test_the_schema_of_tidb_is_neither_written_nor_dropped():
@@ -196,12 +196,12 @@ def test_the_schema_of_tidb_is_neither_written_nor_dropped():
     ],
 )
 def test_only_whole_keys_of_tidb_are_kept_from_a_drop(key, expected):
-    assert is_of_tidb(key) == expected
+    assert is_tidb_key(key) == expected
 
 
 def test_data_behind_many_empty_regions_and_notes_are_found(monkeypatch):
     bounds = [memcomparable(b"a:user%02d" % number) for number in range(12)]
-    monkeypatch.setattr(signs, "_SCANS", 2)
+    monkeypatch.setattr(signs, "_MAX_OPTIONAL_SCANS", 2)
     with MiniCluster(stores=1, split_keys=bounds, store_flags=["--keep-versions=9000"]) as cluster:
         pd, txn = cluster.pd_address, "shell -p tikv.type=txn --table"
         assert command(pd, f"{txn} ycsbpy.tables -c", "insert a:user-1 field0=x").exit_code == 0
@@ -225,7 +225,7 @@ def test_one_encoded_bound_among_100000_is_found_with_few_questions(key):
             first = bisect_right(starts, start) - 1
             return regions[first : first + count]
 
-    assert memcomparable(key) in dict(signs._sample(Pd(), b"mine:"))
+    assert memcomparable(key) in dict(signs._sample_regions(Pd(), b"mine:"))
     assert len(asked) < 60
 
 
@@ -238,12 +238,12 @@ def test_writes_to_the_families_of_transactions_are_refused(shared, family, line
 
 
 def test_real_stores_crash_on_a_playground_too(monkeypatch):
-    monkeypatch.setenv(OWN_CLUSTERS, "127.0.0.1:1")
+    monkeypatch.setenv(OWN_CLUSTERS_ENV_VAR, "127.0.0.1:1")
     config = config_of("127.0.0.1:1", **{"tikv.cf": "write"})
     embedded = Cluster({"version": "v8.5.0+ycsbpy.0"}, config, TikvSettings.from_config(config))
-    Guard(embedded, print).check_writes()
+    ClusterGuard(embedded, print).check_writes()
     with pytest.raises(UsageError, match="crash"):
-        Guard(replace(embedded, info={"version": "v8.5.0"}), print).check_writes()
+        ClusterGuard(replace(embedded, info={"version": "v8.5.0"}), print).check_writes()
 
 
 def test_a_load_that_cannot_fit_is_refused(cluster):
@@ -259,18 +259,18 @@ def test_a_load_that_cannot_fit_is_refused(cluster):
 def test_replicas_need_distinct_stores(cluster, free, fits):
     disks = [Disk(store, 1000, 50 + size) for store, size in enumerate(free)]
     tikv = TikvSettings.from_config(config_of(cluster.pd_address))
-    assert fits != bool(disk_space._too_large(disk_space.DiskWatch(10), disks, tikv))
+    assert fits != bool(disk_space._too_large_message(disk_space.DiskWatch(10), disks, tikv))
 
 
 def test_stores_on_one_disk_fill_it_together(cluster):
     own, shared = ([Disk(store, 400 * MIB, 400 * MIB, sharers) for store in range(3)] for sharers in (1, 3))
     tikv = TikvSettings.from_config(config_of(cluster.pd_address))
     large = disk_space.DiskWatch(200 * MIB)
-    assert [bool(disk_space._too_large(large, disks, tikv)) for disks in (own, shared)] == [False, True]
+    assert [bool(disk_space._too_large_message(large, disks, tikv)) for disks in (own, shared)] == [False, True]
     watch = disk_space.DiskWatch(100 * MIB)
     watch.progress(Progress(ycsbpy.Phase.LOAD, 10, 100, 10**9, None, 0, None))
-    assert not watch.almost_full(own)
-    assert watch.almost_full(shared) == (
+    assert not watch.low_space_message(own)
+    assert watch.low_space_message(shared) == (
         "store 0 has 400.0 MiB of 400.0 MiB free, and 20.0 MiB must stay free (5 % of the capacity); "
         "with its Raft log, the load could write 600.0 MiB there before PD's next statistics"
     )
@@ -283,15 +283,15 @@ def test_what_was_written_since_the_figure_last_changed_counts_as_used(fall_a_se
 
     def is_full(second):
         watch.progress(Progress(ycsbpy.Phase.LOAD, second, 100, second * 10**9, None, 0, None))
-        return watch.almost_full([Disk(1, 1000 * MIB, (990 - fall_a_second * second) * MIB)])
+        return watch.low_space_message([Disk(1, 1000 * MIB, (990 - fall_a_second * second) * MIB)])
 
     assert next(filter(is_full, range(1, 60)), None) == stops_at
 
 
 def test_a_small_load_runs_on_a_large_disk_that_is_almost_full():
     disks = [Disk(1, 1_000_000 * MIB, 20_000 * MIB)]
-    assert not disk_space.DiskWatch(MIB).almost_full(disks)
-    assert disk_space.DiskWatch(10_000 * MIB).almost_full(disks) == (
+    assert not disk_space.DiskWatch(MIB).low_space_message(disks)
+    assert disk_space.DiskWatch(10_000 * MIB).low_space_message(disks) == (
         "store 1 has 19.5 GiB of 976.6 GiB free, and 48.8 GiB must stay free (5 % of the capacity)"
     )
 
@@ -301,7 +301,7 @@ def test_a_small_load_runs_on_a_large_disk_that_is_almost_full():
     [(6, "5GiB", 5), (200, "5GiB", 10), (200, "0KiB", 0), (6, "", 5), (200, "", 10), (4096, "1TiB", 1024)],
 )
 def test_the_reserve_is_that_of_tikv(capacity, setting, reserve):
-    assert reserve_of(Disk(1, capacity * GIB, 0), setting).size == reserve * GIB
+    assert compute_reserve(Disk(1, capacity * GIB, 0), setting).size == reserve * GIB
 
 
 @pytest.mark.parametrize(
@@ -317,8 +317,8 @@ def test_the_reserve_is_that_of_tikv(capacity, setting, reserve):
     ],
 )
 def test_what_a_load_leaves_free_with_a_reserve_of_8(free, size, options, floor):
-    watch = disk_space.DiskWatch(int(size * GIB), {1: Reserve(8 * GIB)}, **options)
-    assert watch.floor(Disk(1, 100 * GIB, free * GIB)) == floor * GIB
+    watch = disk_space.DiskWatch(int(size * GIB), {1: DiskReserve(8 * GIB)}, **options)
+    assert watch.min_free_bytes(Disk(1, 100 * GIB, free * GIB)) == floor * GIB
 
 
 def test_a_load_stops_before_a_store_is_full_and_continues_later(cluster, monkeypatch):

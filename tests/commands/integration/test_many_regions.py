@@ -27,7 +27,7 @@ def pd(tikv_clusters):
 
 @pytest.fixture
 def table(pd, monkeypatch):
-    monkeypatch.setattr(pd_directory, "_PAGE", 4)
+    monkeypatch.setattr(pd_directory, "_PAGE_REGIONS", 4)
     properties = {"tikv.pd": pd, "tikv.type": "txn", "recordcount": 90, "fieldcount": 1, "threadcount": 8}
     yield properties
     monkeypatch.undo()
@@ -36,7 +36,7 @@ def table(pd, monkeypatch):
 
 def before_each_range(monkeypatch, hook):
     """Await ``hook`` with the number of each range of the table, before that range is deleted."""
-    delete_range, starts = deletion.Keys._delete_range, []
+    delete_range, starts = deletion.KeyDeleter._delete_range, []
 
     async def hooked(keys, start, end):
         if start.startswith(b"usertable:user"):
@@ -44,7 +44,7 @@ def before_each_range(monkeypatch, hook):
             await hook(len(starts))
         await delete_range(keys, start, end)
 
-    monkeypatch.setattr(deletion.Keys, "_delete_range", hooked)
+    monkeypatch.setattr(deletion.KeyDeleter, "_delete_range", hooked)
 
 
 def test_pages_continue_at_binary_keys(pd, monkeypatch):

@@ -6,9 +6,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from ycsbpy.databases.common.calls import READS, WRITES, Calls
+from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
 from ycsbpy.databases.common.connections import Connector, Pool, SharedConnection
-from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.databases.common.renewals import ReconnectTracker
 from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
@@ -55,7 +55,7 @@ async def fail(connection, error):
 
 def test_calls_queue_in_their_order():
     async def main():
-        calls, pool, order = Calls(60, refusal), Pool(Objects(), 2), []
+        calls, pool, order = CallRunner(60, refusal), Pool(Objects(), 2), []
 
         async def work(connection, number):
             order.append(number)
@@ -82,7 +82,7 @@ def test_calls_queue_in_their_order():
 )
 def test_what_a_failure_means(kind, work, if_lost, outcome, error, connections):
     async def main():
-        calls, pool = Calls(0.05, refusal), kind(Objects())
+        calls, pool = CallRunner(0.05, refusal), kind(Objects())
         await pool.open()
         result = await calls.run(pool, if_lost, *work)
         assert (result.outcome, result.error, asyncio.current_task().cancelling()) == (outcome, error, 0)
@@ -99,17 +99,17 @@ def test_a_write_that_found_no_server_has_failed_and_a_later_one_waits_for_it(ki
         pool = kind(Objects())
         await pool.open()
         pool.connector.made[0].open, pool.connector.room = False, 0
-        result = await Calls(0.2, refusal).run(pool, WRITES, answer)
+        result = await CallRunner(0.2, refusal).run(pool, WRITES, answer)
         assert (result.outcome, result.error) == (Outcome.FAILED, "no_connection")
         asyncio.get_running_loop().call_later(0.02, setattr, pool.connector, "room", 1)
-        assert await Calls(60, refusal).run(pool, WRITES, answer) == OK
+        assert await CallRunner(60, refusal).run(pool, WRITES, answer) == OK
 
     asyncio.run(main())
 
 
 def test_cancelled_calls_stay_cancelled_and_leave_their_places():
     async def main():
-        calls, pool = Calls(60, refusal), Pool(Objects(), 1)
+        calls, pool = CallRunner(60, refusal), Pool(Objects(), 1)
         await pool.open()
         tasks = [asyncio.create_task(calls.run(pool, WRITES, hang)) for _ in range(3)]
         await asyncio.sleep(0)
@@ -142,7 +142,7 @@ def test_lost_connections_are_reported_if_the_others_are_enough(lost, is_left_ou
             raise OSError
 
     async def main():
-        calls, pool = Calls(60, refusal), Pool(TwoServers())
+        calls, pool = CallRunner(60, refusal), Pool(TwoServers())
         await pool.fill(4)
         for number, connection in enumerate(pool.connector.made):
             connection.number, connection.open = number, not (is_idle and number in lost)
@@ -160,7 +160,7 @@ def test_lost_connections_are_reported_if_the_others_are_enough(lost, is_left_ou
 @pytest.mark.parametrize("asks", [True, False])
 def test_a_connection_that_we_give_up_is_not_lost(kind, asks):
     async def main():
-        calls, pool = Calls(60, refusal), kind(Objects())
+        calls, pool = CallRunner(60, refusal), kind(Objects())
         await pool.open()
         task = asyncio.create_task(calls.run_admin(pool, hang) if asks else calls.run(pool, READS, hang))
         await asyncio.sleep(0)
@@ -175,7 +175,7 @@ def test_a_connection_that_we_give_up_is_not_lost(kind, asks):
 
 def test_the_pause_between_renewals_grows_and_is_forgotten():
     now = SimpleNamespace(s=0.0)
-    renewals, rounds = Renewals(clock=lambda: now.s), []
+    renewals, rounds = ReconnectTracker(clock=lambda: now.s), []
     for eighths in [*range(16 * 8), *range(100 * 8, 101 * 8)]:
         now.s = eighths / 8
         if renewals.begin_round("one"):
@@ -191,14 +191,14 @@ class Demoted(Objects):
 
     def __init__(self):
         super().__init__()
-        self.renewals = Renewals(["refused"], clock=lambda: 0.0)
+        self.reconnects = ReconnectTracker(["refused"], clock=lambda: 0.0)
 
 
 @pytest.mark.parametrize("kind", [Pool, SharedConnection])
 def test_a_server_that_stays_read_only_gets_no_storm_of_connections(kind):
     async def main():
         connector = Demoted()
-        calls, pool, for_notes = Calls(60, refusal), kind(connector), kind(connector)
+        calls, pool, for_notes = CallRunner(60, refusal), kind(connector), kind(connector)
         await for_notes.open()
         for _ in range(100):
             assert (await calls.run(pool, WRITES, fail, KeyError("FAILED"))).outcome is Outcome.FAILED
@@ -216,7 +216,7 @@ def test_our_own_call_gets_a_second_connection_if_the_wrong_server_has_not_appli
     async def main():
         pool = kind(Demoted())
         with pytest.raises(ClusterError):
-            await Calls(60, refusal).run_admin(pool, fail, KeyError(outcome))
+            await CallRunner(60, refusal).run_admin(pool, fail, KeyError(outcome))
         assert len(pool.connector.made) == tries
 
     asyncio.run(main())
@@ -224,7 +224,7 @@ def test_our_own_call_gets_a_second_connection_if_the_wrong_server_has_not_appli
 
 def test_a_call_without_a_connection_is_told_about_its_own_server():
     async def main():
-        calls, dead, busy = Calls(0.05, refusal), Pool(Objects()), Pool(Objects(), 0)
+        calls, dead, busy = CallRunner(0.05, refusal), Pool(Objects()), Pool(Objects(), 0)
         dead.connector.room = 0
         await calls.run(dead, READS, answer)
         assert (await calls.run(busy, READS, answer)).detail.startswith("no connection within")
@@ -254,7 +254,7 @@ def test_the_limit_holds_if_a_library_swallows_the_cancellation(room):
     async def main():
         pool = Pool(Swallowing())
         pool.connector.room = room
-        result = await Calls(0.02, refusal).run(pool, WRITES, hang)
+        result = await CallRunner(0.02, refusal).run(pool, WRITES, hang)
         assert (result.outcome, result.error) == (Outcome.FAILED, "no_connection")
 
     asyncio.run(main())

@@ -6,10 +6,10 @@ from unittest import mock
 import pytest
 
 from ycsbpy.databases.common import cancellations
-from ycsbpy.databases.common.cancellations import Cancellations, CannotCancelError, Leftover
+from ycsbpy.databases.common.cancellations import AbandonedCall, CallCanceller, CannotCancelError
 
 
-class Scripted(Leftover):
+class Scripted(AbandonedCall):
     """Each attempt gives the next answer, and the last one repeats. ``None`` never answers."""
 
     server_label, advice = "the test's server", "look there"
@@ -32,13 +32,13 @@ class Scripted(Leftover):
 
 @pytest.fixture(autouse=True)
 def no_pauses(monkeypatch):
-    monkeypatch.setattr(cancellations, "_FIRST_PAUSE_S", 0)
+    monkeypatch.setattr(cancellations, "_INITIAL_BACKOFF_S", 0)
     monkeypatch.setattr(cancellations, "_MAX_BACKOFF_S", 0)
 
 
 def finish(*leftovers):
     async def main():
-        pursuer = Cancellations()
+        pursuer = CallCanceller()
         for leftover in leftovers:
             pursuer.add(leftover)
         problem = await pursuer.finish()
@@ -67,7 +67,7 @@ def test_all_that_are_not_cancelled_make_one_warning():
 
 def test_a_silent_server_gets_few_attempts_and_the_wait_ends(monkeypatch):
     monkeypatch.setattr(cancellations, "_FINISH_TIMEOUT_S", 0.01)
-    monkeypatch.setattr(cancellations, "_ATTEMPT_S", 600)
+    monkeypatch.setattr(cancellations, "_ATTEMPT_TIMEOUT_S", 600)
     silent = [Scripted(None) for _ in range(100)]
     assert finish(*silent).text.startswith("100 calls")
     assert sum(leftover.attempts for leftover in silent) == 8
@@ -76,10 +76,10 @@ def test_a_silent_server_gets_few_attempts_and_the_wait_ends(monkeypatch):
 @pytest.mark.parametrize(("number", "may_pass"), [(1095, False), (1105, False), (1317, True), (2013, True)])
 def test_mysql_is_asked_again_only_after_an_error_that_may_pass(number, may_pass):
     errors = pytest.importorskip("asyncmy.errors")
-    from ycsbpy.databases.mysql.cancel import MysqlLeftover, SessionName
+    from ycsbpy.databases.mysql.cancel import MysqlAbandonedCall, SessionIdentity
 
-    session, connection = SessionName(7, "process", "host"), mock.AsyncMock(abort=mock.Mock())
+    session, connection = SessionIdentity(7, "process", "host"), mock.AsyncMock(abort=mock.Mock())
     connection.command.side_effect = errors.OperationalError(number, "no")
-    leftover = MysqlLeftover("mysql", session, mock.AsyncMock(return_value=(connection, session)))
+    leftover = MysqlAbandonedCall("mysql", session, mock.AsyncMock(return_value=(connection, session)))
     with pytest.raises(errors.OperationalError if may_pass else CannotCancelError):
         asyncio.run(leftover.cancel())

@@ -3,7 +3,7 @@
 import pytest
 from serverkit import config_of
 
-from ycsbpy.databases.common.settings import go_seconds
+from ycsbpy.databases.common.settings import read_go_duration_s
 from ycsbpy.drivers.registry import driver_class
 from ycsbpy.errors import UsageError
 
@@ -41,4 +41,4 @@ def test_it_is_refused_by_name(database, name, value, reason):
 
 @pytest.mark.parametrize(("text", "seconds"), [("5000000000", 5), ("500ms", 0.5), ("0", 2), ("", 2)])
 def test_times_are_read_as_go_ycsb_reads_them(text, seconds):
-    assert go_seconds(config_of("etcd", {"etcd.dial_timeout": text}), "etcd.dial_timeout") == seconds
+    assert read_go_duration_s(config_of("etcd", {"etcd.dial_timeout": text}), "etcd.dial_timeout") == seconds

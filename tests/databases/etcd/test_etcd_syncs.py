@@ -2,7 +2,7 @@
 
 import pytest
 
-from ycsbpy.databases.etcd.counters import _write_setup
+from ycsbpy.databases.etcd.counters import _detect_durability
 
 
 def member(syncs, log_bytes=2384, version="3.5.5"):
@@ -31,4 +31,4 @@ def member(syncs, log_bytes=2384, version="3.5.5"):
     ],
 )
 def test_a_sync_is_promised_only_if_each_voter_shows_it(voters, syncs):
-    assert _write_setup(voters).syncs is syncs
+    assert _detect_durability(voters).syncs is syncs

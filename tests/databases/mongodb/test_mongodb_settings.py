@@ -11,7 +11,7 @@ from serverkit import config_of
 from ycsbpy.config import make_config
 from ycsbpy.databases.mongodb.sessions import MongoConnector
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
-from ycsbpy.databases.mongodb.write_concern import write_setup
+from ycsbpy.databases.mongodb.write_concern import detect_durability
 from ycsbpy.drivers.registry import driver_properties
 
 LOGIN = {"mongodb.username": "me", "mongodb.password": "word"}
@@ -66,7 +66,7 @@ def test_what_a_write_waits_for(hello, config, concern, expected):
     async def ask(command):
         return {"config": config} if config and "replSetGetConfig" in command else {}
 
-    setup = asyncio.run(write_setup(ask, hello, concern, "ycsb"))
+    setup = asyncio.run(detect_durability(ask, hello, concern, "ycsb"))
     assert (setup.syncs, setup.copies, setup.replicas) == expected
 
 
@@ -85,5 +85,5 @@ def test_what_a_write_waits_for(hello, config, concern, expected):
 @pytest.mark.parametrize("tls", ["true", "false"])
 def test_a_connection_that_the_server_closes_gets_the_hint_on_tls(reason, may_need_tls, tls):
     config = config_of("mongodb", {"mongodb.url": f"mongodb://127.0.0.1:1/?tls={tls}"})
-    text = MongoConnector(config).why_not(OSError(f"127.0.0.1:1: {reason}"))
+    text = MongoConnector(config).explain_connect_error(OSError(f"127.0.0.1:1: {reason}"))
     assert ("add tls=true" in text) == (may_need_tls and tls == "false")

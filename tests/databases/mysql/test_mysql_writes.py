@@ -2,7 +2,7 @@
 
 import pytest
 
-from ycsbpy.databases.mysql.durability import Writes
+from ycsbpy.databases.mysql.durability import DurabilitySettings
 from ycsbpy.report.write_cost import short_text
 
 FLUSH = "innodb_flush_log_at_trx_commit"
@@ -13,8 +13,8 @@ UNKNOWN = "before or after a sync"
 
 
 def line(engine="InnoDB", variables=(), status=(), **growth):
-    writes = Writes(engine, USUAL | dict(variables), dict(status))
-    return short_text(writes.confirm(writes.setup(), growth))
+    writes = DurabilitySettings(engine, USUAL | dict(variables), dict(status))
+    return short_text(writes.confirm_setup(writes.setup(), growth))
 
 
 @pytest.mark.parametrize(

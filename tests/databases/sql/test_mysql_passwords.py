@@ -2,7 +2,7 @@
 
 import pytest
 
-from ycsbpy.databases.mysql.passwords import native_proof, sha2_proof
+from ycsbpy.databases.mysql.passwords import scramble_native_password, scramble_sha2_password
 
 auth = pytest.importorskip("asyncmy.auth")
 
@@ -11,5 +11,5 @@ auth = pytest.importorskip("asyncmy.auth")
 @pytest.mark.parametrize("ending", [b"", b"\0"], ids=len)
 def test_the_proofs(password, ending):
     salt = bytes(range(1, 21)) + ending
-    assert native_proof(password, salt) == auth.scramble_native_password(password, salt)
-    assert sha2_proof(password, salt) == auth.scramble_caching_sha2(password, salt)
+    assert scramble_native_password(password, salt) == auth.scramble_native_password(password, salt)
+    assert scramble_sha2_password(password, salt) == auth.scramble_caching_sha2(password, salt)

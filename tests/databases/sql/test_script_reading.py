@@ -3,15 +3,15 @@
 import pytest
 
 from ycsbpy.databases.sql.schema.objects import SessionState
-from ycsbpy.databases.sql.schema.script_reader import ScriptReader
+from ycsbpy.databases.sql.schema.script_reader import ScriptAnalyzer
 from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES
-from ycsbpy.databases.sql.statements.scripts import Step, split_script
+from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
 from ycsbpy.errors import UsageError
 
 
 def read(script, syntax, unusual_quotes=""):
-    reader = ScriptReader(syntax, SessionState("home", ("public",), unusual_quotes), {})
-    return [reader.read(step) for step in split_script(script, syntax) or [Step(script, 1)]]
+    reader = ScriptAnalyzer(syntax, SessionState("home", ("public",), unusual_quotes), {})
+    return [reader.read(step) for step in split_script(script, syntax) or [ScriptStatement(script, 1)]]
 
 
 def actions(script, syntax):
@@ -112,7 +112,7 @@ def test_statements_of_mysql(script, expected):
     ],
 )
 def test_a_statement_that_is_built_from_texts_is_noticed(script, syntax, builds_removal):
-    assert read(script, syntax)[-1].builds_removal == builds_removal
+    assert read(script, syntax)[-1].has_destructive_dynamic_sql == builds_removal
 
 
 @pytest.mark.parametrize(
@@ -129,7 +129,7 @@ def test_a_statement_that_is_built_from_texts_is_noticed(script, syntax, builds_
     ],
 )
 def test_the_search_path_is_followed_or_unknown(setting, path):
-    assert read(f"{setting}; DROP TABLE t", POSTGRES)[-1].path == path
+    assert read(f"{setting}; DROP TABLE t", POSTGRES)[-1].search_path == path
 
 
 @pytest.mark.parametrize(
@@ -145,7 +145,7 @@ def test_the_search_path_is_followed_or_unknown(setting, path):
     ],
 )
 def test_some_statements_are_refused_whatever_exists(script, syntax, unusual_quotes, is_refused):
-    assert any(each.objection for each in read(script, syntax, unusual_quotes)) == is_refused
+    assert any(each.rejection_reason for each in read(script, syntax, unusual_quotes)) == is_refused
 
 
 @pytest.mark.parametrize(
@@ -158,4 +158,4 @@ def test_a_text_without_an_end_is_refused_with_its_line(text, syntax):
 
 @pytest.mark.parametrize("statement", ["/*T![placement] CREATE PLACEMENT POLICY p FOLLOWERS=2 */", "DO 1"])
 def test_the_only_statement_of_a_file_is_sent(statement):
-    assert split_script(f"\ufeff{statement};\n", MYSQL) == [Step(statement, 1)]
+    assert split_script(f"\ufeff{statement};\n", MYSQL) == [ScriptStatement(statement, 1)]

@@ -9,8 +9,8 @@ from processes import reserved_port
 from ycsbpy.cli import complete_words
 from ycsbpy.cli.app import app
 from ycsbpy.config import load_config, make_config
-from ycsbpy.databases.mysql.driver import _Mysql
-from ycsbpy.databases.mysql.login import with_remedy
+from ycsbpy.databases.mysql.driver import _MysqlDialect
+from ycsbpy.databases.mysql.login import explain_login_error
 from ycsbpy.drivers.registry import driver_class, driver_properties
 from ycsbpy.ops import Outcome
 
@@ -121,7 +121,7 @@ def test_what_an_error_of_mysql_proves(number, sqlstate, outcome):
 
 def tidb(**variables):
     server = dialect("tidb")
-    server.learn("8.0.11-TiDB-v8.5.1", {"max_allowed_packet": str(64 * 2**20), **variables})
+    server.apply_server_info("8.0.11-TiDB-v8.5.1", {"max_allowed_packet": str(64 * 2**20), **variables})
     return server
 
 
@@ -151,13 +151,16 @@ def test_a_table_that_tidb_has_lost_since_the_statement_was_prepared():
     ],
 )
 def test_the_largest_row_of_tidb(variables, mebibytes):
-    assert tidb(**variables).too_large(mebibytes * 2**20) == ""
-    assert "raise tidb_txn_entry_size_limit" in tidb(**variables).too_large(mebibytes * 2**20 + 1)
+    assert tidb(**variables).too_large_reason(mebibytes * 2**20) == ""
+    assert "raise tidb_txn_entry_size_limit" in tidb(**variables).too_large_reason(mebibytes * 2**20 + 1)
 
 
 def test_tidb_has_a_limit_of_columns_but_no_pages():
     server = tidb(default_storage_engine="InnoDB", innodb_page_size="16384")
-    assert (server.too_wide(1016, 100), server.too_wide(1017, 1)) == ("", "a table has at most 1,016 fields")
+    assert (server.too_wide_reason(1016, 100), server.too_wide_reason(1017, 1)) == (
+        "",
+        "a table has at most 1,016 fields",
+    )
 
 
 @pytest.mark.parametrize(
@@ -182,7 +185,7 @@ def test_the_properties_of_a_driver_are_listed_and_completed():
 
 
 def test_mysql_with_require_secure_transport_gets_a_hint():
-    dialect = _Mysql(load_config(extra=driver_properties("mysql")))
+    dialect = _MysqlDialect(load_config(extra=driver_properties("mysql")))
     error = Exception(3159, "Connections using insecure transport are prohibited.")
-    assert "mysql.sslmode=require" in with_remedy(error, dialect, "9.0.0", offers_tls=True)
-    assert not with_remedy(Exception(1045, "Access denied"), dialect, "9.0.0", offers_tls=False)
+    assert "mysql.sslmode=require" in explain_login_error(error, dialect, "9.0.0", offers_tls=True)
+    assert not explain_login_error(Exception(1045, "Access denied"), dialect, "9.0.0", offers_tls=False)

@@ -4,7 +4,7 @@ import datetime as dt
 
 import pytest
 
-from ycsbpy.databases.sql.plain_inserts import parts_of_insert
+from ycsbpy.databases.sql.plain_inserts import parse_mergeable_insert
 from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES, PlaceholderContext, find_placeholders, parse
 from ycsbpy.databases.sql.statements.scripts import split_script
 from ycsbpy.databases.sql.statements.session_changes import changes_session
@@ -49,7 +49,7 @@ def test_a_file_of_the_server_is_no_stream():
 )
 def test_the_neighbours_of_a_mark_give_its_place(condition, place, width):
     [mark] = find_placeholders(f"SELECT 1 FROM item WHERE {condition}", POSTGRES)
-    assert (mark.context, mark.width) == (place, width)
+    assert (mark.context, mark.in_list_columns) == (place, width)
 
 
 def test_an_interval_is_written_in_hours():
@@ -71,7 +71,7 @@ def test_an_interval_is_written_in_hours():
     ],
 )
 def test_only_an_insert_with_a_known_answer_is_plain(row, is_plain):
-    assert (parts_of_insert(f"INSERT INTO item VALUES {row}") is not None) == is_plain
+    assert (parse_mergeable_insert(f"INSERT INTO item VALUES {row}") is not None) == is_plain
 
 
 PROCEDURE = "CREATE PROCEDURE p() BEGIN IF 1 THEN SELECT begin, end FROM t; END IF; SELECT ';'; END"

@@ -7,17 +7,17 @@ from unittest import mock
 import pytest
 
 from ycsbpy.config import load_config
-from ycsbpy.databases.mysql.design import design_of
-from ycsbpy.databases.sql.layout import Layout, TableName
-from ycsbpy.databases.sql.statements.parsing import MYSQL, Effect, parse
+from ycsbpy.databases.mysql.design import parse_table_design
+from ycsbpy.databases.sql.layout import TableLayout, TableName
+from ycsbpy.databases.sql.statements.parsing import MYSQL, StatementEffect, parse
 from ycsbpy.databases.tidb import pre_split
-from ycsbpy.databases.tidb.layout import KeyChoice
+from ycsbpy.databases.tidb.layout import KeyClustering
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_class, driver_properties
 
 errors = pytest.importorskip("asyncmy.errors")
 
-from ycsbpy.databases.mysql.cancel import session_name  # noqa: E402
+from ycsbpy.databases.mysql.cancel import parse_session_identity  # noqa: E402
 from ycsbpy.databases.mysql.connection import MysqlConnection  # noqa: E402
 from ycsbpy.databases.tidb import cancel  # noqa: E402
 
@@ -88,12 +88,14 @@ class Node:
 )
 def test_a_session_is_killed_only_where_it_is_seen(node, more, kills, has_ended, monkeypatch):
     facts = {"ours": OURS, "reached": OF_OTHER_NODE, "process": "8001", "host": "localhost", "client": CLIENT} | more
-    session = session_name("{ours} 9a2b 4000 {host}\n{client}\nca1e291d,fca1bd55".format(**facts), facts["ours"])
-    reached = session_name("{reached} {process} 4000 {host}".format(**facts), facts["reached"])
-    monkeypatch.setattr(cancel, "query_texts", Node.rows)
+    session = parse_session_identity(
+        "{ours} 9a2b 4000 {host}\n{client}\nca1e291d,fca1bd55".format(**facts), facts["ours"]
+    )
+    reached = parse_session_identity("{reached} {process} 4000 {host}".format(**facts), facts["reached"])
+    monkeypatch.setattr(cancel, "query_text_rows", Node.rows)
     monkeypatch.setattr(cancel, "KILL_POLL_DELAYS_S", (0, 0))
     node = Node(**node)
-    ended = asyncio.run(cancel.TidbLeftover("TiDB", session, None).end_session(node, session, reached))
+    ended = asyncio.run(cancel.TidbAbandonedCall("TiDB", session, None).end_session(node, session, reached))
     assert (node.kills, ended) == (kills, has_ended)
 
 
@@ -110,12 +112,14 @@ def test_a_commit_that_fails_leaves_no_transaction_open():
     [("ADMIN CHECK TABLE t", True), ("admin checksum table t", True), ("ADMIN RECOVER INDEX t i", False)],
 )
 def test_a_check_may_inspect_a_table(text, reads):
-    assert (parse(text, MYSQL).effect is Effect.READS) == reads
+    assert (parse(text, MYSQL).effect is StatementEffect.READS) == reads
 
 
 def design(kind, options=""):
     definition = TABLE.format(kind, options)
-    return KeyChoice(wants_clustered=True, was_set=False).applied_to(design_of(definition, "InnoDB"), definition)
+    return KeyClustering(wants_clustered=True, was_set=False).applied_to(
+        parse_table_design(definition, "InnoDB"), definition
+    )
 
 
 @pytest.mark.parametrize(
@@ -130,8 +134,8 @@ def design(kind, options=""):
     ],
 )
 def test_a_kind_of_key_that_the_table_lacks_is_named(wants_clustered, server_clusters, kind, warns):
-    choice = KeyChoice(wants_clustered, was_set=True, server_clusters=server_clusters)
-    assert bool(choice.why_not_met(kind and design(kind))) == warns
+    choice = KeyClustering(wants_clustered, was_set=True, is_clustered_by_default=server_clusters)
+    assert bool(choice.mismatch_warning(kind and design(kind))) == warns
 
 
 @pytest.mark.parametrize(
@@ -143,4 +147,4 @@ def test_a_kind_of_key_that_the_table_lacks_is_named(wants_clustered, server_clu
     ],
 )
 def test_each_part_of_a_table_is_split(kind, options, splits):
-    assert pre_split._splits(Layout(TableName("t"), design=design(kind, options)), [b"a"], 100) == splits
+    assert pre_split._split_clauses(TableLayout(TableName("t"), design=design(kind, options)), [b"a"], 100) == splits

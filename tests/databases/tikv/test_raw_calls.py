@@ -10,7 +10,7 @@ import pytest
 
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.pd_directory import Peer, RegionRoute
-from ycsbpy.databases.tikv.raw_calls import RawCalls
+from ycsbpy.databases.tikv.raw_calls import RawKvClient
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import errorpb_pb2 as errorpb
 from ycsbpy.proto import metapb_pb2 as metapb
@@ -39,8 +39,8 @@ class Directory:
         pass
 
 
-def client(directory: Any) -> RawCalls:
-    return RawCalls(directory, KeyCodec(), None)
+def client(directory: Any) -> RawKvClient:
+    return RawKvClient(directory, KeyCodec(), None)
 
 
 @pytest.mark.parametrize(("stores", "asked"), [((1, 2), 1), ((1,), 2)])
@@ -51,7 +51,7 @@ def test_a_new_leader_is_used_at_once_only_if_its_address_is_known(stores: tuple
         region = await calls._locate(b"k")
         assert region is not None
         error = errorpb.Error(not_leader=errorpb.NotLeader(region_id=7, leader=metapb.Peer(id=12, store_id=2)))
-        calls._learn(b"k", region, error)
+        calls._handle_region_error(b"k", region, error)
         located = await calls._locate(b"k")
         assert located is not None
         assert located[6] == (12 if asked == 1 else 11)

@@ -9,19 +9,19 @@ import pytest
 from ycsbpy.databases.tikv.errors import (
     LOST_ATTEMPT,
     REGION_ERRORS,
+    ApplyGuarantee,
     Failure,
-    Proof,
-    failed,
     failure_by_status,
     key_failure,
     region_failure,
+    result_from_failures,
     snake_case,
     store_failure,
 )
 from ycsbpy.ops import Outcome
 from ycsbpy.proto import errorpb_pb2, kvrpcpb_pb2
 
-DEAD, REFUSED, NOTHING = Proof.ATTEMPT_DEAD, Proof.REQUEST_REFUSED, Proof.NOTHING
+DEAD, REFUSED, NOTHING = ApplyGuarantee.NOT_APPLIED, ApplyGuarantee.REQUEST_REFUSED, ApplyGuarantee.NOTHING
 
 
 def rust_region_error(kind: str, body: str = "") -> str:
@@ -79,12 +79,12 @@ RUST_TEXTS = [
 
 
 @pytest.mark.parametrize(("text", "name", "proof"), RUST_TEXTS, ids=[row[1] for row in RUST_TEXTS])
-def test_texts_of_the_rust_client(text: str, name: str, proof: Proof) -> None:
+def test_texts_of_the_rust_client(text: str, name: str, proof: ApplyGuarantee) -> None:
     pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
     from ycsbpy.databases.tikv.rust_driver import text_failure
 
     failure = text_failure(text)
-    assert (failure.name, failure.proof) == (name, proof)
+    assert (failure.name, failure.guarantee) == (name, proof)
 
 
 def test_every_region_error_there_is_has_been_thought_about() -> None:
@@ -96,12 +96,12 @@ def test_errors_that_also_answer_proposed_writes_prove_nothing() -> None:
     """Pending proposals get these errors when the leader changes or a peer is removed. The next leader may
     commit them."""
     for kind in ("stale_command", "region_not_found", "undetermined_result", "", "unheard_of"):
-        assert region_failure(kind).proof is NOTHING
-    assert region_failure("region_not_found", "region 7 not found").proof is NOTHING
+        assert region_failure(kind).guarantee is NOTHING
+    assert region_failure("region_not_found", "region 7 not found").guarantee is NOTHING
 
 
 def test_a_request_that_still_waited_when_the_peer_was_removed_was_never_proposed() -> None:
-    assert region_failure("region_not_found", "region is not found").proof is DEAD
+    assert region_failure("region_not_found", "region is not found").guarantee is DEAD
 
 
 @pytest.mark.parametrize(
@@ -112,9 +112,9 @@ def test_a_request_that_still_waited_when_the_peer_was_removed_was_never_propose
         ("Error(Txn(Error(Engine(Error(Timeout)))))", "txn_aborted", DEAD),
     ],
 )
-def test_errors_of_transactions(abort: str, name: str, proof: Proof) -> None:
+def test_errors_of_transactions(abort: str, name: str, proof: ApplyGuarantee) -> None:
     failure = key_failure(kvrpcpb_pb2.KeyError(abort=abort))
-    assert (failure.name, failure.proof) == (name, proof)
+    assert (failure.name, failure.guarantee) == (name, proof)
 
 
 DEAD_FAILURE = Failure("server_is_busy", DEAD)
@@ -134,13 +134,13 @@ REFUSAL = Failure("key_too_large", REFUSED)
     ],
 )
 def test_a_write_failed_only_if_no_attempt_can_have_been_applied(attempts: list[Failure], outcome: Outcome) -> None:
-    result = failed(attempts, write=True)
+    result = result_from_failures(attempts, write=True)
     assert (result.outcome, result.error) == (outcome, attempts[-1].name)
 
 
 def test_a_read_is_never_unknown() -> None:
     for attempts in itertools.product([DEAD_FAILURE, LOST_ATTEMPT, REFUSAL], repeat=2):
-        assert failed(attempts, write=False).outcome is Outcome.FAILED
+        assert result_from_failures(attempts, write=False).outcome is Outcome.FAILED
 
 
 @pytest.mark.parametrize(
@@ -156,9 +156,9 @@ def test_a_read_is_never_unknown() -> None:
         ("UNAUTHENTICATED", "", "grpc_unauthenticated", DEAD),
     ],
 )
-def test_statuses(status: str, message: str, name: str, proof: Proof) -> None:
+def test_statuses(status: str, message: str, name: str, proof: ApplyGuarantee) -> None:
     failure = failure_by_status(status, message)
-    assert (failure.name, failure.proof) == (name, proof)
+    assert (failure.name, failure.guarantee) == (name, proof)
 
 
 @pytest.mark.parametrize(
@@ -171,7 +171,7 @@ def test_statuses(status: str, message: str, name: str, proof: Proof) -> None:
         ("timeout after 5s", "store_error", NOTHING),
     ],
 )
-def test_errors_of_stores(text: str, name: str, proof: Proof) -> None:
+def test_errors_of_stores(text: str, name: str, proof: ApplyGuarantee) -> None:
     assert store_failure(text) == Failure(name, proof, text)
 
 

@@ -20,16 +20,16 @@ from contextlib import suppress
 from time import monotonic
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ycsbpy.databases.common.connections import one_line
+from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
-    from ycsbpy.databases.common.connections import Connections
+    from ycsbpy.databases.common.connections import ConnectionSource
 
-__all__ = ["READS", "WRITES", "Calls", "take_connection"]
+__all__ = ["READS", "WRITES", "CallRunner", "take_connection"]
 
 C = TypeVar("C")
 T = TypeVar("T")
@@ -37,16 +37,16 @@ T = TypeVar("T")
 READS, WRITES = Outcome.FAILED, Outcome.UNKNOWN
 """The outcome of a read and of a write whose response is lost."""
 
-_FIRST_PAUSE_S, _MAX_BACKOFF_S = 0.01, 0.5
+_INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
 
 
 class _WrongServerError(ClusterError):
     """The server rejected a call with an error such as "read only", so the call was not applied."""
 
 
-async def take_connection(connections: Connections[C], seconds: float) -> C:
+async def take_connection(connections: ConnectionSource[C], seconds: float) -> C:
     """Acquire a connection, retrying while the server is down. Raises ``ClusterError`` after ``seconds``."""
-    pause, reason = _FIRST_PAUSE_S, f"no connection within {seconds:g} s"
+    pause, reason = _INITIAL_BACKOFF_S, f"no connection within {seconds:g} s"
     with suppress(TimeoutError):
         async with asyncio.timeout(seconds):
             while True:
@@ -59,7 +59,7 @@ async def take_connection(connections: Connections[C], seconds: float) -> C:
     raise ClusterError(reason)
 
 
-class Calls:
+class CallRunner:
     """Runs one driver's calls with a timeout, on one event loop.
 
     The constructor's callback classifies a library exception. If the connection is still usable, as after an error
@@ -72,49 +72,53 @@ class Calls:
     def __init__(self, seconds: float, classify_error: Callable[[Exception], Result | None]) -> None:
         self.seconds = seconds
         self._classify_error = classify_error
-        self._begun: dict[asyncio.Task[Any], float] = {}
+        self._start_times: dict[asyncio.Task[Any], float] = {}
         self._timer: asyncio.TimerHandle | None = None
-        self._why_unconnected: dict[Connections[Any], str] = {}
+        self._connect_errors: dict[ConnectionSource[Any], str] = {}
 
     async def run(
-        self, connections: Connections[C], if_lost: Outcome, work: Callable[..., Awaitable[T]], *arguments: Any
+        self,
+        connections: ConnectionSource[C],
+        outcome_if_lost: Outcome,
+        work: Callable[..., Awaitable[T]],
+        *arguments: Any,
     ) -> T | Result:
-        """Return ``await work(connection, *arguments)``, or the ``Result`` of its failure. ``if_lost`` is ``READS`` or
+        """Return ``await work(connection, *arguments)``, or the ``Result`` of its failure. ``outcome_if_lost`` is ``READS`` or
         ``WRITES``. ``work`` must not call ``run``."""
         task = asyncio.current_task()
         assert task is not None
-        self._begun[task] = monotonic()
+        self._start_times[task] = monotonic()
         if self._timer is None:
             self._timer = task.get_loop().call_later(self.seconds, self._expire)
         connection = connections.take_idle()
         try:
             if connection is None:
-                connection = await self._connection(connections, task)
+                connection = await self._acquire_connection(connections, task)
             response = await work(connection, *arguments)
         except asyncio.CancelledError:
             if connection is not None:
-                connections.give_up(connection, is_lost=task not in self._begun)
-            if task in self._begun or task.uncancel():  # cancelled from outside, not by the timeout
+                connections.cancel_and_discard(connection, is_lost=task not in self._start_times)
+            if task in self._start_times or task.uncancel():  # cancelled from outside, not by the timeout
                 raise
-            return self._too_late(connections, if_lost, was_sent=connection is not None)
+            return self._timeout_result(connections, outcome_if_lost, was_sent=connection is not None)
         except Exception as error:
             if connection is None:
                 raise
-            if task not in self._begun:  # the library has turned the cancellation into an error
+            if task not in self._start_times:  # the library has turned the cancellation into an error
                 task.uncancel()
-                connections.give_up(connection)
-                return self._too_late(connections, if_lost, was_sent=True)
-            return self._failure(connections, connection, error, if_lost)
+                connections.cancel_and_discard(connection)
+                return self._timeout_result(connections, outcome_if_lost, was_sent=True)
+            return self._handle_failure(connections, connection, error, outcome_if_lost)
         else:
-            if task not in self._begun:  # the response came at the last moment
+            if task not in self._start_times:  # the response came at the last moment
                 task.uncancel()
             connections.give_back(connection)
             return response
         finally:
-            self._begun.pop(task, None)
+            self._start_times.pop(task, None)
 
     async def run_admin(
-        self, connections: Connections[C], work: Callable[..., Awaitable[T]], *arguments: Any, seconds: float = 0.0
+        self, connections: ConnectionSource[C], work: Callable[..., Awaitable[T]], *arguments: Any, seconds: float = 0.0
     ) -> T:
         """Run an administrative call, such as a catalog query, and raise ``ClusterError`` if it fails.
 
@@ -127,7 +131,11 @@ class Calls:
             return await self._run_admin_once(connections, work, arguments, seconds or self.seconds)
 
     async def _run_admin_once(
-        self, connections: Connections[C], work: Callable[..., Awaitable[T]], arguments: Sequence[Any], seconds: float
+        self,
+        connections: ConnectionSource[C],
+        work: Callable[..., Awaitable[T]],
+        arguments: Sequence[Any],
+        seconds: float,
     ) -> T:
         connector = connections.connector
         server_label, connection, is_usable, is_lost = connector.server_label, None, False, True
@@ -147,19 +155,21 @@ class Calls:
             raise ClusterError(f"{server_label}: no response within {seconds:g} s") from None
         except Exception as error:
             rejection = self._classify_error(error)
-            if connection is not None and rejection is not None and connector.renewals.is_sign(rejection):
-                connector.renewals.record_failover_error(server_label, rejection.detail)
+            if connection is not None and rejection is not None and connector.reconnects.is_failover_error(rejection):
+                connector.reconnects.record_failover_error(server_label, rejection.detail)
                 connections.retire(connection)
                 connection = None
                 kind = _WrongServerError if rejection.outcome is Outcome.FAILED else ClusterError
                 raise kind(f"{server_label}: {rejection.detail}") from error
             is_usable = rejection is not None
-            raise ClusterError(f"{server_label}: {(rejection and rejection.detail) or one_line(error)}") from error
+            raise ClusterError(
+                f"{server_label}: {(rejection and rejection.detail) or one_line_message(error)}"
+            ) from error
         finally:
             if connection is not None and is_usable:
                 connections.give_back(connection)
             elif connection is not None:
-                connections.give_up(connection, is_lost=is_lost)
+                connections.cancel_and_discard(connection, is_lost=is_lost)
         return response
 
     def close(self) -> None:
@@ -167,51 +177,53 @@ class Calls:
             self._timer.cancel()
             self._timer = None
 
-    async def _connection(self, connections: Connections[C], task: asyncio.Task[Any]) -> C:
+    async def _acquire_connection(self, connections: ConnectionSource[C], task: asyncio.Task[Any]) -> C:
         """Acquire a connection, retrying until the task is cancelled.
 
         Libraries connect with ``wait_for``, which can swallow a cancellation in Python 3.11, so it is raised again
         here.
         """
-        pause, cancellations = _FIRST_PAUSE_S, task.cancelling()
+        pause, cancellations = _INITIAL_BACKOFF_S, task.cancelling()
         while task.cancelling() == cancellations:
             try:
                 connection = await connections.take()
             except ClusterError as error:
-                self._why_unconnected[connections] = str(error)
+                self._connect_errors[connections] = str(error)
                 await asyncio.sleep(pause)
                 pause = min(2 * pause, _MAX_BACKOFF_S)
             else:
-                self._why_unconnected.pop(connections, None)
+                self._connect_errors.pop(connections, None)
                 if task.cancelling() == cancellations:
                     return connection
                 connections.give_back(connection)
         raise asyncio.CancelledError
 
-    def _failure(self, connections: Connections[C], connection: C, error: Exception, if_lost: Outcome) -> Result:
+    def _handle_failure(
+        self, connections: ConnectionSource[C], connection: C, error: Exception, outcome_if_lost: Outcome
+    ) -> Result:
         rejection = self._classify_error(error)
         if rejection is None:
-            connections.give_up(connection)
-            return Result(if_lost, error="connection_lost", detail=one_line(error))
+            connections.cancel_and_discard(connection)
+            return Result(outcome_if_lost, error="connection_lost", detail=one_line_message(error))
         connector = connections.connector
-        if connector.renewals.is_sign(rejection):
-            connector.renewals.record_failover_error(connector.server_label_of(connection), rejection.detail)
+        if connector.reconnects.is_failover_error(rejection):
+            connector.reconnects.record_failover_error(connector.server_label_of(connection), rejection.detail)
         connections.give_back(connection)
-        return rejection._replace(outcome=min(rejection.outcome, if_lost))
+        return rejection._replace(outcome=min(rejection.outcome, outcome_if_lost))
 
-    def _too_late(self, connections: Connections[C], if_lost: Outcome, *, was_sent: bool) -> Result:
+    def _timeout_result(self, connections: ConnectionSource[C], outcome_if_lost: Outcome, *, was_sent: bool) -> Result:
         if was_sent:
-            return Result(if_lost, error="timeout", detail=f"no response within {self.seconds:g} s")
-        detail = self._why_unconnected.get(connections) or f"no connection within {self.seconds:g} s"
+            return Result(outcome_if_lost, error="timeout", detail=f"no response within {self.seconds:g} s")
+        detail = self._connect_errors.get(connections) or f"no connection within {self.seconds:g} s"
         return Result(Outcome.FAILED, error="no_connection", detail=detail)
 
     def _expire(self) -> None:
         self._timer = None
         now = monotonic()
-        for task, begun in list(self._begun.items()):
+        for task, begun in list(self._start_times.items()):
             left = begun + self.seconds - now
             if left > 0:
                 self._timer = task.get_loop().call_later(max(left, 0.001), self._expire)
                 return
-            del self._begun[task]
+            del self._start_times[task]
             task.cancel()

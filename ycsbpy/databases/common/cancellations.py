@@ -1,7 +1,7 @@
 """Cancels abandoned calls on the server.
 
 A server does not notice when the connection of a running statement is closed. The statement would keep running, hold
-its locks and connection, and distort this run and the next. So each call without a response is tracked as ``Leftover``.
+its locks and connection, and distort this run and the next. So each call without a response is tracked as ``AbandonedCall``.
 All three senders report such calls: ``Calls``, the channels of scenarios, and ``EngineConnections``. Each database
 implements only a single cancel attempt.
 """
@@ -21,16 +21,16 @@ from typing import ClassVar
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 from ycsbpy.wording import counted
 
-__all__ = ["Cancellations", "CannotCancelError", "Leftover", "duplicate_socket"]
+__all__ = ["AbandonedCall", "CallCanceller", "CannotCancelError", "duplicate_socket"]
 
-_AT_ONCE = 8
+_MAX_CONCURRENT_CANCELS = 8
 """The maximum number of concurrent cancel attempts per server."""
 _MAX_ATTEMPTS = 20
 """The maximum number of consecutive cancel attempts that reach a server while no abandoned call ends. Behind a load
 balancer, some attempts reach the wrong server."""
-_ATTEMPT_S = 5.0
-_FIRST_PAUSE_S, _MAX_BACKOFF_S = 0.05, 0.5
-_HURRY_S = 0.005
+_ATTEMPT_TIMEOUT_S = 5.0
+_INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.05, 0.5
+_SHORTENED_BACKOFF_S = 0.005
 _FINISH_TIMEOUT_S = 3.0
 """How long ``finish`` waits for the next abandoned call to end."""
 
@@ -39,7 +39,7 @@ class CannotCancelError(Exception):
     """The call cannot be cancelled, and retrying would not help. The message gives the reason."""
 
 
-class Leftover(ABC):
+class AbandonedCall(ABC):
     """An abandoned statement or transaction that may still be running on the server."""
 
     advice: ClassVar[str]
@@ -65,20 +65,22 @@ class Leftover(ABC):
         """Release the resources held for cancel attempts."""
 
 
-class Cancellations:
+class CallCanceller:
     """Cancels one driver's abandoned calls in the background, retrying while a server does not respond."""
 
     def __init__(self) -> None:
-        self._pending: dict[Leftover, asyncio.Task[None]] = {}
-        self._pauses: dict[Leftover, asyncio.Timeout] = {}
+        self._pending: dict[AbandonedCall, asyncio.Task[None]] = {}
+        self._backoff_timers: dict[AbandonedCall, asyncio.Timeout] = {}
         """The backoff timer of each call that is waiting for its next cancel attempt."""
         self._ended = self._failed = 0
-        self._last_failed: Leftover | None = None
-        self._turns: defaultdict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(_AT_ONCE))
+        self._last_failed: AbandonedCall | None = None
+        self._server_semaphores: defaultdict[str, asyncio.Semaphore] = defaultdict(
+            lambda: asyncio.Semaphore(_MAX_CONCURRENT_CANCELS)
+        )
 
-    def add(self, leftover: Leftover) -> None:
-        if leftover not in self._pending:
-            self._pending[leftover] = asyncio.get_running_loop().create_task(self._pursue(leftover))
+    def add(self, call: AbandonedCall) -> None:
+        if call not in self._pending:
+            self._pending[call] = asyncio.get_running_loop().create_task(self._run_cancellation(call))
 
     async def finish(self) -> Problem | None:
         """Wait for pending cancellations while they make progress, then give up on the rest.
@@ -104,85 +106,85 @@ class Cancellations:
 
     async def _give_up(self) -> None:
         pending, self._pending = self._pending, {}
-        for leftover, task in pending.items():
+        for call, task in pending.items():
             task.cancel()
-            self._record_failure(leftover)
+            self._record_failure(call)
         try:
             await asyncio.gather(*pending.values(), return_exceptions=True)
         finally:
-            for leftover in pending:  # a task that has not begun closes nothing
-                leftover.close()
+            for call in pending:  # a task that has not begun closes nothing
+                call.close()
 
-    def _record_failure(self, leftover: Leftover) -> None:
+    def _record_failure(self, call: AbandonedCall) -> None:
         self._failed += 1
-        self._last_failed = leftover
+        self._last_failed = call
 
-    async def _pursue(self, leftover: Leftover) -> None:
-        with closing(leftover):
+    async def _run_cancellation(self, call: AbandonedCall) -> None:
+        with closing(call):
             try:
-                has_ended = await self._cancel_repeatedly(leftover)
+                has_ended = await self._cancel_repeatedly(call)
             except ConnectionRefusedError:
                 has_ended = True
             except CannotCancelError as error:
-                has_ended, leftover.why_running = False, str(error)
-        if self._pending.pop(leftover, None) is None:
+                has_ended, call.why_running = False, str(error)
+        if self._pending.pop(call, None) is None:
             return
         if has_ended:
             self._ended += 1
-            self._hurry_oldest()
+            self._retry_oldest_soon()
         else:
-            self._record_failure(leftover)
+            self._record_failure(call)
 
-    def _hurry_oldest(self) -> None:
+    def _retry_oldest_soon(self) -> None:
         """Shorten the backoff of the oldest calls. A statement queued in a pooler can be cancelled only once it runs,
         which may be now."""
-        soon = asyncio.get_running_loop().time() + _HURRY_S
-        for leftover in itertools.islice(self._pending, _AT_ONCE):
-            pause = self._pauses.pop(leftover, None)
+        soon = asyncio.get_running_loop().time() + _SHORTENED_BACKOFF_S
+        for call in itertools.islice(self._pending, _MAX_CONCURRENT_CANCELS):
+            pause = self._backoff_timers.pop(call, None)
             if pause is not None and not pause.expired():
                 pause.reschedule(soon)
 
-    async def _cancel_repeatedly(self, leftover: Leftover) -> bool:
-        attempts, seconds = 0, _FIRST_PAUSE_S
+    async def _cancel_repeatedly(self, call: AbandonedCall) -> bool:
+        attempts, seconds = 0, _INITIAL_BACKOFF_S
         while attempts < _MAX_ATTEMPTS:
             ended_before = self._ended
             # Without jitter, a round-robin balancer would send each retry to the same wrong server.
             pause_s = seconds * random.uniform(0.5, 1.5)  # noqa: S311  not for secrets
-            if await self._cancel_when_reached(leftover) or await self._ends_within(leftover, pause_s):
+            if await self._cancel_when_reachable(call) or await self._ends_within(call, pause_s):
                 return True
             attempts = attempts + 1 if self._ended == ended_before else 0
-            is_next = attempts == 0 and leftover in itertools.islice(self._pending, _AT_ONCE)
-            seconds = _FIRST_PAUSE_S if is_next else min(2 * seconds, _MAX_BACKOFF_S)
+            is_next = attempts == 0 and call in itertools.islice(self._pending, _MAX_CONCURRENT_CANCELS)
+            seconds = _INITIAL_BACKOFF_S if is_next else min(2 * seconds, _MAX_BACKOFF_S)
         return False
 
-    async def _ends_within(self, leftover: Leftover, seconds: float) -> bool:
+    async def _ends_within(self, call: AbandonedCall, seconds: float) -> bool:
         try:
-            async with asyncio.timeout(seconds) as self._pauses[leftover]:
-                await leftover.wait_for_end()
+            async with asyncio.timeout(seconds) as self._backoff_timers[call]:
+                await call.wait_for_end()
         except TimeoutError:
             return False
         finally:
-            self._pauses.pop(leftover, None)
+            self._backoff_timers.pop(call, None)
         return True
 
-    async def _cancel_when_reached(self, leftover: Leftover) -> bool:
+    async def _cancel_when_reachable(self, call: AbandonedCall) -> bool:
         """Retry until one cancel attempt reaches the server, and return whether the call has ended.
 
         A failed attempt holds its semaphore slot during the backoff, which limits the load on a full or frozen server.
         """
-        leftover.why_running = "it does not respond"
-        while leftover in self._pending:  # a library can swallow the cancellation of this task
-            async with self._turns[leftover.server_label]:
+        call.why_running = "it does not respond"
+        while call in self._pending:  # a library can swallow the cancellation of this task
+            async with self._server_semaphores[call.server_label]:
                 try:
-                    async with asyncio.timeout(_ATTEMPT_S):
-                        has_ended = await leftover.cancel()
+                    async with asyncio.timeout(_ATTEMPT_TIMEOUT_S):
+                        has_ended = await call.cancel()
                 except (CannotCancelError, ConnectionRefusedError):
                     raise
                 except Exception as error:  # noqa: BLE001  each library has its own
-                    leftover.why_running = " ".join(str(error).split()) or "it does not respond"
+                    call.why_running = " ".join(str(error).split()) or "it does not respond"
                     await asyncio.sleep(_MAX_BACKOFF_S)
                 else:
-                    leftover.why_running = Leftover.why_running
+                    call.why_running = AbandonedCall.why_running
                     return has_ended
         raise asyncio.CancelledError
 

@@ -8,13 +8,13 @@ from collections import deque
 from typing import Generic, TypeVar
 
 from ycsbpy.config.masking import safe_text
-from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.databases.common.renewals import ReconnectTracker
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.shared_limits import max_logins
 
-__all__ = ["Connections", "Connector", "Pool", "SharedConnection", "one_line"]
+__all__ = ["ConnectionSource", "Connector", "Pool", "SharedConnection", "one_line_message"]
 
 C = TypeVar("C")
 
@@ -22,7 +22,7 @@ _MIN_POOL_SIZE = 8
 """The pool size for calls outside a phase, such as those of ``verify data``."""
 
 
-def one_line(error: BaseException) -> str:
+def one_line_message(error: BaseException) -> str:
     """Return an exception's message on one line, with secrets redacted."""
     return safe_text(" ".join(str(error).split())) or type(error).__name__
 
@@ -34,7 +34,7 @@ class Connector(ABC, Generic[C]):
     """The server's label in messages, such as ``mysql at 127.0.0.1:3306``."""
     seconds: float = 10.0
     """The timeout of ``connect``."""
-    renewals = Renewals()
+    reconnects = ReconnectTracker()
     """Tracks reconnects after a failover. Each database sets an instance that recognises its errors such as "read
     only"."""
 
@@ -68,11 +68,11 @@ class Connector(ABC, Generic[C]):
         itself."""
         return self.server_label_of(connection)
 
-    def why_not(self, error: Exception) -> str:
+    def explain_connect_error(self, error: Exception) -> str:
         """Return the message for the user about an exception from ``connect``."""
-        return one_line(error)
+        return one_line_message(error)
 
-    async def connected(self) -> C:
+    async def connect_with_timeout(self) -> C:
         """Call ``connect`` with a timeout. Raises ``ClusterError`` on any failure."""
         try:
             async with asyncio.timeout(self.seconds):
@@ -87,11 +87,11 @@ class Connector(ABC, Generic[C]):
         except ClusterError:
             raise
         except Exception as error:
-            raise ClusterError(f"cannot connect to {self.server_label}: {self.why_not(error)}") from error
+            raise ClusterError(f"cannot connect to {self.server_label}: {self.explain_connect_error(error)}") from error
 
 
-class Connections(ABC, Generic[C]):
-    """A source of connections. Each acquired connection must be passed to ``give_back``, ``give_up`` or ``discard``."""
+class ConnectionSource(ABC, Generic[C]):
+    """A source of connections. Each acquired connection must be passed to ``give_back``, ``cancel_and_discard`` or ``discard``."""
 
     def __init__(self, connector: Connector[C]) -> None:
         self.connector = connector
@@ -113,7 +113,7 @@ class Connections(ABC, Generic[C]):
         """Close a connection that no call can use any more. Pass ``is_lost=False`` if we end the connection ourselves;
         the report then does not count it."""
 
-    def give_up(self, connection: C, *, is_lost: bool = True) -> None:
+    def cancel_and_discard(self, connection: C, *, is_lost: bool = True) -> None:
         """Cancel the connection's call on the server, then discard the connection."""
         self.connector.cancel_call(connection)
         self.discard(connection, is_lost=is_lost)
@@ -132,7 +132,7 @@ class Connections(ABC, Generic[C]):
         self.give_back(await self.take())
 
 
-class Pool(Connections[C]):
+class Pool(ConnectionSource[C]):
     """A connection pool that connects on demand. When ``size`` calls are in flight, further calls queue.
 
     Idle connections are used round-robin, which spreads the load evenly over connections and servers at any rate.
@@ -143,12 +143,12 @@ class Pool(Connections[C]):
         self.size = size
         self._idle: deque[C] = deque()
         self._all: dict[int, C] = {}
-        self._rounds_before: dict[int, int] = {}
-        """The value of ``Renewals.rounds`` when each connection was opened, by connection id."""
-        self._not_replaced: list[str] = []
+        self._round_at_connect: dict[int, int] = {}
+        """The value of ``ReconnectTracker.rounds`` when each connection was opened, by connection id."""
+        self._unreplaced_losses: list[str] = []
         """The server label of each lost connection that has not been replaced yet."""
         self._connecting = 0
-        self._logins = asyncio.Semaphore(max_logins())
+        self._login_semaphore = asyncio.Semaphore(max_logins())
         self._waiting: deque[asyncio.Future[C | None]] = deque()
         """The queue of waiting calls. Each receives a connection, or ``None`` with a slot reserved in ``_connecting``,
         so later calls cannot overtake it."""
@@ -182,7 +182,7 @@ class Pool(Connections[C]):
     def take_idle(self) -> C | None:
         while self._idle:
             connection = self._idle.popleft()
-            if self.connector.renewals.rounds and self._is_outdated(connection):
+            if self.connector.reconnects.rounds and self._is_outdated(connection):
                 self.retire(connection)
             elif self.connector.is_open(connection):
                 return connection
@@ -192,8 +192,8 @@ class Pool(Connections[C]):
 
     def _is_outdated(self, connection: C) -> bool:
         connector = self.connector
-        return connector.renewals.is_outdated(
-            connector.server_label_of(connection), self._rounds_before.get(id(connection), 0)
+        return connector.reconnects.is_outdated(
+            connector.server_label_of(connection), self._round_at_connect.get(id(connection), 0)
         )
 
     async def take(self) -> C:
@@ -206,13 +206,13 @@ class Pool(Connections[C]):
         return await self._connect()
 
     async def _wait(self) -> C | None:
-        turn: asyncio.Future[C | None] = asyncio.get_running_loop().create_future()
-        self._waiting.append(turn)
+        waiter: asyncio.Future[C | None] = asyncio.get_running_loop().create_future()
+        self._waiting.append(waiter)
         try:
-            return await turn
+            return await waiter
         except asyncio.CancelledError:
-            if not turn.cancelled():  # its turn came at the same moment
-                if (connection := turn.result()) is not None:
+            if not waiter.cancelled():  # its turn came at the same moment
+                if (connection := waiter.result()) is not None:
                     self.give_back(connection)
                 else:
                     self._connecting -= 1
@@ -221,23 +221,23 @@ class Pool(Connections[C]):
 
     async def _connect(self) -> C:
         """Open a connection, using a slot that the caller has reserved in ``_connecting``."""
-        rounds_before = self.connector.renewals.rounds
+        rounds_before = self.connector.reconnects.rounds
         try:
-            async with self._logins:
-                connection = await self.connector.connected()
+            async with self._login_semaphore:
+                connection = await self.connector.connect_with_timeout()
         except BaseException:
             self._connecting -= 1
             self._offer_free_slot()
             raise
         self._connecting -= 1
         self._all[id(connection)] = connection
-        self._rounds_before[id(connection)] = rounds_before
-        if self._not_replaced:
-            connection_log().made(self._not_replaced.pop())
+        self._round_at_connect[id(connection)] = rounds_before
+        if self._unreplaced_losses:
+            connection_log().made(self._unreplaced_losses.pop())
         return connection
 
     def give_back(self, connection: C) -> None:
-        if self.connector.renewals.rounds and self._is_outdated(connection):
+        if self.connector.reconnects.rounds and self._is_outdated(connection):
             self.retire(connection)
         elif not (self._waiting and self._hand_over(connection)):
             self._idle.append(connection)
@@ -245,7 +245,7 @@ class Pool(Connections[C]):
     def discard(self, connection: C, *, is_lost: bool = True) -> None:
         self.connector.abort(connection)
         if self._all.pop(id(connection), None) is not None:
-            del self._rounds_before[id(connection)]
+            del self._round_at_connect[id(connection)]
             if is_lost:
                 self._log_loss(connection)
             self._offer_free_slot()
@@ -255,7 +255,7 @@ class Pool(Connections[C]):
         might try that server."""
         log, lost_server = connection_log(), self.connector.lost_server(connection)
         log.lost(lost_server)
-        self._not_replaced.append(lost_server)
+        self._unreplaced_losses.append(lost_server)
         server = self.connector.server_label_of(connection)
         if self._all and all(self.connector.server_label_of(other) != server for other in self._all.values()):
             log.left_out(server, "its last connection broke or timed out")
@@ -266,9 +266,9 @@ class Pool(Connections[C]):
 
     def _hand_over(self, connection: C | None) -> bool:
         while self._waiting:
-            turn = self._waiting.popleft()
-            if not turn.done():
-                turn.set_result(connection)
+            waiter = self._waiting.popleft()
+            if not waiter.done():
+                waiter.set_result(connection)
                 return True
         return False
 
@@ -278,20 +278,22 @@ class Pool(Connections[C]):
             self.discard(connection, is_lost=False)
 
 
-class SharedConnection(Connections[C]):
+class SharedConnection(ConnectionSource[C]):
     """A single connection shared by all concurrent calls. If one call discards it, the others lose it too."""
 
     def __init__(self, connector: Connector[C]) -> None:
         super().__init__(connector)
         self._current: C | None = None
-        self._rounds_before = 0
+        self._round_at_connect = 0
         self._connecting = asyncio.Lock()
 
     def take_idle(self) -> C | None:
         connection, connector = self._current, self.connector
         if connection is None:
             return None
-        if connector.renewals.rounds and connector.renewals.is_outdated(connector.server_label, self._rounds_before):
+        if connector.reconnects.rounds and connector.reconnects.is_outdated(
+            connector.server_label, self._round_at_connect
+        ):
             self.retire(connection)
         elif not connector.is_open(connection):
             self.discard(connection)
@@ -301,8 +303,8 @@ class SharedConnection(Connections[C]):
         async with self._connecting:
             connection = self.take_idle()
             if connection is None:
-                self._rounds_before = self.connector.renewals.rounds
-                connection = self._current = await self.connector.connected()
+                self._round_at_connect = self.connector.reconnects.rounds
+                connection = self._current = await self.connector.connect_with_timeout()
                 connection_log().made(self.connector.server_label)
             return connection
 

@@ -20,32 +20,32 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from ycsbpy._native.engine import ServerEngine
-    from ycsbpy.databases.common.renewals import Renewals
+    from ycsbpy.databases.common.renewals import ReconnectTracker
 
     CodecArgs = Sequence[bytes | str | int]
 
 __all__ = ["EngineConnections"]
 
-_FIRST_PAUSE_S, _MAX_BACKOFF_S = 0.01, 0.5
+_MIN_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
 
 
-class _Server(Protocol):
+class _LoginProvider(Protocol):
     """The part of ``ServerAdapter`` that ``EngineConnections`` uses."""
 
-    renewals: Renewals
-    ready_seconds: float
+    renewals: ReconnectTracker
+    ready_timeout_s: float
 
     @property
-    def needs_all(self) -> bool: ...
+    def needs_all_connections(self) -> bool: ...
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]: ...
     async def prepare(self) -> None: ...
-    async def logged_in(self, wire: Wire, pool: int, number: int) -> CodecArgs: ...
-    def server_of(self, wire: Wire) -> str: ...
-    def lost(self, pool: int) -> None: ...
+    async def log_in_with_timeout(self, wire: Wire, pool: int, number: int) -> CodecArgs: ...
+    def server_label_of(self, wire: Wire) -> str: ...
+    def on_connection_lost(self, pool: int) -> None: ...
 
 
 @dataclass(slots=True)
-class _Slot:
+class _ConnectionSlot:
     """The state of one engine connection across reconnects. The engine identifies a slot by its index."""
 
     ticket: int
@@ -56,12 +56,12 @@ class _Slot:
     server: str = ""
     """The server of the slot's latest connection."""
     rounds_before: int = 0
-    """The value of ``Renewals.rounds`` when the latest connection was opened."""
+    """The value of ``ReconnectTracker.rounds`` when the latest connection was opened."""
     is_outdated: bool = False
     """Whether the connection is being replaced on purpose, and so must not be reported as lost."""
     cancel_call: Callable[[socket.socket | None], None] | None = None
     """The callback that cancels the latest connection's running call on the server."""
-    making: asyncio.Task[None] | None = field(default=None, repr=False)
+    reconnect_task: asyncio.Task[None] | None = field(default=None, repr=False)
 
 
 class EngineConnections(NativeEngine):
@@ -69,17 +69,17 @@ class EngineConnections(NativeEngine):
 
     engine: ServerEngine
 
-    def __init__(self, engine: ServerEngine, server: _Server, clients: int, threads: int) -> None:
+    def __init__(self, engine: ServerEngine, server: _LoginProvider, clients: int, threads: int) -> None:
         self.engine = engine
         self.clients, self.threads = clients, threads
         self._log = connection_log()
         self._server = server
         self._loop = asyncio.get_running_loop()
-        self._slots: list[_Slot] = []
+        self._slots: list[_ConnectionSlot] = []
         self._pools: set[int] = set()
         """The active pools, whose lost connections are replaced."""
         self._max_logins = max_logins()
-        self._at_once = asyncio.Semaphore(self._max_logins)
+        self._login_semaphore = asyncio.Semaphore(self._max_logins)
         self._opening: asyncio.Task[None] | None = None
         self._is_cancelled = False
 
@@ -91,7 +91,7 @@ class EngineConnections(NativeEngine):
         except BaseException:
             self.close()
             raise
-        self.engine.connect(time.monotonic_ns() + round(max(seconds, self._server.ready_seconds) * NS_PER_SECOND))
+        self.engine.connect(time.monotonic_ns() + round(max(seconds, self._server.ready_timeout_s) * NS_PER_SECOND))
 
     def start(self) -> None:
         pass
@@ -103,17 +103,21 @@ class EngineConnections(NativeEngine):
     def close(self) -> None:
         asyncio.run_coroutine_threadsafe(self._close(), self._loop).result()
 
-    def outdated_tickets(self, ticket: int, message: str) -> list[int]:
+    def outdated_slot_ids(self, ticket: int, message: str) -> list[int]:
         """Return the IDs of a thread's connections to replace after an error such as "read only"."""
-        misled, renewals = self._slots[ticket], self._server.renewals
-        if renewals.begin_round(misled.server):
-            self._loop.call_soon_threadsafe(self._log.renewed, misled.server, message)
-        tickets = []
+        failed_slot, renewals = self._slots[ticket], self._server.renewals
+        if renewals.begin_round(failed_slot.server):
+            self._loop.call_soon_threadsafe(self._log.renewed, failed_slot.server, message)
+        slot_ids = []
         for slot in self._slots:
-            if slot.thread == misled.thread and slot.is_open and renewals.is_outdated(slot.server, slot.rounds_before):
+            if (
+                slot.thread == failed_slot.thread
+                and slot.is_open
+                and renewals.is_outdated(slot.server, slot.rounds_before)
+            ):
                 slot.is_outdated = True
-                tickets.append(slot.ticket)
-        return tickets
+                slot_ids.append(slot.ticket)
+        return slot_ids
 
     # -- on the event loop
 
@@ -133,56 +137,56 @@ class EngineConnections(NativeEngine):
             each, more = divmod(max(sizes[pool], self.threads), self.threads)
             owners = [thread for thread in range(self.threads) for _ in range(each + (thread < more))]
             for number, thread in enumerate(owners):
-                self._slots.append(_Slot(len(self._slots), pool, number, thread))
+                self._slots.append(_ConnectionSlot(len(self._slots), pool, number, thread))
 
     async def _open(self) -> None:
         if self._is_cancelled:
             return
         with logging_to(self._log):  # inherited by the tasks and callbacks created here
-            self._opening = asyncio.create_task(self._fill())
+            self._opening = asyncio.create_task(self._connect_all())
         await asyncio.wait([self._opening])
         if not self._opening.cancelled():
             self._opening.result()
 
-    async def _fill(self) -> None:
+    async def _connect_all(self) -> None:
         await self._server.prepare()
         self._add_pools(self._server.pool_sizes(self.clients, self.threads))
         failure: BaseException | None = None
         slots = list(self._slots)
         for first in range(0, len(slots), self._max_logins):
             some = slots[first : first + self._max_logins]
-            for error in filter(None, await asyncio.gather(*map(self._make, some), return_exceptions=True)):
+            for error in filter(None, await asyncio.gather(*map(self._connect_slot, some), return_exceptions=True)):
                 failure = failure or error
                 if not isinstance(error, ClusterError):
                     raise error
-            if failure and self._server.needs_all:
+            if failure and self._server.needs_all_connections:
                 got = sum(slot.is_open for slot in slots)
                 raise ClusterError(f"{failure} ({len(slots):,} clients need a connection each, and {got:,} got one)")
         served = {(slot.pool, slot.thread) for slot in slots if slot.is_open}
         if failure and any((slot.pool, slot.thread) not in served for slot in slots):
             raise failure
-        self._loop.add_reader(self.engine.lost_fd(), self._take_lost)
+        self._loop.add_reader(self.engine.lost_fd(), self._handle_lost_connections)
         for slot in self._slots:
             self._schedule_reconnect(slot)
 
-    async def _make(self, slot: _Slot) -> None:
+    async def _connect_slot(self, slot: _ConnectionSlot) -> None:
         with closing(Wire()) as wire, logging_to(self._log):
             rounds_before = self._server.renewals.rounds
-            login = await self._server.logged_in(wire, slot.pool, slot.number)
-            slot.server, slot.rounds_before, slot.is_outdated = self._server.server_of(wire), rounds_before, False
+            login = await self._server.log_in_with_timeout(wire, slot.pool, slot.number)
+            slot.server, slot.rounds_before, slot.is_outdated = self._server.server_label_of(wire), rounds_before, False
             slot.cancel_call = wire.cancel_call
             self.engine.add(slot.thread, slot.pool, slot.ticket, wire.native, login)
         slot.is_open = True
 
-    def _take_lost(self) -> None:
-        tickets = self.engine.take_lost()
+    def _handle_lost_connections(self) -> None:
+        slot_ids = self.engine.take_lost()
         self._cancel_unanswered()
-        for ticket in tickets:
+        for ticket in slot_ids:
             slot = self._slots[ticket]
             slot.is_open = False
             if not slot.is_outdated:
                 self._log.lost(slot.server)
-            self._server.lost(slot.pool)
+            self._server.on_connection_lost(slot.pool)
             self._schedule_reconnect(slot)
 
     def _cancel_unanswered(self) -> None:
@@ -191,32 +195,32 @@ class EngineConnections(NativeEngine):
             assert cancel_call is not None
             cancel_call(socket.socket(fileno=fd) if fd >= 0 else None)
 
-    def _schedule_reconnect(self, slot: _Slot) -> None:
-        if not (self._is_cancelled or slot.is_open or slot.making) and slot.pool in self._pools:
-            slot.making = self._loop.create_task(self._keep_trying(slot))
+    def _schedule_reconnect(self, slot: _ConnectionSlot) -> None:
+        if not (self._is_cancelled or slot.is_open or slot.reconnect_task) and slot.pool in self._pools:
+            slot.reconnect_task = self._loop.create_task(self._reconnect_with_backoff(slot))
 
-    async def _keep_trying(self, slot: _Slot) -> None:
+    async def _reconnect_with_backoff(self, slot: _ConnectionSlot) -> None:
         """Reconnect a slot with backoff, until it succeeds or its pool is removed.
 
         The login semaphore is held during the backoff, so that thousands of clients do not all retry twice a second.
         """
-        pause, server_before = _FIRST_PAUSE_S, slot.server
+        pause, server_before = _MIN_BACKOFF_S, slot.server
         while not slot.is_open and slot.pool in self._pools:
-            async with self._at_once:
+            async with self._login_semaphore:
                 try:
-                    await self._make(slot)
+                    await self._connect_slot(slot)
                 except (ClusterError, NeedsPythonError) as error:
                     self.engine.set_problem(slot.pool, str(error))
-                    self._server.lost(slot.pool)
+                    self._server.on_connection_lost(slot.pool)
                     await asyncio.sleep(pause)
                     pause = min(2 * pause, _MAX_BACKOFF_S)
                 else:
                     self.engine.set_problem(slot.pool, "")
                     self._log.made(server_before)
-        slot.making = None
+        slot.reconnect_task = None
 
     def _tasks(self) -> list[asyncio.Task[None]]:
-        return [task for task in (self._opening, *(slot.making for slot in self._slots)) if task is not None]
+        return [task for task in (self._opening, *(slot.reconnect_task for slot in self._slots)) if task is not None]
 
     def _cancel(self) -> None:
         self._is_cancelled = True

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
-from ycsbpy.databases.common.connections import one_line
-from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.databases.common.connections import one_line_message
+from ycsbpy.databases.common.renewals import ReconnectTracker
 from ycsbpy.drivers.native_path import EngineAdapter
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.ops import Outcome, Phase, Result
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ServerAdapter"]
 
-_CLIENTS_PER_THREAD = 16
+_MIN_CLIENTS_PER_THREAD = 16
 """The minimum number of clients per shared thread. With fewer, most operations cost a sleep and a wake-up."""
 _MAX_DEDICATED_THREADS = 64
 """The maximum number of clients that get a thread each. Every thread has its own histograms and file descriptors."""
@@ -40,25 +40,25 @@ _KEEP, _CLOSE, _RENEW = range(3)
 class ServerAdapter(EngineAdapter):
     """Logs in for the native engine, and handles its codec's queries. Each phase has its own instance.
 
-    Engine threads call ``meaning`` and ``handle_query`` synchronously.
+    Engine threads call ``classify_error`` and ``handle_query`` synchronously.
     """
 
     codec: str
     max_message_bytes = 1 << 30
     """The size limit of a reply message in bytes. A larger message closes the connection."""
-    needs_all: ClassVar[bool] = True
+    needs_all_connections: ClassVar[bool] = True
     """Whether all connections must be open before the phase starts. If not, each thread needs one in each pool."""
-    wrong_server: ClassVar[frozenset[str]] = frozenset()
+    failover_errors: ClassVar[frozenset[str]] = frozenset()
     """Additional error names that indicate a failover, and so trigger a reconnect."""
 
     server_label: str
     """The server's name in messages, such as ``mysql at 127.0.0.1:3306``."""
-    seconds: float
+    call_timeout_s: float
     """The timeout of a call."""
-    connect_seconds = 10.0
-    ready_seconds = 0.0
+    connect_timeout_s = 10.0
+    ready_timeout_s = 0.0
     """The minimum time to wait for connections to become ready, for sessions that prepare many statements first."""
-    renewals = Renewals()
+    renewals = ReconnectTracker()
     """The failover state, shared with the Python driver's connections."""
     dedicated_threads_per_core = 0
     """The number of clients per core up to which a thread for each client is faster on this server."""
@@ -72,9 +72,9 @@ class ServerAdapter(EngineAdapter):
     def unsupported_reason(self, work: NativeWork) -> str:
         return "strict checks need TiKV" if work.is_strict else ""
 
-    def threads(self, clients: int) -> int:
+    def shared_thread_count(self, clients: int) -> int:
         """Return the default number of engine threads if each thread serves many clients."""
-        return max(1, min(max_engine_threads(), clients // _CLIENTS_PER_THREAD))
+        return max(1, min(max_engine_threads(), clients // _MIN_CLIENTS_PER_THREAD))
 
     def default_threads(self, clients: int, *, is_closed_loop_run: bool) -> int:
         """Choose the number of engine threads for a phase without ``native.threads``.
@@ -85,7 +85,7 @@ class ServerAdapter(EngineAdapter):
         max_dedicated = min(self.dedicated_threads_per_core * max_engine_threads(), _MAX_DEDICATED_THREADS)
         if is_closed_loop_run and clients <= max_dedicated and can_use_all_cores():
             return clients
-        return self.threads(clients)
+        return self.shared_thread_count(clients)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         """Return the number of connections in each pool. Every thread gets a consecutive range of at least one."""
@@ -102,7 +102,7 @@ class ServerAdapter(EngineAdapter):
         """
 
     @abstractmethod
-    def meaning(self, code: str, message: str) -> Result | None:
+    def classify_error(self, code: str, message: str) -> Result | None:
         """Convert a server error to a result, or return ``None`` if the connection must be closed.
 
         The engine caches the result by ``code``. The outcome ``NOT_FOUND`` means that the table does not exist.
@@ -112,12 +112,12 @@ class ServerAdapter(EngineAdapter):
     def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Handle a query from the codec, for example for its settings or an SQL text."""
 
-    def server_of(self, wire: Wire) -> str:
+    def server_label_of(self, wire: Wire) -> str:
         """Return the name of the server that ``wire`` is connected to, for messages."""
         database, _, addresses = self.server_label.partition(" at ")
         return f"{database} at {wire.address or addresses}"
 
-    def lost(self, pool: int) -> None:
+    def on_connection_lost(self, pool: int) -> None:
         """Handle a lost connection or a failed reconnect in this pool."""
 
     def phase_engine(
@@ -137,44 +137,44 @@ class ServerAdapter(EngineAdapter):
             self.codec,
             self._dispatch_query,
             threads=threads,
-            timeout_ns=round(self.seconds * NS_PER_SECOND),
+            timeout_ns=round(self.call_timeout_s * NS_PER_SECOND),
             max_message_bytes=self.max_message_bytes,
             **plan,
         )
         self.connections = EngineConnections(engine, self, plan["clients"], threads)
         return self.connections
 
-    async def logged_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
+    async def log_in_with_timeout(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         """Call ``log_in`` with the connect timeout. Raises ``ClusterError`` or ``NeedsPythonError``."""
         try:
-            async with asyncio.timeout(self.connect_seconds):
+            async with asyncio.timeout(self.connect_timeout_s):
                 return await self.log_in(wire, pool, number)
         except YcsbpyError:
             raise
         except TimeoutError:
-            reason = f"no response within {self.connect_seconds:g} s"
+            reason = f"no response within {self.connect_timeout_s:g} s"
         except ConnectionRefusedError:
             reason = "nothing listens there"
         except Exception as error:  # noqa: BLE001  the server's messages are not trusted
-            reason = one_line(error)
-        raise ClusterError(f"cannot connect to {self.server_of(wire)}: {reason}")
+            reason = one_line_message(error)
+        raise ClusterError(f"cannot connect to {self.server_label_of(wire)}: {reason}")
 
-    def _outdated_tickets(self, ticket: bytes, message: bytes) -> CodecArgs:
-        return self.connections.outdated_tickets(int(ticket), message.decode(errors="replace"))
+    def _outdated_slot_ids(self, ticket: bytes, message: bytes) -> CodecArgs:
+        return self.connections.outdated_slot_ids(int(ticket), message.decode(errors="replace"))
 
     def _dispatch_query(self, query: Sequence[bytes]) -> CodecArgs:
         topic, *args = query
         if topic == b"outdated":
-            return self._outdated_tickets(*args)
+            return self._outdated_slot_ids(*args)
         if topic != b"error":
             return self.handle_query(topic.decode(), args)
         code, message = (word.decode(errors="replace") for word in args)
-        result, after = self.meaning(code, message), _KEEP
+        result, after = self.classify_error(code, message), _KEEP
         if result is None:
             result, after = (
                 Result(Outcome.UNKNOWN, error="connection_lost", detail=safe_text(message)),
                 _CLOSE,
             )
-        elif self.renewals.is_sign(result) or result.error in self.wrong_server:
+        elif self.renewals.is_failover_error(result) or result.error in self.failover_errors:
             after = _RENEW
         return result.error, result.detail, result.outcome, after

@@ -17,24 +17,26 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Row
 
 __all__ = [
-    "DONE",
-    "MISSING",
-    "NO_RECORD",
-    "Fields",
-    "changed_json",
+    "BAD_RECORD_RESULT",
+    "NOT_FOUND_RESULT",
+    "OK_RESULT",
+    "FieldOrder",
     "from_json",
     "json_unsupported_reason",
     "needs_no_escapes",
     "to_json",
+    "update_json",
 ]
 
-DONE, MISSING = Result(Outcome.OK), Result(Outcome.NOT_FOUND)
-NO_RECORD = Result(Outcome.FAILED, error="bad_row", detail="the stored value is not a record in go-ycsb's layout")
+OK_RESULT, NOT_FOUND_RESULT = Result(Outcome.OK), Result(Outcome.NOT_FOUND)
+BAD_RECORD_RESULT = Result(
+    Outcome.FAILED, error="bad_row", detail="the stored value is not a record in go-ycsb's layout"
+)
 
 _to_text = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
 
 
-class Fields:
+class FieldOrder:
     """Puts a record's fields into the configured order. Unconfigured fields come last."""
 
     def __init__(self, config: Config) -> None:
@@ -52,10 +54,10 @@ class Fields:
 
     def result(self, found: dict[str, bytes] | None, wanted: Sequence[str] | None) -> Result:
         """Build the result of a read. ``found`` is ``None`` if the stored value is not a valid record."""
-        return NO_RECORD if found is None else Result(Outcome.OK, self.row(found, wanted))
+        return BAD_RECORD_RESULT if found is None else Result(Outcome.OK, self.row(found, wanted))
 
 
-def in_base64(values: Mapping[str, bytes]) -> dict[str, str]:
+def encode_base64_values(values: Mapping[str, bytes]) -> dict[str, str]:
     return {name: b2a_base64(value, newline=False).decode() for name, value in values.items()}
 
 
@@ -73,7 +75,7 @@ def needs_no_escapes(name: str) -> bool:
 
 def to_json(values: Mapping[str, bytes]) -> bytes:
     """Encode a record as a JSON object with base64 values."""
-    return _to_text(in_base64(values)).encode()
+    return _to_text(encode_base64_values(values)).encode()
 
 
 def from_json(data: bytes) -> dict[str, bytes] | None:
@@ -84,9 +86,9 @@ def from_json(data: bytes) -> dict[str, bytes] | None:
         return None
 
 
-def changed_json(data: bytes, values: Mapping[str, bytes]) -> bytes | None:
+def update_json(data: bytes, values: Mapping[str, bytes]) -> bytes | None:
     """Update fields in a JSON-encoded record. Return ``None`` if the data is not a JSON object."""
     try:
-        return _to_text(json.loads(data.decode()) | in_base64(values)).encode()
+        return _to_text(json.loads(data.decode()) | encode_base64_values(values)).encode()
     except (ValueError, TypeError, RecursionError):
         return None

@@ -19,35 +19,35 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Result
 
-__all__ = ["Renewals"]
+__all__ = ["ReconnectTracker"]
 
 _FIRST_PAUSE_S, _MAX_PAUSE_S = 0.25, 4.0
 
 
-class _Round(NamedTuple):
+class _ReconnectRound(NamedTuple):
     number: int
     began_s: float
     pause_s: float
 
 
-class Renewals:
+class ReconnectTracker:
     """Tracks the rounds in which all connections to a server are reopened after a suspected failover.
 
     All of a driver's connections share one instance, so connections for metadata and checks reconnect with the clients.
-    A ``server`` is a label such as ``redis at 127.0.0.1:6379``. ``signs`` are the error names or whole messages that
+    A ``server`` is a label such as ``redis at 127.0.0.1:6379``. ``failover_errors`` are the error names or whole messages that
     indicate a failover.
     """
 
-    def __init__(self, signs: Iterable[str] = (), clock: Callable[[], float] = monotonic) -> None:
+    def __init__(self, failover_errors: Iterable[str] = (), clock: Callable[[], float] = monotonic) -> None:
         self.rounds = 0
         """The number of reconnect rounds started, over all servers. Each new connection is tagged with this number."""
-        self._signs = frozenset(signs)
+        self._failover_errors = frozenset(failover_errors)
         self._clock = clock
-        self._last: dict[str, _Round] = {}
+        self._last_rounds: dict[str, _ReconnectRound] = {}
         self._lock = threading.Lock()
 
-    def is_sign(self, rejection: Result) -> bool:
-        return rejection.error in self._signs or rejection.detail in self._signs
+    def is_failover_error(self, rejection: Result) -> bool:
+        return rejection.error in self._failover_errors or rejection.detail in self._failover_errors
 
     def record_failover_error(self, server: str, message: str) -> None:
         """Start a reconnect round, if one is due, after an error such as "read only". Call this on the event loop,
@@ -59,17 +59,17 @@ class Renewals:
         """Start a reconnect round for a server, unless its last round is too recent. Return whether a round started.
         Thread-safe."""
         with self._lock:
-            now_s, last, pause_s = self._clock(), self._last.get(server), _FIRST_PAUSE_S
+            now_s, last, pause_s = self._clock(), self._last_rounds.get(server), _FIRST_PAUSE_S
             if last is not None and now_s < last.began_s + last.pause_s:
                 return False
             if last is not None and now_s < last.began_s + 2 * _MAX_PAUSE_S:
                 pause_s = min(2 * last.pause_s, _MAX_PAUSE_S)
-            self._last[server] = _Round(self.rounds + 1, now_s, pause_s)
+            self._last_rounds[server] = _ReconnectRound(self.rounds + 1, now_s, pause_s)
             self.rounds += 1
         return True
 
-    def is_outdated(self, server: str, rounds_before: int) -> bool:
-        """Return whether a connection predates its server's last reconnect round. ``rounds_before`` is the value of
+    def is_outdated(self, server: str, round_at_connect: int) -> bool:
+        """Return whether a connection predates its server's last reconnect round. ``round_at_connect`` is the value of
         ``rounds`` when it began to connect."""
-        last = self._last.get(server)
-        return last is not None and last.number > rounds_before
+        last = self._last_rounds.get(server)
+        return last is not None and last.number > round_at_connect

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.connections import one_line
+from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
 from ycsbpy.measure.statement_words import name_of
 from ycsbpy.measure.waits import Activity, Wait, Waits
@@ -28,30 +28,30 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["ActivitySample", "Sampler", "Seen", "name_of_sessions", "without_values"]
+__all__ = ["ActivitySample", "ActivitySampler", "SessionGroup", "mask_literals", "session_application_name"]
 
 _POLL_TIMEOUT_S = 3.0
 _STOP_TIMEOUT_S = 0.2
 _PAUSE_AFTER_FAILURE_S = 2.0
-_FIRST_SAMPLES, _FIRST_PAUSES_S = 15, 0.1
+_INITIAL_SAMPLE_COUNT, _INITIAL_INTERVAL_S = 15, 0.1
 """The number and interval of the faster initial samples, which give a short phase enough data."""
-_CHEAP_SESSIONS = 64
+_MAX_SESSIONS_AT_FULL_RATE = 64
 """The session count above which the sampling interval grows proportionally, to limit the cost to the server."""
 _MAX_STATEMENT_TEXTS = 2000
 _SHOWN_CHARACTERS = 300
 _MAX_PERIODS = 240
-_VALUES = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
-_SIMILAR = 0.6
+_LITERAL_PATTERN = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
+_MIN_MATCHING_FRACTION = 0.6
 """The fraction of a statement's text that must match as a prefix. A driver may rewrite the end of a statement."""
 
 
-def name_of_sessions(config: Config) -> str:
+def session_application_name(config: Config) -> str:
     """Return the application name that identifies the benchmark's sessions on the server. It is the same in all workers
     and shards."""
     return f"ycsbpy {config.text('table')}".encode("ascii", "replace").decode()[:63]
 
 
-class Seen(NamedTuple):
+class SessionGroup(NamedTuple):
     """The number of sessions in a sample that share one activity and one statement."""
 
     activity: Activity
@@ -62,28 +62,28 @@ class Seen(NamedTuple):
 class ActivitySample(NamedTuple):
     """One sample of session activity.
 
-    ``holder`` is the activity of the session whose lock blocks others, if known. If that session belongs to another
+    ``blocker_activity`` is the activity of the session whose lock blocks others, if known. If that session belongs to another
     application, ``foreign_session`` identifies it.
     """
 
-    seen: Sequence[Seen]
-    holder: Activity | None = None
+    groups: Sequence[SessionGroup]
+    blocker_activity: Activity | None = None
     foreign_session: str = ""
 
 
 @dataclass
-class _Period:
+class _SamplePeriod:
     """A time bucket of consecutive samples, with the sum of their timestamps and their session counts per activity."""
 
     samples: int = 0
     wall_s: float = 0.0
     sessions: Counter[str] = field(default_factory=Counter)
 
-    def __add__(self, other: _Period) -> _Period:
-        return _Period(self.samples + other.samples, self.wall_s + other.wall_s, self.sessions + other.sessions)
+    def __add__(self, other: _SamplePeriod) -> _SamplePeriod:
+        return _SamplePeriod(self.samples + other.samples, self.wall_s + other.wall_s, self.sessions + other.sessions)
 
 
-class Sampler:
+class ActivitySampler:
     """Polls a server's session activity about every ``pause_s`` seconds.
 
     An exception while polling only loses that sample. ``close`` is called at the end. ``min_pause_s`` is the minimum
@@ -108,8 +108,8 @@ class Sampler:
         self._hits: Counter[tuple[str, str]] = Counter()
         self._seconds: defaultdict[tuple[str, str], float] = defaultdict(float)
         self._holders: Counter[str] = Counter()
-        self._periods = [_Period()]
-        self._samples_of_period = max(2, round(1 / pause_s))
+        self._periods = [_SamplePeriod()]
+        self._samples_per_period = max(2, round(1 / pause_s))
 
     def start(self) -> None:
         with logging_to(ConnectionLog()):  # keep the sampler's connection out of the clients' log
@@ -129,12 +129,12 @@ class Sampler:
         await asyncio.wait([task])
 
     @property
-    def gap(self) -> str:
+    def missing_data_reason(self) -> str:
         """The reason why all samples failed; empty if any succeeded, or if the phase was too short for one."""
         return f"what the clients waited for ({self._why_failed})" if self._failures and not self._samples else ""
 
     async def _sample(self) -> None:
-        last_s, pause_s = time.monotonic(), min(self._pause_s, _FIRST_PAUSES_S)
+        last_s, pause_s = time.monotonic(), min(self._pause_s, _INITIAL_INTERVAL_S)
         while not self._must_stop:
             min_s, max_s = (max(self._min_pause_s, factor * pause_s) for factor in (0.5, 1.5))
             await asyncio.sleep(random.uniform(min_s, max_s))  # noqa: S311  no secret
@@ -144,8 +144,10 @@ class Sampler:
                 pause_s = _PAUSE_AFTER_FAILURE_S
             else:
                 self.add(sample, now_s - last_s, time.time())
-                pause_s = self._pause_s if self._samples >= _FIRST_SAMPLES else min(self._pause_s, _FIRST_PAUSES_S)
-                pause_s *= max(1.0, self._max_sessions / _CHEAP_SESSIONS)
+                pause_s = (
+                    self._pause_s if self._samples >= _INITIAL_SAMPLE_COUNT else min(self._pause_s, _INITIAL_INTERVAL_S)
+                )
+                pause_s *= max(1.0, self._max_sessions / _MAX_SESSIONS_AT_FULL_RATE)
             last_s = now_s
 
     async def _poll_with_timeout(self) -> ActivitySample | None:
@@ -156,7 +158,7 @@ class Sampler:
         except TimeoutError:
             self._why_failed = f"no response within {_POLL_TIMEOUT_S:g} s"
         except Exception as error:  # noqa: BLE001  whatever a server has sent, the run must go on
-            self._why_failed = printable(one_line(error), 200)
+            self._why_failed = printable(one_line_message(error), 200)
         finally:
             self._is_polling = False
         self._failures += 1
@@ -165,14 +167,14 @@ class Sampler:
     def add(self, sample: ActivitySample, seconds: float, wall_s: float) -> None:
         """Add a sample, weighted by the ``seconds`` that it covers."""
         self._samples += 1
-        self._max_sessions = max(self._max_sessions, sum(seen.sessions for seen in sample.seen))
-        if sample.holder is not None:
-            self._holders[sample.holder.value] += 1
+        self._max_sessions = max(self._max_sessions, sum(seen.sessions for seen in sample.groups))
+        if sample.blocker_activity is not None:
+            self._holders[sample.blocker_activity.value] += 1
             self._foreign_session = sample.foreign_session or self._foreign_session
         period = self._current_period()
         period.samples += 1
         period.wall_s += wall_s
-        for activity, text, sessions in sample.seen:
+        for activity, text, sessions in sample.groups:
             if activity is Activity.IDLE:
                 continue
             key = activity.value, text
@@ -182,28 +184,28 @@ class Sampler:
             self._seconds[key] += sessions * seconds
             period.sessions[activity.value] += sessions
 
-    def _current_period(self) -> _Period:
+    def _current_period(self) -> _SamplePeriod:
         """Return the time bucket for the next sample. At the bucket limit, adjacent buckets are merged in pairs."""
         periods = self._periods
-        if periods[-1].samples >= self._samples_of_period:
+        if periods[-1].samples >= self._samples_per_period:
             if len(periods) == _MAX_PERIODS:
                 periods[:] = [first + second for first, second in zip(periods[::2], periods[1::2], strict=True)]
-                self._samples_of_period *= 2
-            periods.append(_Period())
+                self._samples_per_period *= 2
+            periods.append(_SamplePeriod())
         return periods[-1]
 
     def result(self, summary: Summary) -> Waits:
         statements: Counter[str] = Counter()
         for counts in summary.calls.values():
             statements.update({text: each.sum_ns for text, each in counts.statements.items()})
-        dearest_first = {text: without_values(text[:_SHOWN_CHARACTERS]) for text, _ in statements.most_common()}
+        slowest_first = {text: mask_literals(text[:_SHOWN_CHARACTERS]) for text, _ in statements.most_common()}
         waits: dict[tuple[str, str], Wait] = {}
         for (activity, text), hits in self._hits.items():
-            statement = _statement_of(text, dearest_first)
+            statement = _match_statement(text, slowest_first)
             before = waits.get((activity, statement), Wait(activity, statement, 0, 0.0))
             seconds = round(before.seconds + self._seconds[activity, text], 3)
             waits[activity, statement] = Wait(activity, statement, before.hits + hits, seconds)
-        times_s, over_time = self._over_time(summary)
+        times_s, over_time = self._build_time_series(summary)
         return Waits(
             samples=self._samples,
             sessions=self._max_sessions,
@@ -215,7 +217,7 @@ class Sampler:
             foreign_session=self._foreign_session,
         )
 
-    def _over_time(self, summary: Summary) -> tuple[tuple[float, ...], Mapping[str, tuple[float, ...]]]:
+    def _build_time_series(self, summary: Summary) -> tuple[tuple[float, ...], Mapping[str, tuple[float, ...]]]:
         origin_s = summary.started_wall_ns / NS_PER_SECOND
         timed = [(each.wall_s / each.samples - origin_s, each) for each in self._periods if each.samples]
         periods = {round(at_s, 1): each for at_s, each in timed if 0 <= at_s <= summary.seconds}
@@ -226,13 +228,13 @@ class Sampler:
         }
 
 
-def without_values(text: str) -> str:
+def mask_literals(text: str) -> str:
     """Replace a statement's literals and placeholders with ``?``. Some servers show literals, and others
     placeholders."""
-    return _VALUES.sub("?", text)
+    return _LITERAL_PATTERN.sub("?", text)
 
 
-def _statement_of(shown: str, statements: Mapping[str, str]) -> str:
+def _match_statement(shown: str, statements: Mapping[str, str]) -> str:
     """Return the scenario statement that matches a text shown by the server, or an empty string.
 
     Either text may be truncated. ``statements`` maps each statement to its form without literals.
@@ -240,9 +242,9 @@ def _statement_of(shown: str, statements: Mapping[str, str]) -> str:
     text = name_of(shown)
     if text in statements:
         return text
-    text, best, longest = without_values(text), "", 0
+    text, best, longest = mask_literals(text), "", 0
     for statement, form in statements.items() if text else ():
         common = len(commonprefix([text, form]))  # noqa: RUF071  these are no paths
-        if common > longest and common >= min(len(text), _SIMILAR * len(form)):
+        if common > longest and common >= min(len(text), _MIN_MATCHING_FRACTION * len(form)):
             best, longest = statement, common
     return best

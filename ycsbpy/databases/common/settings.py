@@ -13,12 +13,19 @@ from ycsbpy.drivers.catalog import UNMEASURED_S
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["address_text", "go_seconds", "go_time_property", "host_and_port", "of_go_ycsb", "timeout_property"]
+__all__ = [
+    "format_address",
+    "go_duration_property",
+    "host_and_port",
+    "read_go_duration_s",
+    "tag_as_go_ycsb",
+    "timeout_property",
+]
 
 _ADDRESS = re.compile(r"(?:\[(?P<ipv6>[0-9A-Fa-f:.]+)\]|(?P<host>[A-Za-z0-9._-]+))(?::(?P<port>[0-9]{1,5}))?")
 
 
-def of_go_ycsb(*properties: Property) -> tuple[Property, ...]:
+def tag_as_go_ycsb(*properties: Property) -> tuple[Property, ...]:
     """Mark properties that go-ycsb has too."""
     return tuple(replace(entry, tools=(Tool.GO,)) for entry in properties)
 
@@ -37,14 +44,14 @@ def timeout_property(prefix: str, *, differs: str = "go-ycsb waits forever") -> 
     )
 
 
-def go_time_property(name: str, default: str | None, meaning: str) -> Property:
+def go_duration_property(name: str, default: str | None, meaning: str) -> Property:
     """Define a duration property in which a bare number means nanoseconds, as in go-ycsb. Read it with
-    ``go_seconds``."""
+    ``read_go_duration_s``."""
     return Property(name, Kind.TEXT, default, f"{meaning} A time such as 2s, or nanoseconds as in go-ycsb.")
 
 
-def go_seconds(config: Config, name: str) -> float:
-    """Return the value of a ``go_time_property`` in seconds. As in go-ycsb, 0 means the default. Raises
+def read_go_duration_s(config: Config, name: str) -> float:
+    """Return the value of a ``go_duration_property`` in seconds. As in go-ycsb, 0 means the default. Raises
     ``PropertyError``."""
     text = str(config.value(name) or "0").strip()
     if text == "0":
@@ -68,5 +75,5 @@ def host_and_port(config: Config, name: str, address: str, default_port: int) ->
     return parts["ipv6"] or parts["host"], port
 
 
-def address_text(host: str, port: int) -> str:
+def format_address(host: str, port: int) -> str:
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"

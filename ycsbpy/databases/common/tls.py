@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import Tls
     from ycsbpy.config import Config
 
-__all__ = ["TlsContext", "check_of", "tls_context", "tls_problem"]
+__all__ = ["TlsContext", "describe_tls_failure", "tls_context", "verification_level"]
 
 
 class TlsContext(ssl.SSLContext):
@@ -31,7 +31,7 @@ class TlsContext(ssl.SSLContext):
 
         if self._for_engine is None:
             files, folder = dict(self.files), None
-            check = check_of(self)
+            check = verification_level(self)
             if check != "nothing" and "ca" not in files:
                 system = ssl.get_default_verify_paths()
                 folder = system.capath
@@ -44,7 +44,7 @@ class TlsContext(ssl.SSLContext):
         return self._for_engine
 
 
-def check_of(context: ssl.SSLContext) -> Literal["nothing", "issuer", "name"]:
+def verification_level(context: ssl.SSLContext) -> Literal["nothing", "issuer", "name"]:
     """Return how strictly a context verifies the server's certificate."""
     if context.verify_mode == ssl.CERT_NONE:
         return "nothing"
@@ -85,7 +85,7 @@ def tls_context(
     return context
 
 
-def tls_problem(error: BaseException | None) -> str:
+def describe_tls_failure(error: BaseException | None) -> str:
     """Describe the TLS handshake failure that caused an exception. Return an empty string if TLS was not the cause."""
     while error is not None and not isinstance(error, ssl.SSLError):
         error = error.__cause__ or error.__context__

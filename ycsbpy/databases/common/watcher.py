@@ -1,6 +1,6 @@
 """Reads a database's settings and counters before and after a phase, for analysis by ``ycsbpy.diagnosis``.
 
-Each database supplies a function that returns a ``Reading`` with any of these counters:
+Each database supplies a function that returns a ``ServerReading`` with any of these counters:
 
 ====================================  =====================================================================
 ``uptime_s``                          the time since the server started
@@ -24,8 +24,8 @@ On TiDB, S is the statement's ``normalize_statement``, or only its verb, and the
 ``skipped_rows:S``. ``commits``, ``written_keys``, ``inserts`` and ``timestamps`` count only the benchmark's statements.
 ``plan_misses:S`` counts plan cache misses, including ``uncacheable:S``; a connection may need up to ``plans:S`` plans.
 
-A database may add further counters for ``Reading.confirm``. It reports server time per activity either as counters such
-as ``running_s``, or through a ``Sampler``.
+A database may add further counters for ``ServerReading.confirm_setup``. It reports server time per activity either as counters such
+as ``running_s``, or through a ``ActivitySampler``.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.connections import one_line
+from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.server_facts import Counters, Setup
 from ycsbpy.measure.store_facts import is_on_this_machine
@@ -49,33 +49,42 @@ from ycsbpy.processes.cpus import machine_ticks
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
 
-    from ycsbpy.databases.common.sampler import Sampler
+    from ycsbpy.databases.common.sampler import ActivitySampler
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["EVERYTHING", "Reading", "Sample", "ServerWatcher", "Table", "chosen", "size_text", "translated"]
+__all__ = [
+    "ALL_STATS_LABEL",
+    "CounterMapping",
+    "CounterSample",
+    "ServerReading",
+    "ServerWatcher",
+    "format_byte_size",
+    "select_settings",
+    "translate_counters",
+]
 
-EVERYTHING = "the server's settings and counters"
+ALL_STATS_LABEL = "the server's settings and counters"
 """The phrase that names the missing data when nothing can be read from the server."""
 
-Table = Mapping[str, tuple[str, float]]
+CounterMapping = Mapping[str, tuple[str, float]]
 """Maps each server counter to the ycsbpy counter that it is added to, and a scale factor."""
 
 ResultT = TypeVar("ResultT")
 
 _READ_TIMEOUT_S = 3.0
-_HISTORY_S = 10.0
-_MIN_PINGS, _MAX_PINGS, _PINGS_S = 4, 20, 0.1
-_ROUND_TRIPS_OF_READING = 30
-_CLOCK_S = 2.0
+_COLLECTOR_TIMEOUT_S = 10.0
+_MIN_PINGS, _MAX_PINGS, _PING_BUDGET_S = 4, 20, 0.1
+_ROUND_TRIPS_PER_READING = 30
+_UPTIME_TOLERANCE_S = 2.0
 """The tolerance for comparing uptimes, which some servers report in whole seconds."""
-_OF_COMMANDS = ("commands:", "command_s:")
+_COMMAND_COUNTER_PREFIXES = ("commands:", "command_s:")
 _MIN_FULL_SCANS = 3
-_LARGE_TABLE = 200
+_LARGE_TABLE_ROWS = 200
 """The row count below which a full table scan is normal, and is not reported."""
-_ONE_EACH = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, "DELETE": 1}
+_DEFAULT_REQUESTS_PER_RECORD = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, "DELETE": 1}
 
 
-class Sample(NamedTuple):
+class CounterSample(NamedTuple):
     """The counters of one server.
 
     ``identity`` distinguishes servers behind the same address. ``processes`` has the ids of the background processes,
@@ -87,7 +96,7 @@ class Sample(NamedTuple):
     processes: frozenset[int] = frozenset()
 
 
-class History(Protocol):
+class StatsCollector(Protocol):
     """Collects server statistics that are not simple counters, such as per-statement times. Both methods may raise
     ``ClusterError``."""
 
@@ -98,32 +107,32 @@ class History(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class ServerReading:
     """A snapshot of the counters and settings of a database's servers.
 
-    ``samples`` is keyed by address. ``gap`` describes data that could not be read, and why. The other fields match
+    ``samples`` is keyed by address. ``missing_data_reason`` describes data that could not be read, and why. The other fields match
     ``Counters``; ``requests_per_record`` need only list operations with more than one request.
 
-    ``confirm`` handles settings that may not apply to the benchmark's writes. It takes a phase's setup and counter
-    deltas, and returns the setup that the deltas prove. The first reading's ``sampler`` and ``histories`` run during
-    the phase. The keys of ``histories`` are used in messages about missing data.
+    ``confirm_setup`` handles settings that may not apply to the benchmark's writes. It takes a phase's setup and counter
+    deltas, and returns the setup that the deltas prove. The first reading's ``sampler`` and ``collectors`` run during
+    the phase. The keys of ``collectors`` are used in messages about missing data.
     """
 
-    samples: Mapping[str, Sample] = field(default_factory=dict)
+    samples: Mapping[str, CounterSample] = field(default_factory=dict)
     setup: Setup | None = None
-    gap: str = ""
+    missing_data_reason: str = ""
     lag_s: float = 0.0
     requests_per_record: Mapping[str, int] = field(default_factory=dict)
     cache_setting: str = ""
-    confirm: Callable[[Setup, Mapping[str, float]], Setup] | None = None
-    sampler: Sampler | None = None
-    histories: Mapping[str, History] = field(default_factory=dict)
+    confirm_setup: Callable[[Setup, Mapping[str, float]], Setup] | None = None
+    sampler: ActivitySampler | None = None
+    collectors: Mapping[str, StatsCollector] = field(default_factory=dict)
     is_tidb: bool = False
     unresponsive_server: str = ""
-    """The address of a server that did not respond, if ``gap`` already reports it."""
+    """The address of a server that did not respond, if ``missing_data_reason`` already reports it."""
 
 
-def translated(table: Table, values: Mapping[str, object]) -> dict[str, float]:
+def translate_counters(table: CounterMapping, values: Mapping[str, object]) -> dict[str, float]:
     """Convert a server's counters to ycsbpy's names and units. Missing and non-numeric values are skipped."""
     counters: dict[str, float] = {}
     for theirs, (ours, factor) in table.items():
@@ -136,12 +145,12 @@ def translated(table: Table, values: Mapping[str, object]) -> dict[str, float]:
     return counters
 
 
-def chosen(names: Iterable[str], values: Mapping[str, object]) -> dict[str, str]:
+def select_settings(names: Iterable[str], values: Mapping[str, object]) -> dict[str, str]:
     """Return the named settings as printable strings, skipping those that the server lacks."""
     return {name: printable(str(values[name]), 100) or '""' for name in names if values.get(name) is not None}
 
 
-def size_text(size: object) -> str | None:
+def format_byte_size(size: object) -> str | None:
     """Format a byte count, such as ``128 MiB``. Return ``None`` if the value is not a number."""
     try:
         number = float(str(size))
@@ -154,10 +163,10 @@ def size_text(size: object) -> str | None:
 
 
 class _TimedReading(NamedTuple):
-    reading: Reading
+    reading: ServerReading
     requested_s: float
     received_s: float
-    machine: Mapping[str, float]
+    cpu_ticks: Mapping[str, float]
 
 
 class ServerWatcher:
@@ -167,56 +176,56 @@ class ServerWatcher:
     """
 
     def __init__(
-        self, read: Callable[[], Awaitable[Reading]], ping: Callable[[], Awaitable[object]] | None = None
+        self, read: Callable[[], Awaitable[ServerReading]], ping: Callable[[], Awaitable[object]] | None = None
     ) -> None:
         self._read, self._ping = read, ping
         self._round_trip_s = 0.0
-        self._first: _TimedReading | None = None
-        self._why_not_begun: dict[str, str] = {}
+        self._first_reading: _TimedReading | None = None
+        self._collector_errors: dict[str, str] = {}
 
     async def begin(self, *, reads: bool) -> None:
         if reads:
             self._round_trip_s = await self._fastest_ping_s()
-            self._first = await self._read_with_times()
-            for topic, history in self._first.reading.histories.items():
-                _, self._why_not_begun[topic] = await self._try_request(history.begin(), _HISTORY_S)
-            if self._first.reading.sampler is not None:
-                self._first.reading.sampler.start()
+            self._first_reading = await self._read_with_times()
+            for topic, collector in self._first_reading.reading.collectors.items():
+                _, self._collector_errors[topic] = await self._try_request(collector.begin(), _COLLECTOR_TIMEOUT_S)
+            if self._first_reading.reading.sampler is not None:
+                self._first_reading.reading.sampler.start()
 
     async def stop(self) -> None:
-        if self._first is not None and self._first.reading.sampler is not None:
-            await self._first.reading.sampler.stop()
+        if self._first_reading is not None and self._first_reading.reading.sampler is not None:
+            await self._first_reading.reading.sampler.stop()
 
     @property
     def servers(self) -> int:
-        return len(self._first.reading.samples) if self._first else 0
+        return len(self._first_reading.reading.samples) if self._first_reading else 0
 
     async def unresponsive_servers(self) -> tuple[str, ...]:
-        expected = self._first.reading.samples if self._first else {}
+        expected = self._first_reading.reading.samples if self._first_reading else {}
         found = (await self._read_with_times()).reading.samples if expected else {}
         if len(found) >= len(expected):  # after a failover, other servers may have replaced them
             return ()
         return tuple(address for address in expected if address not in found)
 
     async def end(self, summary: Summary) -> Summary:
-        if self._first is None:
+        if self._first_reading is None:
             return summary
-        first, last = self._first, await self._read_with_times()
-        counters, gap = _growth_between(first, last)
-        setup = _common_setup(first.reading.setup, last.reading.setup)
-        if setup is not None and (confirm := last.reading.confirm or first.reading.confirm):
+        first, last = self._first_reading, await self._read_with_times()
+        counters, gap = _counter_deltas(first, last)
+        setup = _merge_setups(first.reading.setup, last.reading.setup)
+        if setup is not None and (confirm := last.reading.confirm_setup or first.reading.confirm_setup):
             setup = confirm(setup, counters.growth)
-        gaps = [last.reading.gap or first.reading.gap, gap]
-        growth = _without_foreign_names(counters.growth, summary)
+        gaps = [last.reading.missing_data_reason or first.reading.missing_data_reason, gap]
+        growth = _filter_relevant_counters(counters.growth, summary)
         counters = replace(counters, growth=growth, round_trip_s=round(self._round_trip_s, 6))
-        for topic, history in first.reading.histories.items() if last.reading.samples else ():
-            if not (why_not := self._why_not_begun[topic]):
-                result, why_not = await self._try_request(history.end(summary, counters), _HISTORY_S)
+        for topic, collector in first.reading.collectors.items() if last.reading.samples else ():
+            if not (why_not := self._collector_errors[topic]):
+                result, why_not = await self._try_request(collector.end(summary, counters), _COLLECTOR_TIMEOUT_S)
                 counters, why_not = result or (counters, why_not)
             gaps.append(why_not and f"{topic} ({why_not})")
         if (sampler := first.reading.sampler) is not None:
             counters = replace(counters, waits=sampler.result(summary))
-            gaps.append(sampler.gap if last.reading.samples else "")
+            gaps.append(sampler.missing_data_reason if last.reading.samples else "")
         gap = ", and ".join(filter(None, gaps))
         return replace(summary, diagnosis=Diagnosis(summary.throughput, gap=gap, setup=setup, _counters=counters))
 
@@ -229,7 +238,7 @@ class ServerWatcher:
         times_s: list[float] = []
         with suppress(Exception):  # the reading reports why a server does not respond
             async with asyncio.timeout(_READ_TIMEOUT_S):
-                while self._ping and len(times_s) < _MAX_PINGS and sum(times_s[_MIN_PINGS - 1 :]) < _PINGS_S:
+                while self._ping and len(times_s) < _MAX_PINGS and sum(times_s[_MIN_PINGS - 1 :]) < _PING_BUDGET_S:
                     requested_s = monotonic()
                     await self._ping()
                     times_s.append(monotonic() - requested_s)
@@ -239,21 +248,24 @@ class ServerWatcher:
         requested_s = monotonic()
         reading, why_not = await self._try_request(self._read(), _READ_TIMEOUT_S)
         return _TimedReading(
-            reading or Reading(gap=f"{EVERYTHING} ({why_not})"), requested_s, monotonic(), machine_ticks()
+            reading or ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} ({why_not})"),
+            requested_s,
+            monotonic(),
+            machine_ticks(),
         )
 
     async def _try_request(self, request: Awaitable[ResultT], seconds: float) -> tuple[ResultT | None, str]:
         """Await a request with a timeout. Return its result and an empty string, or ``None`` and the error message."""
         try:
-            async with asyncio.timeout(seconds + _ROUND_TRIPS_OF_READING * self._round_trip_s):
+            async with asyncio.timeout(seconds + _ROUND_TRIPS_PER_READING * self._round_trip_s):
                 return await request, ""
         except TimeoutError:
             return None, f"no response within {seconds:g} s"
         except Exception as error:  # noqa: BLE001  whatever a server has sent, the figures of the run must not be lost
-            return None, printable(one_line(error), 200)
+            return None, printable(one_line_message(error), 200)
 
 
-def _without_foreign_names(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
+def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> dict[str, float]:
     """Drop the counters of negligible tables and commands, and merge those of other applications' tables.
 
     A table counts as another application's if the benchmark's statements do not name it, and it was scanned too rarely
@@ -265,12 +277,12 @@ def _without_foreign_names(growth: Mapping[str, float], summary: Summary) -> dic
     for name, value in growth.items():
         counter, _, subject = name.partition(":")
         key = name
-        if name.startswith(_OF_COMMANDS):
+        if name.startswith(_COMMAND_COUNTER_PREFIXES):
             if not growth.get(f"command_s:{subject}"):
                 continue
         elif subject and counter in ("full_scans", "scanned_rows"):
             scans = growth.get(f"full_scans:{subject}", 0.0)
-            if growth.get(f"scanned_rows:{subject}", 0.0) < _LARGE_TABLE * max(1.0, scans):
+            if growth.get(f"scanned_rows:{subject}", 0.0) < _LARGE_TABLE_ROWS * max(1.0, scans):
                 continue
             if scans < min_scans and not re.search(rf"\b{re.escape(subject.lower())}\b", texts):
                 key = f"{counter}:"
@@ -278,7 +290,7 @@ def _without_foreign_names(growth: Mapping[str, float], summary: Summary) -> dic
     return kept
 
 
-def _common_setup(first: Setup | None, last: Setup | None) -> Setup | None:
+def _merge_setups(first: Setup | None, last: Setup | None) -> Setup | None:
     """Merge the server setups from before and after a phase. Values that differ become unknown."""
     if first is None or last is None:
         return last or first
@@ -297,23 +309,24 @@ def _common_setup(first: Setup | None, last: Setup | None) -> Setup | None:
     return replace(common, write_settings={**first.write_settings, **last.write_settings, **changed})
 
 
-def _has_new_processes(before: Sample, after: Sample) -> bool:
+def _has_new_processes(before: CounterSample, after: CounterSample) -> bool:
     return bool(before.processes and after.processes) and before.processes.isdisjoint(after.processes)
 
 
-def _has_restarted(before: Sample, after: Sample, min_elapsed_s: float, max_elapsed_s: float) -> bool:
+def _has_restarted(before: CounterSample, after: CounterSample, min_elapsed_s: float, max_elapsed_s: float) -> bool:
     """Return whether the server restarted between two samples, given the minimum and maximum time between them."""
     uptime_s = after.counters.get("uptime_s", math.inf)
     expected_s = before.counters.get("uptime_s", 0.0) + min_elapsed_s
-    if uptime_s <= max_elapsed_s + _CLOCK_S and uptime_s < expected_s - _CLOCK_S:
+    if uptime_s <= max_elapsed_s + _UPTIME_TOLERANCE_S and uptime_s < expected_s - _UPTIME_TOLERANCE_S:
         return True
     is_same = (
-        after.identity == before.identity and abs(uptime_s - expected_s) <= max_elapsed_s - min_elapsed_s + _CLOCK_S
+        after.identity == before.identity
+        and abs(uptime_s - expected_s) <= max_elapsed_s - min_elapsed_s + _UPTIME_TOLERANCE_S
     )
     return is_same and _has_new_processes(before, after)
 
 
-def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters, str]:
+def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[Counters, str]:
     """Return the counter deltas between two readings, and a message about any server that was excluded."""
     min_elapsed_s, max_elapsed_s = last.requested_s - first.received_s, last.received_s - first.requested_s
     growth: dict[str, float] = {}
@@ -325,7 +338,7 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
             continue
         if after is None or after.identity != before.identity or _has_new_processes(before, after):
             is_explained = address == last.reading.unresponsive_server or (
-                last.reading.gap and not last.reading.samples
+                last.reading.missing_data_reason and not last.reading.samples
             )
             if not is_explained:
                 gap = f"the counters of {address} (at the end, another server or none responded)"
@@ -333,7 +346,9 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
                 replaced.append(address)
             continue
         # Redis lists a command only after its first call.
-        known = (name for name in after.counters if name in before.counters or name.startswith(_OF_COMMANDS))
+        known = (
+            name for name in after.counters if name in before.counters or name.startswith(_COMMAND_COUNTER_PREFIXES)
+        )
         grown = {name: after.counters[name] - before.counters.get(name, 0.0) for name in known}
         grown.pop("uptime_s", None)
         if grown.get("requests", 0.0) < 0:
@@ -344,8 +359,8 @@ def _growth_between(first: _TimedReading, last: _TimedReading) -> tuple[Counters
             growth[name] = round(growth.get(name, 0.0) + max(0.0, value), 6)
     reading = first.reading
     if reading.samples and all(map(is_on_this_machine, reading.samples)):
-        growth |= {name: ticks - first.machine.get(name, ticks) for name, ticks in last.machine.items()}
-    requests = {**_ONE_EACH, **reading.requests_per_record}
+        growth |= {name: ticks - first.cpu_ticks.get(name, ticks) for name, ticks in last.cpu_ticks.items()}
+    requests = {**_DEFAULT_REQUESTS_PER_RECORD, **reading.requests_per_record}
     requests["READ_MODIFY_WRITE"] = requests["READ"] + requests["UPDATE"]
     counters = Counters(
         seconds=round(max_elapsed_s, 3),

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native import engine
 from ycsbpy.databases.common.keepalive import enable_keepalive
-from ycsbpy.databases.common.settings import address_text
+from ycsbpy.databases.common.settings import format_address
 from ycsbpy.drivers.native_path import NeedsPythonError
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ class Wire:
     async def connect(self, address: tuple[str, int] | str) -> None:
         """Connect to a host and port, or to the path of a Unix socket."""
         loop = asyncio.get_running_loop()
-        self.address = address if isinstance(address, str) else address_text(*address)
+        self.address = address if isinstance(address, str) else format_address(*address)
         if isinstance(address, str):
             await self._connect(socket.AF_UNIX, address)
             return
@@ -112,9 +112,9 @@ class Wire:
             remove(self._fd)
 
 
-def _close(kept: socket.socket | None) -> None:
-    if kept is not None:
-        kept.close()
+def _close(duplicate: socket.socket | None) -> None:
+    if duplicate is not None:
+        duplicate.close()
 
 
 @contextmanager

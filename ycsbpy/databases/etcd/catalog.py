@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
-__all__ = ["MAX_TXN_BYTES", "MAX_TXN_REQUESTS", "EtcdCatalog", "in_parts"]
+__all__ = ["MAX_TXN_BYTES", "MAX_TXN_REQUESTS", "EtcdCatalog", "split_batch"]
 
 Request = TypeVar("Request", bound="Message")
 
@@ -31,8 +31,8 @@ MAX_TXN_REQUESTS = 127
 own request too."""
 MAX_TXN_BYTES = 1_400_000
 """The maximum size of one transaction. By default, etcd rejects requests above 1.5 MiB."""
-_PAGE = 5000
-_SPACE = "etcd keeps the old revisions; etcdctl compact and etcdctl defrag free their space"
+_PAGE_KEYS = 5000
+_COMPACTION_ADVICE = "etcd keeps the old revisions; etcdctl compact and etcdctl defrag free their space"
 
 
 class EtcdCatalog(Catalog):
@@ -42,10 +42,10 @@ class EtcdCatalog(Catalog):
 
     async def notes(self, table: str) -> dict[str, str]:
         prefix = metadata_prefix(table)
-        response = await send_if_allowed(self._send, RangeRequest(key=prefix, range_end=_end(prefix)))
-        if response is None:  # `check_intent` warns about the missing permission
+        response = await send_if_allowed(self._send, RangeRequest(key=prefix, range_end=_prefix_end(prefix)))
+        if response is None:  # `check_job_allowed` warns about the missing permission
             return {}
-        return {_text(pair.key[len(prefix) :]): _text(pair.value) for pair in response.kvs}
+        return {_decode(pair.key[len(prefix) :]): _decode(pair.value) for pair in response.kvs}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         await self._send(PutRequest(key=metadata_prefix(table) + name.encode(), value=text.encode()))
@@ -55,26 +55,30 @@ class EtcdCatalog(Catalog):
 
     async def is_empty(self, table: str) -> bool:
         prefix = table_prefix(table)
-        return not (await self._send(RangeRequest(key=prefix, range_end=_end(prefix), limit=1, keys_only=True))).kvs
+        return not (
+            await self._send(RangeRequest(key=prefix, range_end=_prefix_end(prefix), limit=1, keys_only=True))
+        ).kvs
 
     async def create(self, table: str) -> None:
         await check_not_pd(self._send, force=self._force)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         prefix, has_deleted = table_prefix(table), False
-        start, end = prefix + selection.start, _end(prefix + selection.start)
+        start, end = prefix + selection.start, _prefix_end(prefix + selection.start)
         await check_writable(self._send, table, start)
-        while page := (await self._send(RangeRequest(key=start, range_end=end, limit=_PAGE, keys_only=True))).kvs:
-            chosen = await selection.choose([pair.key[len(prefix) :] for pair in page], partial(self._rows, prefix))
+        while page := (await self._send(RangeRequest(key=start, range_end=end, limit=_PAGE_KEYS, keys_only=True))).kvs:
+            chosen = await selection.choose(
+                [pair.key[len(prefix) :] for pair in page], partial(self._read_rows, prefix)
+            )
             start = page[-1].key + b"\0"
             if len(chosen) == len(page):
                 await self._send(DeleteRangeRequest(key=page[0].key, range_end=start))
             else:
                 await self._send_all([RequestOp(delete_range=DeleteRangeRequest(key=prefix + key)) for key in chosen])
             has_deleted = has_deleted or bool(chosen)
-        return [_SPACE] if has_deleted else []
+        return [_COMPACTION_ADVICE] if has_deleted else []
 
-    async def _rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
+    async def _read_rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
         responses = await self._send_all([RequestOp(range=RangeRequest(key=prefix + key)) for key in keys])
         pairs = (pair for response in responses for pair in response.range.kvs)
         return {pair.key[len(prefix) :]: from_json(pair.value) for pair in pairs}
@@ -86,7 +90,7 @@ class EtcdCatalog(Catalog):
         return responses
 
 
-def in_parts(requests: Sequence[Request]) -> Iterator[list[Request]]:
+def split_batch(requests: Sequence[Request]) -> Iterator[list[Request]]:
     """Split a batch into parts that each fit in one transaction."""
     part: list[Request] = []
     size = 0
@@ -100,10 +104,10 @@ def in_parts(requests: Sequence[Request]) -> Iterator[list[Request]]:
         yield part
 
 
-def _end(prefix: bytes) -> bytes:
+def _prefix_end(prefix: bytes) -> bytes:
     """Return the exclusive end of the key range for ``prefix``, which must end with a colon."""
     return prefix[:-1] + b";"
 
 
-def _text(data: bytes) -> str:
+def _decode(data: bytes) -> str:
     return data.decode(errors="replace")

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 
     SendRequest = Callable[[object], Awaitable[Any]]
 
-__all__ = ["check_intent", "check_not_pd", "check_writable", "metadata_prefix", "send_if_allowed"]
+__all__ = ["check_job_allowed", "check_not_pd", "check_writable", "metadata_prefix", "send_if_allowed"]
 
-_KEY_OF_PD = b"/pd/cluster_id"
+_PD_CLUSTER_ID_KEY = b"/pd/cluster_id"
 
 
 def metadata_prefix(table: str) -> bytes:
@@ -38,7 +38,7 @@ async def send_if_allowed(send: SendRequest, request: object) -> Any:
         raise
 
 
-async def check_intent(send: SendRequest, intent: Intent) -> None:
+async def check_job_allowed(send: SendRequest, intent: Intent) -> None:
     """Raise ``UsageError`` if the job would write to a TiKV cluster's PD, or the user lacks a permission."""
     config, table = intent.config, intent.table
     key = record_key(table, config.text("keyprefix").encode(errors="surrogateescape") + b"0")
@@ -46,7 +46,7 @@ async def check_intent(send: SendRequest, intent: Intent) -> None:
         await check_not_pd(send, force=config.boolean("force"))
         await check_writable(send, table, key)
     if await send_if_allowed(send, RangeRequest(key=key, keys_only=True)) is None:
-        raise _missing_right_error("read", table)
+        raise _permission_error("read", table)
     prefix = metadata_prefix(table)
     if not config.boolean("ignoremanifest") and await send_if_allowed(send, RangeRequest(key=prefix)) is None:
         intent.warn(
@@ -60,7 +60,7 @@ async def check_not_pd(send: SendRequest, *, force: bool) -> None:
 
     PD embeds etcd and has the same default port. A load could fill PD's storage, which stops the TiKV cluster.
     """
-    response = await send_if_allowed(send, RangeRequest(key=_KEY_OF_PD, keys_only=True))
+    response = await send_if_allowed(send, RangeRequest(key=_PD_CLUSTER_ID_KEY, keys_only=True))
     if response is not None and response.kvs and not force:
         raise UsageError(
             "etcd.endpoints names the PD of a TiKV cluster, and writes would harm it; name another etcd, or add --force"
@@ -78,11 +78,11 @@ async def check_writable(send: SendRequest, table: str, key: bytes) -> None:
     except ClusterError:  # a full etcd can still delete; other errors will show in the operations
         return
     if response is None:
-        raise _missing_right_error("readwrite", table)
+        raise _permission_error("readwrite", table)
 
 
-def _missing_right_error(right: str, table: str) -> NotSupportedError:
+def _permission_error(permission: str, table: str) -> NotSupportedError:
     prefix = f"{printable(table)}:"
     return NotSupportedError(
-        f"the etcd user lacks a permission on the table: etcdctl role grant-permission ROLE --prefix {right} {prefix}"
+        f"the etcd user lacks a permission on the table: etcdctl role grant-permission ROLE --prefix {permission} {prefix}"
     )

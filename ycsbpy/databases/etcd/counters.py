@@ -12,8 +12,15 @@ from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.connections import one_line
-from ycsbpy.databases.common.watcher import Reading, Sample, Table, chosen, size_text, translated
+from ycsbpy.databases.common.connections import one_line_message
+from ycsbpy.databases.common.watcher import (
+    CounterMapping,
+    CounterSample,
+    ServerReading,
+    format_byte_size,
+    select_settings,
+    translate_counters,
+)
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
@@ -23,9 +30,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.etcd.members import EtcdConnector
 
-__all__ = ["read_etcd"]
+__all__ = ["read_etcd_stats"]
 
-_COUNTERS: Table = {
+_COUNTERS: CounterMapping = {
     "process_start_time_seconds": ("uptime_s", -1),
     "etcd_disk_wal_fsync_duration_seconds_count": ("syncs", 1),
     "etcd_disk_wal_fsync_duration_seconds_sum": ("sync_s", 1),
@@ -34,34 +41,34 @@ _COUNTERS: Table = {
     "DeleteRange": ("requests", 1),
     "Txn": ("requests", 1),
 }
-_PLAIN = re.compile(r"^(\w+) (\S+)$", re.MULTILINE)
-_CALLS = re.compile(
+_UNLABELLED_METRIC = re.compile(r"^(\w+) (\S+)$", re.MULTILINE)
+_GRPC_CALLS_METRIC = re.compile(
     r'^grpc_server_started_total\{grpc_method="(\w+)",grpc_service="etcdserverpb.KV".* (\S+)$', re.MULTILINE
 )
-_IDENTITY = re.compile(r'^etcd_server_id\{(server_id)="(\w+)"', re.MULTILINE)
+_SERVER_ID_METRIC = re.compile(r'^etcd_server_id\{(server_id)="(\w+)"', re.MULTILINE)
 _HTTP_TIMEOUT_S = 2.0
 _MAX_RESPONSE_BYTES = 16 << 20
-_VERSION = re.compile(r'^etcd_server_version\{(server_version)="([\w.-]{1,40})"', re.MULTILINE)
-_LOG_BYTES = "etcd_disk_wal_write_bytes_total"
-_FIRST_SYNCS, _SEGMENT_BYTES = 2, 64_000_000
+_VERSION_METRIC = re.compile(r'^etcd_server_version\{(server_version)="([\w.-]{1,40})"', re.MULTILINE)
+_WAL_BYTES_METRIC = "etcd_disk_wal_write_bytes_total"
+_STARTUP_SYNCS, _SEGMENT_BYTES = 2, 64_000_000
 """Even with ``--unsafe-no-fsync``, a member syncs twice when it creates its WAL, and once for each new segment."""
-_FEW_WRITES = 4
+_MAX_INCONCLUSIVE_PUTS = 4
 _EARLY_ACK_VERSIONS = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.[0-4])\b")
 """Matches versions before 3.4.21 and 3.5.5, in which a single-member cluster acknowledges a write before its fsync has
 finished (etcd issue 14370)."""
 
 
-async def read_etcd(members: Sequence[EtcdConnector], send: Callable[[object], Awaitable[Any]]) -> Reading:
-    responses = await asyncio.gather(*(asyncio.to_thread(_metrics, member) for member in members))
+async def read_etcd_stats(members: Sequence[EtcdConnector], send: Callable[[object], Awaitable[Any]]) -> ServerReading:
+    responses = await asyncio.gather(*(asyncio.to_thread(_fetch_metrics, member) for member in members))
     samples, found, gap, silent = {}, [], "", ""
     for member, metrics in zip(members, responses, strict=True):
         if isinstance(metrics, str):
             gap, silent = f"the counters of {member.address} (/metrics: {metrics})", member.address
             continue
-        counters = translated(_COUNTERS, metrics)
+        counters = translate_counters(_COUNTERS, metrics)
         if "uptime_s" in counters:
             counters["uptime_s"] += time.time()
-        samples[member.address] = Sample(counters, metrics["server_id"])
+        samples[member.address] = CounterSample(counters, metrics["server_id"])
         found.append(metrics)
     try:
         listed = (await send(MemberListRequest())).members
@@ -71,13 +78,13 @@ async def read_etcd(members: Sequence[EtcdConnector], send: Callable[[object], A
     by_identity = {metrics["server_id"]: metrics for metrics in found}
     if not voters <= by_identity.keys():
         gap = gap or "the syncs of the members that etcd.endpoints does not name"
-    setup = _write_setup([by_identity.get(voter, {}) for voter in voters])
-    quota = size_text(found[0].get("etcd_server_quota_backend_bytes")) if found else None
-    setup = replace(setup, settings=chosen(["quota-backend-bytes"], {"quota-backend-bytes": quota}))
-    return Reading(samples, setup, gap, requests_per_record={"UPDATE": 2}, unresponsive_server=silent)
+    setup = _detect_durability([by_identity.get(voter, {}) for voter in voters])
+    quota = format_byte_size(found[0].get("etcd_server_quota_backend_bytes")) if found else None
+    setup = replace(setup, settings=select_settings(["quota-backend-bytes"], {"quota-backend-bytes": quota}))
+    return ServerReading(samples, setup, gap, requests_per_record={"UPDATE": 2}, unresponsive_server=silent)
 
 
-def _write_setup(voters: Sequence[Mapping[str, str]]) -> Setup:
+def _detect_durability(voters: Sequence[Mapping[str, str]]) -> Setup:
     """Determine how durable a write is when etcd acknowledges it.
 
     ``voters`` has the metrics of each voting member, or an empty mapping for a member that was not read.
@@ -85,7 +92,7 @@ def _write_setup(voters: Sequence[Mapping[str, str]]) -> Setup:
     if not voters:
         return Setup()
     setup = Setup(syncs=None, copies=len(voters) // 2 + 1, replicas=len(voters))
-    syncs = set(map(_syncs, voters))
+    syncs = set(map(_uses_fsync, voters))
     if syncs == {False}:
         return replace(setup, syncs=False, write_settings={"unsafe-no-fsync": "true"})
     version = voters[0].get("server_version", "")
@@ -94,19 +101,19 @@ def _write_setup(voters: Sequence[Mapping[str, str]]) -> Setup:
     return replace(setup, syncs=True) if syncs == {True} else setup
 
 
-def _syncs(metrics: Mapping[str, str]) -> bool | None:
+def _uses_fsync(metrics: Mapping[str, str]) -> bool | None:
     """Infer from a member's counters whether it syncs writes to disk. etcd does not report its flags."""
-    count = translated(_COUNTERS, metrics).get("syncs")
-    if count is None or _LOG_BYTES not in metrics:
+    count = translate_counters(_COUNTERS, metrics).get("syncs")
+    if count is None or _WAL_BYTES_METRIC not in metrics:
         return None
-    log_bytes = float(metrics[_LOG_BYTES])
+    log_bytes = float(metrics[_WAL_BYTES_METRIC])
     new_segments = math.ceil(log_bytes / _SEGMENT_BYTES)  # rounded up: the WAL may have started nearly full
-    if count > _FIRST_SYNCS + new_segments:
+    if count > _STARTUP_SYNCS + new_segments:
         return True
-    return False if float(metrics.get("Put", 0)) > _FEW_WRITES else None
+    return False if float(metrics.get("Put", 0)) > _MAX_INCONCLUSIVE_PUTS else None
 
 
-def _metrics(member: EtcdConnector) -> dict[str, str] | str:
+def _fetch_metrics(member: EtcdConnector) -> dict[str, str] | str:
     """Fetch a member's metrics, or return the reason for the failure. Proxies and redirects are ignored."""
     connection = HTTPConnection(member.host, member.port, timeout=_HTTP_TIMEOUT_S)
     if member.tls is not None:
@@ -121,6 +128,11 @@ def _metrics(member: EtcdConnector) -> dict[str, str] | str:
     except HTTPException:
         return "no valid HTTP"
     except OSError as error:
-        return error.strerror or one_line(error)
-    metrics = dict(_PLAIN.findall(text) + _CALLS.findall(text) + _IDENTITY.findall(text) + _VERSION.findall(text))
+        return error.strerror or one_line_message(error)
+    metrics = dict(
+        _UNLABELLED_METRIC.findall(text)
+        + _GRPC_CALLS_METRIC.findall(text)
+        + _SERVER_ID_METRIC.findall(text)
+        + _VERSION_METRIC.findall(text)
+    )
     return metrics if "server_id" in metrics else "not those of a member"

@@ -10,15 +10,23 @@ from typing import TYPE_CHECKING, Any, Self
 
 import grpc
 
-from ycsbpy.databases.common.calls import READS, WRITES, Calls
-from ycsbpy.databases.common.records import DONE, MISSING, NO_RECORD, Fields, changed_json, from_json, to_json
-from ycsbpy.databases.etcd.catalog import EtcdCatalog, in_parts
-from ycsbpy.databases.etcd.checks import check_intent
+from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
+from ycsbpy.databases.common.records import (
+    BAD_RECORD_RESULT,
+    NOT_FOUND_RESULT,
+    OK_RESULT,
+    FieldOrder,
+    from_json,
+    to_json,
+    update_json,
+)
+from ycsbpy.databases.etcd.catalog import EtcdCatalog, split_batch
+from ycsbpy.databases.etcd.checks import check_job_allowed
 from ycsbpy.databases.etcd.key_calls import EtcdAccess
 from ycsbpy.databases.etcd.left_out import MemberWatcher
 from ycsbpy.databases.etcd.members import NO_SUCH_KEY, Channel, MemberConnections, classify_error
 from ycsbpy.databases.etcd.native import EtcdAdapter
-from ycsbpy.databases.etcd.properties import PROPERTIES, connectors
+from ycsbpy.databases.etcd.properties import PROPERTIES, make_connectors
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
@@ -38,7 +46,7 @@ if TYPE_CHECKING:
 
 __all__ = ["EtcdDriver"]
 
-_NAMES = {RangeRequest: "range", PutRequest: "put", DeleteRangeRequest: "delete_range", TxnRequest: "txn"}
+_REQUEST_OP_FIELDS = {RangeRequest: "range", PutRequest: "put", DeleteRangeRequest: "delete_range", TxnRequest: "txn"}
 
 
 class EtcdDriver(Driver):
@@ -50,7 +58,7 @@ class EtcdDriver(Driver):
         data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
         address=lambda driver: ",".join(member.address for member in driver.members.connectors),
         check_job=lambda driver, intent: driver.record_update_hint(intent),
-        check_server=lambda driver, intent: check_intent(driver.request, intent),
+        check_server=lambda driver, intent: check_job_allowed(driver.request, intent),
         watcher=lambda driver: MemberWatcher(driver.members, driver.request),
         native=lambda driver: EtcdAdapter(driver.members, driver.config),
     )
@@ -59,9 +67,9 @@ class EtcdDriver(Driver):
     def __init__(self, config: Config) -> None:
         table_prefix(config.text("table"))
         self.config = config
-        self.members = MemberConnections(connectors(config))
-        self._calls = Calls(config.number("etcd.timeout"), classify_error)
-        self._fields = Fields(config)
+        self.members = MemberConnections(make_connectors(config))
+        self._calls = CallRunner(config.number("etcd.timeout"), classify_error)
+        self._fields = FieldOrder(config)
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")
         self._catalog = EtcdCatalog(self.request, force=config.boolean("force"))
         self._info: dict[str, str] = {}
@@ -76,7 +84,7 @@ class EtcdDriver(Driver):
 
     async def open(self) -> None:
         await self.members.open()
-        reached = self.members.reached()
+        reached = self.members.connected_members()
         self._info |= {
             "client": f"grpcio {grpc.__version__}",
             "server": "etcd " + ", ".join(sorted({member.version for member in reached})),
@@ -104,7 +112,7 @@ class EtcdDriver(Driver):
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         request = RangeRequest(key=record_key(table, key), serializable=self._serializable)
-        return self._read(await self._calls.run(self.members, READS, Channel.call, request), fields)
+        return self._read_result(await self._calls.run(self.members, READS, Channel.call, request), fields)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         if count <= 0:  # to etcd, 0 means no limit
@@ -117,40 +125,40 @@ class EtcdDriver(Driver):
         rows = []
         for pair in response.kvs:
             if (found := from_json(pair.value)) is None:
-                return NO_RECORD
+                return BAD_RECORD_RESULT
             rows.append(self._fields.row(found, fields))
         return Result(Outcome.OK, rows=rows, keys=[pair.key[len(end) :] for pair in response.kvs])
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         request = PutRequest(key=record_key(table, key), value=to_json(values))
         response = await self._calls.run(self.members, WRITES, Channel.call, request)
-        return response if isinstance(response, Result) else DONE
+        return response if isinstance(response, Result) else OK_RESULT
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         key = record_key(table, key)
-        value = _changed_record(await self._calls.run(self.members, READS, Channel.call, RangeRequest(key=key)), values)
+        value = _apply_update(await self._calls.run(self.members, READS, Channel.call, RangeRequest(key=key)), values)
         if isinstance(value, Result):
             return value
         request = PutRequest(key=key, value=value, ignore_lease=True)
         response = await self._calls.run(self.members, WRITES, Channel.call, request)
         if not isinstance(response, Result):
-            return DONE
-        return MISSING if response.detail == NO_SUCH_KEY else response
+            return OK_RESULT
+        return NOT_FOUND_RESULT if response.detail == NO_SUCH_KEY else response
 
     async def delete(self, table: str, key: bytes) -> Result:
         (response,) = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, key))])
-        return _result_of_delete(response)
+        return _delete_result(response)
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         requests = [RangeRequest(key=record_key(table, row.key), serializable=self._serializable) for row in rows]
         responses = await self._send(READS, requests)
-        return [self._read(response, row.fields) for row, response in zip(rows, responses, strict=True)]
+        return [self._read_result(response, row.fields) for row, response in zip(rows, responses, strict=True)]
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         last = {row.key: row.values or {} for row in rows}  # a transaction may write a key only once
         requests = [PutRequest(key=record_key(table, key), value=to_json(values)) for key, values in last.items()]
         responses = dict(zip(last, await self._send(WRITES, requests), strict=True))
-        return [response if isinstance(response := responses[row.key], Result) else DONE for row in rows]
+        return [response if isinstance(response := responses[row.key], Result) else OK_RESULT for row in rows]
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         changes: dict[bytes, dict[str, bytes]] = {}
@@ -161,26 +169,26 @@ class EtcdDriver(Driver):
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         responses = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, row.key)) for row in rows])
-        return [_result_of_delete(response) for response in responses]
+        return [_delete_result(response) for response in responses]
 
-    def _read(self, response: Any, fields: Sequence[str] | None) -> Result:
+    def _read_result(self, response: Any, fields: Sequence[str] | None) -> Result:
         if isinstance(response, Result):
             return response
-        return self._fields.result(from_json(response.kvs[0].value), fields) if response.kvs else MISSING
+        return self._fields.result(from_json(response.kvs[0].value), fields) if response.kvs else NOT_FOUND_RESULT
 
     async def _update(self, changes: Mapping[bytes, Row]) -> dict[bytes, Result]:
         results, writes = {}, {}
         for key, read in zip(changes, await self._send(READS, [RangeRequest(key=key) for key in changes]), strict=True):
-            value = _changed_record(read, changes[key])
+            value = _apply_update(read, changes[key])
             if isinstance(value, Result):
                 results[key] = value
             else:
-                writes[key] = _put_unless_missing(key, value)
+                writes[key] = _put_if_exists(key, value)
         for key, response in zip(writes, await self._send(WRITES, list(writes.values())), strict=True):
             if isinstance(response, Result):
                 results[key] = response
             else:
-                results[key] = MISSING if response.succeeded else DONE
+                results[key] = NOT_FOUND_RESULT if response.succeeded else OK_RESULT
         return results
 
     async def _send(self, if_lost: Outcome, requests: Sequence[Request]) -> list[Any]:
@@ -188,8 +196,8 @@ class EtcdDriver(Driver):
         if len(requests) == 1:
             return [await self._calls.run(self.members, if_lost, Channel.call, requests[0])]
         responses = []
-        for part in in_parts(requests):
-            request = TxnRequest(success=[RequestOp(**{_NAMES[type(each)]: each}) for each in part])  # type: ignore[arg-type]
+        for part in split_batch(requests):
+            request = TxnRequest(success=[RequestOp(**{_REQUEST_OP_FIELDS[type(each)]: each}) for each in part])  # type: ignore[arg-type]
             response = await self._calls.run(self.members, if_lost, Channel.call, request)
             if isinstance(response, Result):
                 responses += [response] * len(part)
@@ -201,16 +209,16 @@ class EtcdDriver(Driver):
         return await self._calls.run_admin(self.members, Channel.call, request)
 
 
-def _changed_record(read: Any, values: Mapping[str, bytes]) -> bytes | Result:
+def _apply_update(read: Any, values: Mapping[str, bytes]) -> bytes | Result:
     """Apply ``values`` to the record in a read response. Return the new JSON, or a ``Result`` if that is impossible."""
     if isinstance(read, Result):
         return read
     if not read.kvs:
-        return MISSING
-    return changed_json(read.kvs[0].value, values) or NO_RECORD
+        return NOT_FOUND_RESULT
+    return update_json(read.kvs[0].value, values) or BAD_RECORD_RESULT
 
 
-def _put_unless_missing(key: bytes, value: bytes) -> TxnRequest:
+def _put_if_exists(key: bytes, value: bytes) -> TxnRequest:
     """Build a request that writes a key only if it exists.
 
     Batches cannot use ``ignore_lease`` for this, because one missing record would fail the whole batch.
@@ -218,7 +226,7 @@ def _put_unless_missing(key: bytes, value: bytes) -> TxnRequest:
     return TxnRequest(compare=[Compare(key=key)], failure=[RequestOp(put=PutRequest(key=key, value=value))])
 
 
-def _result_of_delete(response: Any) -> Result:
+def _delete_result(response: Any) -> Result:
     if isinstance(response, Result):
         return response
-    return DONE if response.deleted else MISSING
+    return OK_RESULT if response.deleted else NOT_FOUND_RESULT

@@ -12,7 +12,7 @@ import time
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.common.calls import READS, WRITES
-from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, in_parts
+from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, split_batch
 from ycsbpy.databases.etcd.members import Channel
 from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommit, unsupported_call_error
 from ycsbpy.drivers.buffered import BufferedTransaction, checked_keys, checked_pairs, write_conflict
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.calls import Calls
+    from ycsbpy.databases.common.calls import CallRunner
     from ycsbpy.databases.etcd.members import MemberConnections
     from ycsbpy.drivers.access import Pair, Transaction
 
@@ -42,8 +42,8 @@ __all__ = ["EtcdAccess"]
 _SHARED_LEASE_S = 1
 """Puts with the same TTL share a lease within this interval. The lease lasts for the TTL plus this interval."""
 _NO_LIMIT = 2**62
-_COMPACTED = "etcdserver: mvcc: required revision has been compacted"
-_ADVICE = {
+_COMPACTED_ERROR = "etcdserver: mvcc: required revision has been compacted"
+_ADVICE_BY_ERROR = {
     "etcdserver: too many operations in txn request": "write or lock fewer keys at once, or raise etcd's --max-txn-ops",
     "etcdserver: request is too large": "write less at once, or raise etcd's --max-request-bytes",
 }
@@ -65,10 +65,10 @@ class _ReadResponse(NamedTuple):
         return {key: pair.value for key, pair in self.stored.items()}
 
 
-class _Table:
+class _TableClient:
     """Builds and sends the etcd requests for one table. Revision 0 means the latest revision."""
 
-    def __init__(self, calls: Calls, members: MemberConnections, name: str) -> None:
+    def __init__(self, calls: CallRunner, members: MemberConnections, name: str) -> None:
         self._calls, self._members = calls, members
         self.prefix, self._end = table_range(name, b"")
 
@@ -77,9 +77,9 @@ class _Table:
         response = await self._calls.run(self._members, if_lost, Channel.call, request)
         if not isinstance(response, Result):
             return response
-        if response.detail == _COMPACTED:  # another attempt gets a new snapshot
+        if response.detail == _COMPACTED_ERROR:  # another attempt gets a new snapshot
             raise AccessError(Outcome.FAILED, WRITE_CONFLICT, response.detail)
-        advice = _ADVICE.get(response.detail)
+        advice = _ADVICE_BY_ERROR.get(response.detail)
         raise AccessError(
             response.outcome, response.error, f"{response.detail}; {advice}" if advice else response.detail
         )
@@ -115,13 +115,13 @@ class _Table:
         response = await self.call(READS, request)
         return _ReadResponse(request.revision or response.header.revision, self._by_key(response.kvs))
 
-    def write(self, key: bytes, value: bytes | None, lease: int = 0) -> RequestOp:
+    def write_request(self, key: bytes, value: bytes | None, lease: int = 0) -> RequestOp:
         """Build a put request, or a delete request if ``value`` is ``None``."""
         if value is None:
             return RequestOp(delete_range=DeleteRangeRequest(key=self.prefix + key))
         return RequestOp(put=PutRequest(key=self.prefix + key, value=value, lease=lease))
 
-    def unchanged(self, key: bytes, revision: int) -> Compare:
+    def compare_revision(self, key: bytes, revision: int) -> Compare:
         """Build the condition that ``key`` was last written at ``revision``. With revision 0, the key must be
         absent."""
         return Compare(key=self.prefix + key, target=Compare.MOD, mod_revision=revision)
@@ -133,11 +133,13 @@ class _Table:
 class EtcdAccess(AutoCommit):
     """A scenario's key-value access to one etcd table. Supports both transactions and raw calls."""
 
-    def __init__(self, calls: Calls, members: MemberConnections, config: Config, table: str, *, atomic: bool) -> None:
+    def __init__(
+        self, calls: CallRunner, members: MemberConnections, config: Config, table: str, *, atomic: bool
+    ) -> None:
         super().__init__(calls.seconds)
         self.call_seconds = calls.seconds
         """The timeout for all attempts of a transaction, used instead of ``tikv.timeout``."""
-        self._table = _Table(calls, members, table)
+        self._table = _TableClient(calls, members, table)
         self._atomic = atomic
         self._is_raw = config.text("tikv.type") == "raw"
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")
@@ -168,10 +170,10 @@ class EtcdAccess(AutoCommit):
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         values = checked_pairs(pairs)
         lease = await self._lease(ttl)
-        await self._write([self._table.write(key, value, lease) for key, value in values.items()])
+        await self._write([self._table.write_request(key, value, lease) for key, value in values.items()])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        await self._write([self._table.write(key, None) for key in checked_keys(keys)])
+        await self._write([self._table.write_request(key, None) for key in checked_keys(keys)])
 
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
@@ -180,10 +182,10 @@ class EtcdAccess(AutoCommit):
             raise unsupported_call_error("atomic")
         table = self._table
         checked_pairs({key: value})
-        condition = table.unchanged(key, 0)
+        condition = table.compare_revision(key, 0)
         if expected is not None:
             condition = Compare(key=table.prefix + key, target=Compare.VALUE, value=expected)
-        write = table.write(key, value, await self._lease(ttl))
+        write = table.write_request(key, value, await self._lease(ttl))
         read = RequestOp(range=RangeRequest(key=table.prefix + key))
         response = await table.call(WRITES, TxnRequest(compare=[condition], success=[write], failure=[read]))
         if response.succeeded:
@@ -192,7 +194,7 @@ class EtcdAccess(AutoCommit):
 
     async def _write(self, writes: Sequence[RequestOp]) -> None:
         """Send writes in one transaction. In raw mode, a large batch may be split into several transactions."""
-        parts = in_parts(writes) if self._is_raw or not writes else [writes]
+        parts = split_batch(writes) if self._is_raw or not writes else [writes]
         for number, part in enumerate(parts):
             try:
                 await self._table.call(WRITES, TxnRequest(success=part))
@@ -216,35 +218,35 @@ class EtcdAccess(AutoCommit):
 
 
 class _Transaction(BufferedTransaction):
-    def __init__(self, table: _Table, *, pessimistic: bool) -> None:
+    def __init__(self, table: _TableClient, *, pessimistic: bool) -> None:
         super().__init__(pessimistic=pessimistic)
         self._table = table
         self._revision = 0
-        self._first_read = asyncio.Lock()
-        self._written_at: dict[bytes, int] = {}
+        self._first_read_lock = asyncio.Lock()
+        self._mod_revisions: dict[bytes, int] = {}
         """The revision of each key that was read; 0 for an absent one."""
 
-    async def _in_snapshot(self, read: Callable[[int], Awaitable[_ReadResponse]]) -> dict[bytes, bytes]:
+    async def _read_at_snapshot(self, read: Callable[[int], Awaitable[_ReadResponse]]) -> dict[bytes, bytes]:
         """Call ``read`` with the snapshot's revision. The first read determines the revision, so other reads wait."""
         found = None
-        async with self._first_read:
+        async with self._first_read_lock:
             if not self._revision:
                 found = await read(0)
                 self._revision = found.revision
         found = found or await read(self._revision)
-        self._written_at |= {key: pair.mod_revision for key, pair in found.stored.items()}
+        self._mod_revisions |= {key: pair.mod_revision for key, pair in found.stored.items()}
         return found.values
 
     async def _read(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:
-        values = await self._in_snapshot(lambda revision: self._table.read(keys, revision))
-        self._written_at |= {key: 0 for key in keys if key not in values}
+        values = await self._read_at_snapshot(lambda revision: self._table.read(keys, revision))
+        self._mod_revisions |= {key: 0 for key in keys if key not in values}
         return values
 
     async def _scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
         def scan(revision: int) -> Awaitable[_ReadResponse]:
             return self._table.scan(start, end, count, reverse=reverse, keys_only=keys_only, revision=revision)
 
-        return list((await self._in_snapshot(scan)).items())
+        return list((await self._read_at_snapshot(scan)).items())
 
     async def _commit(self) -> None:
         """Apply the buffered writes, or raise a write conflict if a compared key has changed.
@@ -254,10 +256,10 @@ class _Transaction(BufferedTransaction):
         compared = sorted(self._locked if self._pessimistic or not self._revision else self._writes)
         if not compared and not self._writes:
             return
-        await self._read([key for key in compared if key not in self._written_at])
+        await self._read([key for key in compared if key not in self._mod_revisions])
         request = TxnRequest(
-            compare=[self._table.unchanged(key, self._written_at[key]) for key in compared],
-            success=[self._table.write(key, value) for key, value in self._writes.items()],
+            compare=[self._table.compare_revision(key, self._mod_revisions[key]) for key in compared],
+            success=[self._table.write_request(key, value) for key, value in self._writes.items()],
         )
         if not (await self._table.call(WRITES if self._writes else READS, request)).succeeded:
             raise write_conflict()

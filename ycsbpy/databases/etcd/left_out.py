@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.watcher import ServerWatcher
-from ycsbpy.databases.etcd.counters import read_etcd
+from ycsbpy.databases.etcd.counters import read_etcd_stats
 from ycsbpy.measure.problems import Kind, make_problem, worst_first
 from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
 
@@ -23,17 +23,17 @@ class MemberWatcher(ServerWatcher):
     """Reads etcd's counters during a phase, and warns about unreachable members, whose load went to the others."""
 
     def __init__(self, members: MemberConnections, send: Callable[[object], Awaitable[object]]) -> None:
-        super().__init__(lambda: read_etcd(members.connectors, send), lambda: send(MemberListRequest()))
+        super().__init__(lambda: read_etcd_stats(members.connectors, send), lambda: send(MemberListRequest()))
         self._members = members
 
     async def begin(self, *, reads: bool) -> None:
-        for member in self._members.reached():
-            member.problem = ""
+        for member in self._members.connected_members():
+            member.connect_error = ""
         await super().begin(reads=reads)
 
     async def end(self, summary: Summary) -> Summary:
         members = self._members.connectors
-        reasons = [member.problem for member in members if member.problem]
+        reasons = [member.connect_error for member in members if member.connect_error]
         summary = await super().end(summary)
         if not reasons or len(members) == 1:
             return summary

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from ycsbpy.config.tls import explain_connection_error
-from ycsbpy.databases.common.connections import Connections, Connector, SharedConnection, one_line
-from ycsbpy.databases.common.renewals import Renewals
-from ycsbpy.databases.common.settings import address_text, go_seconds
+from ycsbpy.databases.common.connections import ConnectionSource, Connector, SharedConnection, one_line_message
+from ycsbpy.databases.common.renewals import ReconnectTracker
+from ycsbpy.databases.common.settings import format_address, read_go_duration_s
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.proto import etcdpb_pb2 as etcdpb
@@ -25,15 +25,15 @@ if TYPE_CHECKING:
 
 __all__ = [
     "NO_SUCH_KEY",
-    "OLD_TOKEN",
+    "STALE_TOKEN_ERRORS",
     "Channel",
     "EtcdConnector",
     "MemberConnections",
     "classify_error",
-    "status_result",
+    "classify_status",
 ]
 
-_OPTIONS = (
+_CHANNEL_OPTIONS = (
     ("grpc.max_receive_message_length", -1),
     ("grpc.use_local_subchannel_pool", 1),  # a new channel must not inherit the connection of a failed one
     ("grpc.enable_http_proxy", 0),
@@ -51,21 +51,21 @@ _METHODS: dict[Any, tuple[str, Any]] = {
     etcdpb.StatusRequest: ("Maintenance/Status", etcdpb.StatusResponse),
 }
 _RECONNECT_PAUSE_S = 0.5
-_NOT_DONE = {
+_NOT_APPLIED_CODES = {
     grpc.StatusCode.INVALID_ARGUMENT,
     grpc.StatusCode.PERMISSION_DENIED,
     grpc.StatusCode.UNAUTHENTICATED,
     grpc.StatusCode.UNIMPLEMENTED,
 }
-_CANNOT_SERVE = ("etcdserver: no leader", "etcdserver: rpc not supported for learner")
-_WRONG_SERVER = (*_CANNOT_SERVE, "etcdserver: request timed out")
+_UNAVAILABLE_ERRORS = ("etcdserver: no leader", "etcdserver: rpc not supported for learner")
+_RECONNECT_ERRORS = (*_UNAVAILABLE_ERRORS, "etcdserver: request timed out")
 """Errors that call for reconnecting. A member that is cut off from its peers fails most calls with the timeout."""
-_ALSO_NOT_DONE = (*_CANNOT_SERVE, "etcdserver: too many requests", "grpc: received message larger than max")
+_NOT_APPLIED_ERRORS = (*_UNAVAILABLE_ERRORS, "etcdserver: too many requests", "grpc: received message larger than max")
 """Error messages which prove that a write was not applied.
 
 "database space exceeded" is not among them: the write that crosses the quota gets that error, but is applied.
 """
-OLD_TOKEN = (
+STALE_TOKEN_ERRORS = (
     "etcdserver: invalid auth token",
     "etcdserver: revision of auth store is old",
     "auth: revision in header is old",
@@ -76,19 +76,19 @@ OLD_TOKEN = (
 Either the token has expired, or the users, roles or authentication mode have changed since the login.
 """
 NO_SUCH_KEY = "etcdserver: key not found"
-_NO_USERS = "etcdserver: authentication is not enabled"
+_AUTH_DISABLED_ERROR = "etcdserver: authentication is not enabled"
 
 
 def classify_error(error: Exception) -> Result | None:
     """Convert an error response from etcd to a write's ``Result``. Return ``None`` if etcd did not respond."""
     if not isinstance(error, grpc.aio.AioRpcError):
         return None
-    return status_result(error.code(), error.details() or "")
+    return classify_status(error.code(), error.details() or "")
 
 
-def status_result(code: grpc.StatusCode, message: str) -> Result | None:
-    text = one_line(Exception(message or code.name))
-    if code in _NOT_DONE or text.startswith(_ALSO_NOT_DONE + OLD_TOKEN):
+def classify_status(code: grpc.StatusCode, message: str) -> Result | None:
+    text = one_line_message(Exception(message or code.name))
+    if code in _NOT_APPLIED_CODES or text.startswith(_NOT_APPLIED_ERRORS + STALE_TOKEN_ERRORS):
         return Result(Outcome.FAILED, error=code.name.lower(), detail=text)
     if text.startswith("etcdserver:"):
         return Result(Outcome.UNKNOWN, error=code.name.lower(), detail=text)
@@ -106,7 +106,7 @@ class Channel:
             for request, (path, response) in _METHODS.items()
         }
         self._token: tuple[tuple[str, str], ...] | None = None
-        self._logging_in = asyncio.Lock()
+        self._login_lock = asyncio.Lock()
 
     @property
     def token(self) -> str:
@@ -120,9 +120,9 @@ class Channel:
         except grpc.aio.AioRpcError as error:
             if classify_error(error) is None:
                 raise ConnectionError(error.details()) from None
-            if not (may_log_in and self.member.login.name and error.details() in OLD_TOKEN):
+            if not (may_log_in and self.member.login.name and error.details() in STALE_TOKEN_ERRORS):
                 raise
-        async with self._logging_in:
+        async with self._login_lock:
             if self._token is token:
                 await self.log_in()
         return await self.call(request, may_log_in=False)
@@ -132,7 +132,7 @@ class Channel:
         try:
             response = await self._methods[etcdpb.AuthenticateRequest](self.member.login)
         except grpc.aio.AioRpcError as error:
-            if error.details() != _NO_USERS:
+            if error.details() != _AUTH_DISABLED_ERROR:
                 raise
             self._token = None
         else:
@@ -147,13 +147,13 @@ class EtcdConnector(Connector[Channel]):
     ) -> None:
         """``tls`` is for the native engine and ``credentials`` for grpcio. Both use the same certificate files."""
         self.host, self.port, self.tls = host, port, tls
-        self.address = address_text(host, port)
+        self.address = format_address(host, port)
         self.server_label = f"etcd at {self.address}"
-        self.seconds = go_seconds(config, "etcd.dial_timeout")
+        self.seconds = read_go_duration_s(config, "etcd.dial_timeout")
         self.version = "unknown"
-        self.problem = ""
+        self.connect_error = ""
         """The last connection error. Cleared when a phase begins while this member is connected."""
-        self.closing: set[asyncio.Task[None]] = set()
+        self.close_tasks: set[asyncio.Task[None]] = set()
         self.login = etcdpb.AuthenticateRequest(
             name=config.text("etcd.username"), password=config.text("etcd.password")
         )
@@ -164,9 +164,9 @@ class EtcdConnector(Connector[Channel]):
     async def connect(self) -> Channel:
         target = f"dns:///{self.address}"
         if self._credentials is None:
-            channel = Channel(self, grpc.aio.insecure_channel(target, _OPTIONS))
+            channel = Channel(self, grpc.aio.insecure_channel(target, _CHANNEL_OPTIONS))
         else:
-            channel = Channel(self, grpc.aio.secure_channel(target, self._credentials, _OPTIONS))
+            channel = Channel(self, grpc.aio.secure_channel(target, self._credentials, _CHANNEL_OPTIONS))
         try:
             if self.login.name:
                 await channel.log_in()
@@ -178,11 +178,11 @@ class EtcdConnector(Connector[Channel]):
             raise
         return channel
 
-    async def connected(self) -> Channel:
+    async def connect_with_timeout(self) -> Channel:
         try:
-            return await super().connected()
+            return await super().connect_with_timeout()
         except ClusterError as error:
-            self.problem = str(error)
+            self.connect_error = str(error)
             raise
 
     async def check_reads(self, channel: Channel) -> None:
@@ -199,8 +199,8 @@ class EtcdConnector(Connector[Channel]):
     def abort(self, connection: Channel) -> None:
         """Close a channel in the background, after its pending calls have completed or timed out."""
         task = asyncio.create_task(connection.channel.close(self._grace_s))
-        self.closing.add(task)
-        task.add_done_callback(self.closing.discard)
+        self.close_tasks.add(task)
+        task.add_done_callback(self.close_tasks.discard)
 
     def server_label_of(self, connection: Channel) -> str:
         return connection.member.server_label
@@ -208,19 +208,19 @@ class EtcdConnector(Connector[Channel]):
     def is_open(self, connection: Channel) -> bool:
         return connection.channel.get_state() is grpc.ChannelConnectivity.READY
 
-    def why_not(self, error: Exception) -> str:
+    def explain_connect_error(self, error: Exception) -> str:
         if isinstance(error, grpc.aio.AioRpcError):
             error = Exception(error.details())
         has_tls = self._credentials is not None
         _, reason = explain_connection_error(
-            one_line(error), tls=has_tls, tls_settings_hint="https:// in etcd.endpoints"
+            one_line_message(error), tls=has_tls, tls_settings_hint="https:// in etcd.endpoints"
         )
         if "user name is empty" in reason:
             return "it needs a user; set etcd.username and etcd.password, or etcd.cert_file"
         return reason
 
 
-class MemberConnections(Connections[Channel]):
+class MemberConnections(ConnectionSource[Channel]):
     """Distributes calls round-robin over the connections to all etcd members.
 
     A disconnected member is reconnected in the background, so no call waits while another member is available.
@@ -229,14 +229,14 @@ class MemberConnections(Connections[Channel]):
     def __init__(self, connectors: Sequence[EtcdConnector]) -> None:
         super().__init__(connectors[0])
         self.connectors = connectors
-        self.renewals = Renewals(_WRONG_SERVER)
+        self.renewals = ReconnectTracker(_RECONNECT_ERRORS)
         for connector in connectors:
-            connector.renewals = self.renewals
+            connector.reconnects = self.renewals
         self._members = {connector: SharedConnection(connector) for connector in connectors}
-        self._turns = cycle(self._members.values())
-        self._attempts: dict[SharedConnection[Channel], asyncio.Task[None]] = {}
+        self._round_robin = cycle(self._members.values())
+        self._reconnect_tasks: dict[SharedConnection[Channel], asyncio.Task[None]] = {}
 
-    def reached(self) -> list[EtcdConnector]:
+    def connected_members(self) -> list[EtcdConnector]:
         return [connector for connector, member in self._members.items() if member.take_idle()]
 
     async def open(self) -> None:
@@ -248,15 +248,15 @@ class MemberConnections(Connections[Channel]):
 
     def take_idle(self) -> Channel | None:
         for _ in self._members:
-            member = next(self._turns)
+            member = next(self._round_robin)
             if (channel := member.take_idle()) is not None:
                 return channel
-            if member not in self._attempts and len(self._members) > 1:
-                self._attempts[member] = asyncio.create_task(self._reconnect(member))
+            if member not in self._reconnect_tasks and len(self._members) > 1:
+                self._reconnect_tasks[member] = asyncio.create_task(self._reconnect(member))
         return None
 
     async def take(self) -> Channel:
-        return self.take_idle() or await next(self._turns).take()
+        return self.take_idle() or await next(self._round_robin).take()
 
     async def valid_token(self, connector: EtcdConnector) -> str:
         """Return an authentication token that the member currently accepts for reads.
@@ -278,7 +278,7 @@ class MemberConnections(Connections[Channel]):
         except ClusterError:
             await asyncio.sleep(_RECONNECT_PAUSE_S)
         finally:
-            del self._attempts[member]
+            del self._reconnect_tasks[member]
 
     def give_back(self, connection: Channel) -> None:
         pass
@@ -287,11 +287,11 @@ class MemberConnections(Connections[Channel]):
         self._members[connection.member].discard(connection, is_lost=is_lost)
 
     def close(self) -> None:
-        for attempt in self._attempts.values():
+        for attempt in self._reconnect_tasks.values():
             attempt.cancel()
         for member in self._members.values():
             member.close()
 
     async def wait_closed(self) -> None:
-        await asyncio.gather(*self._attempts.values(), return_exceptions=True)
-        await asyncio.gather(*(task for connector in self._members for task in connector.closing))
+        await asyncio.gather(*self._reconnect_tasks.values(), return_exceptions=True)
+        await asyncio.gather(*(task for connector in self._members for task in connector.close_tasks))

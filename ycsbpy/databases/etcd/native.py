@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 
 import grpc
 
-from ycsbpy.databases.common.connections import one_line
+from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_escapes
 from ycsbpy.databases.etcd.catalog import MAX_TXN_BYTES, MAX_TXN_REQUESTS
-from ycsbpy.databases.etcd.members import NO_SUCH_KEY, OLD_TOKEN, status_result
+from ycsbpy.databases.etcd.members import NO_SUCH_KEY, STALE_TOKEN_ERRORS, classify_status
 from ycsbpy.drivers.native_path import RecordForm
 from ycsbpy.drivers.own_reads import reads_the_leader
 from ycsbpy.drivers.rowcodec import field_names, table_range
@@ -31,21 +31,21 @@ if TYPE_CHECKING:
 
 __all__ = ["EtcdAdapter"]
 
-_CLIENTS_PER_THREAD = 256
+_MIN_CLIENTS_PER_THREAD = 256
 """The minimum number of clients per thread. Their calls share system calls, so fewer need more CPU per operation."""
 
 
 class EtcdAdapter(ServerAdapter):
     codec = "etcd"
-    needs_all = False
+    needs_all_connections = False
 
     def __init__(self, members: MemberConnections, config: Config) -> None:
         self._members = members
         self._config = config
         self._serializable = config.boolean("etcd.serializable_reads") and not reads_the_leader()
         self.server_label = "etcd at " + ",".join(member.address for member in members.connectors)
-        self.seconds = config.number("etcd.timeout")
-        self.connect_seconds = 3 * members.connector.seconds  # health check, new channel, and engine connection
+        self.call_timeout_s = config.number("etcd.timeout")
+        self.connect_timeout_s = 3 * members.connector.seconds  # health check, new channel, and engine connection
 
     def unsupported_reason(self, work: NativeWork) -> str:
         return super().unsupported_reason(work) or json_unsupported_reason(self._config)
@@ -53,8 +53,8 @@ class EtcdAdapter(ServerAdapter):
     def record_form(self) -> RecordForm:
         return RecordForm(fields=field_names(self._config), is_plain_name=needs_no_escapes)
 
-    def threads(self, clients: int) -> int:
-        return max(1, min(super().threads(clients), clients // _CLIENTS_PER_THREAD))
+    def shared_thread_count(self, clients: int) -> int:
+        return max(1, min(super().shared_thread_count(clients), clients // _MIN_CLIENTS_PER_THREAD))
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return {0: threads * len(self._members.connectors)}
@@ -67,14 +67,14 @@ class EtcdAdapter(ServerAdapter):
             if member.tls is not None:
                 await wire.start_tls(member.tls, member.host, http2=True)
         except OSError as error:
-            member.problem = f"cannot connect to {member.server_label}: {one_line(error)}"
-            raise ClusterError(member.problem) from None
-        needs_login = OLD_TOKEN if member.login.name else ()
+            member.connect_error = f"cannot connect to {member.server_label}: {one_line_message(error)}"
+            raise ClusterError(member.connect_error) from None
+        needs_login = STALE_TOKEN_ERRORS if member.login.name else ()
         return member.address, member.tls is not None, token, round(member.seconds * 1000), *needs_login
 
-    def meaning(self, code: str, message: str) -> Result | None:
+    def classify_error(self, code: str, message: str) -> Result | None:
         """Convert a gRPC error to a result. ``code`` holds the status name and the message, because both matter."""
-        return status_result(grpc.StatusCode[code.partition(" ")[0]], message)
+        return classify_status(grpc.StatusCode[code.partition(" ")[0]], message)
 
     def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         prefix, end = table_range(self.table, b"")

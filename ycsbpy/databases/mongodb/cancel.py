@@ -12,24 +12,24 @@ from typing import TYPE_CHECKING, Any
 
 from pymongo.errors import ConnectionFailure, OperationFailure
 
-from ycsbpy.databases.common.cancellations import CannotCancelError, Leftover
+from ycsbpy.databases.common.cancellations import AbandonedCall, CannotCancelError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from pymongo import AsyncMongoClient
 
-__all__ = ["MongoLeftover"]
+__all__ = ["MongoAbandonedCall"]
 
-_PASSING = (6, 7, 50, 89, 133, 202, 262, 9001, 11601)
+_TRANSIENT_CODES = (6, 7, 50, 89, 133, 202, 262, 9001, 11601)
 """The codes of transient errors: timeouts, interruptions, and servers that a router cannot reach. Any other code counts
 as a rejection, because hosted services have their own codes."""
-_SEARCH_S = 1.0
-_LATE_S = 0.05
+_PING_TIMEOUT_S = 1.0
+_VERIFY_DELAY_S = 0.05
 """The delay before verifying a kill. A server that was frozen may start the command only after the kill."""
 
 
-class MongoLeftover(Leftover):
+class MongoAbandonedCall(AbandonedCall):
     """An abandoned command or transaction that may still be running in MongoDB.
 
     ``session`` is its ``lsid``, or ``None`` if the server does not support sessions.
@@ -42,7 +42,7 @@ class MongoLeftover(Leftover):
 
     def __eq__(self, other: object) -> bool:
         """Compare by session, because a transaction can be abandoned twice: with its command, and when it ends."""
-        return isinstance(other, MongoLeftover) and self._session == other._session
+        return isinstance(other, MongoAbandonedCall) and self._session == other._session
 
     def __hash__(self) -> int:
         return hash(self._session and self._session["id"])
@@ -50,17 +50,17 @@ class MongoLeftover(Leftover):
     async def cancel(self) -> bool:
         if self._session is None:
             raise CannotCancelError("it has no sessions")
-        await self._find_server()
+        await self._check_reachable()
         try:
             await self._client.admin.command({"killSessions": [self._session]})
         except OperationFailure as error:
-            if error.code not in _PASSING:
+            if error.code not in _TRANSIENT_CODES:
                 raise CannotCancelError("it rejects killSessions") from error
             raise
-        await asyncio.sleep(_LATE_S)
-        return await self._is_gone(self._session)
+        await asyncio.sleep(_VERIFY_DELAY_S)
+        return await self._has_session_ended(self._session)
 
-    async def _is_gone(self, session: Mapping[str, Any]) -> bool:
+    async def _has_session_ended(self, session: Mapping[str, Any]) -> bool:
         pipeline = [{"$currentOp": {"allUsers": False}}, {"$match": {"lsid.id": session["id"]}}, {"$limit": 1}]
         try:
             response = await self._client.admin.command({"aggregate": 1, "pipeline": pipeline, "cursor": {}})
@@ -68,10 +68,10 @@ class MongoLeftover(Leftover):
             return True
         return not response["cursor"]["firstBatch"]
 
-    async def _find_server(self) -> None:
+    async def _check_reachable(self) -> None:
         """Raise ``ConnectionRefusedError`` if all servers are gone. PyMongo would wait for one."""
         with suppress(TimeoutError, ConnectionFailure):
-            async with asyncio.timeout(_SEARCH_S):
+            async with asyncio.timeout(_PING_TIMEOUT_S):
                 await self._client.admin.command("ping")
             return
         errors = [str(server.error) for server in self._client.topology_description.server_descriptions().values()]

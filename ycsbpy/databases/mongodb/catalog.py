@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, TypeVar
 
 from pymongo.errors import OperationFailure
 
-from ycsbpy.databases.mongodb.databases import ADMIN, METADATA_COLLECTION, documents_of
-from ycsbpy.databases.mongodb.layout import Layout, read_layout
-from ycsbpy.databases.mongodb.sessions import UNAUTHORIZED, reason_of
+from ycsbpy.databases.mongodb.databases import ADMIN_DB, METADATA_COLLECTION, first_batch
+from ycsbpy.databases.mongodb.layout import CollectionLayout, read_layout
+from ycsbpy.databases.mongodb.sessions import UNAUTHORIZED, short_error_message
 from ycsbpy.databases.mongodb.write_concern import is_router
 from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
 from ycsbpy.errors import UsageError
@@ -21,19 +21,19 @@ if TYPE_CHECKING:
     from pymongo.asynchronous.client_session import AsyncClientSession
     from pymongo.asynchronous.collection import AsyncCollection
 
-    from ycsbpy.databases.common.calls import Calls
+    from ycsbpy.databases.common.calls import CallRunner
     from ycsbpy.databases.common.connections import Pool
-    from ycsbpy.databases.mongodb.databases import Databases
+    from ycsbpy.databases.mongodb.databases import DatabaseLocator
     from ycsbpy.databases.mongodb.sessions import Document
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 
-__all__ = ["MongoCatalog", "fields_of"]
+__all__ = ["MongoCatalog", "binary_fields"]
 
 T = TypeVar("T")
 
-_PAGE = 10_000
-_OF_APPLICATIONS = ("validator", "viewOn", "timeseries", "encryptedFields")
+_PAGE_KEYS = 10_000
+_APPLICATION_OPTIONS = ("validator", "viewOn", "timeseries", "encryptedFields")
 _ILLEGAL_OPERATION = 20
 
 
@@ -44,16 +44,16 @@ class _NotAllowedError(UsageError):
 class MongoCatalog(Catalog):
     _ycsbpy_drops_whole = True
 
-    def __init__(self, databases: Databases, calls: Calls, sessions: Pool[AsyncClientSession]) -> None:
+    def __init__(self, databases: DatabaseLocator, calls: CallRunner, sessions: Pool[AsyncClientSession]) -> None:
         self._databases = databases
         self._calls, self._sessions = calls, sessions
-        self._reloaded: set[str] = set()
+        self._tables_to_reload: set[str] = set()
 
     def _collection(self, table: str) -> AsyncCollection[Document]:
-        return self._databases.home_of(table).on_primary[table]
+        return self._databases.database_of(table).on_primary[table]
 
     def _metadata_collection(self, table: str) -> AsyncCollection[Document]:
-        return self._databases.home_of(table).on_primary[METADATA_COLLECTION]
+        return self._databases.database_of(table).on_primary[METADATA_COLLECTION]
 
     async def notes(self, table: str) -> dict[str, str]:
         try:
@@ -83,47 +83,53 @@ class MongoCatalog(Catalog):
     async def check_access(self, table: str) -> None:
         """Raise ``UsageError`` unless the workload can read the table with its own read preference."""
         try:
-            await self.run_in_session(partial(self._databases.home_of(table).as_workload[table].find_one, {}, ["_id"]))
+            await self.run_in_session(
+                partial(self._databases.database_of(table).for_workload[table].find_one, {}, ["_id"])
+            )
         except _NotAllowedError as error:
             raise UsageError(f"{error}; name a user with a role in mongodb.username and mongodb.password") from None
 
-    async def layout(self, table: str) -> Layout:
-        return await read_layout(self.command_if_allowed, self._databases.home_of(table).name, table)
+    async def layout(self, table: str) -> CollectionLayout:
+        return await read_layout(self.command_if_allowed, self._databases.database_of(table).name, table)
 
-    async def listed(self, table: str) -> list[Document]:
+    async def list_collection(self, table: str) -> list[Document]:
         """Return the table's ``listCollections`` entry (name and type), or an empty list if it is missing or hidden."""
-        return documents_of(await self.command_if_allowed(self._databases.home_of(table).name, _names_only(table)))
+        return first_batch(
+            await self.command_if_allowed(self._databases.database_of(table).name, _list_name_command(table))
+        )
 
     def plan_reload(self, table: str) -> None:
         """Make ``drop`` preserve the table's shards, indexes and options, because a load follows (``dropdata``)."""
-        self._reloaded.add(table)
+        self._tables_to_reload.add(table)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        home = self._databases.home_of(table)
-        listing = _names_only(table) if selection.all_keys else {"listCollections": 1, "filter": {"name": table}}
-        found = documents_of(await self.run_in_session(lambda: home.on_primary.command(listing)))
+        home = self._databases.database_of(table)
+        listing = _list_name_command(table) if selection.all_keys else {"listCollections": 1, "filter": {"name": table}}
+        found = first_batch(await self.run_in_session(lambda: home.on_primary.command(listing)))
         if not found:
             return ()
         if not selection.all_keys:
-            await self._check_rules(table, found[0], selection)
+            await self._check_options_and_indexes(table, found[0], selection)
             await self._check_records(table, selection)
-        remarks = []
-        if table in self._reloaded:
+        notices = []
+        if table in self._tables_to_reload:
             layout = await self.layout(table)
-            if not layout.is_plain or home.name == ADMIN:  # workers look for the table in admin only while it exists
+            if (
+                not layout.is_default or home.name == ADMIN_DB
+            ):  # workers look for the table in admin only while it exists
                 reason = await self._probe_delete_error(table)
                 if not reason:
-                    await self._empty(table, selection)
-                    return [] if layout.is_plain else [f"it keeps its layout: {layout}"]
-                if not layout.is_plain:
-                    remarks = [f"warning: lost with the table: {layout}", f"it could not stay, because {reason}"]
-        if home.name == ADMIN and is_router(await self.command_if_allowed(ADMIN, {"isMaster": 1})):
+                    await self._delete_records(table, selection)
+                    return [] if layout.is_default else [f"it keeps its layout: {layout}"]
+                if not layout.is_default:
+                    notices = [f"warning: lost with the table: {layout}", f"it could not stay, because {reason}"]
+        if home.name == ADMIN_DB and is_router(await self.command_if_allowed(ADMIN_DB, {"isMaster": 1})):
             await self.run_in_session(partial(self._collection(table).delete_many, {}), UNMEASURED_S)
             selection.emptied_whole()
             return ["a sharded cluster cannot drop a collection in admin"]
         await self.run_in_session(lambda: home.on_primary.drop_collection(table), UNMEASURED_S)
         selection.dropped_whole()
-        return remarks
+        return notices
 
     async def _probe_delete_error(self, table: str) -> str:
         """Return the reason why the server rejects deleting single records, or an empty string if it allows that."""
@@ -136,25 +142,25 @@ class MongoCatalog(Catalog):
                     return "the user lacks the privilege to remove"
                 if error.code != _ILLEGAL_OPERATION:  # before MongoDB 5.0, for a capped collection
                     raise
-                return reason_of(error)
+                return short_error_message(error)
             return ""
 
         return await self.run_in_session(delete_nothing)
 
-    async def _empty(self, table: str, selection: Selection) -> None:
+    async def _delete_records(self, table: str, selection: Selection) -> None:
         """Delete the records page by page. MongoDB cannot truncate, and a recreated collection would lack its chunks
         and zones."""
-        async for page in self._pages(table):
-            chosen = [key.decode() for key in await selection.choose(page, partial(self._rows, table))]
+        async for page in self._key_pages(table):
+            chosen = [key.decode() for key in await selection.choose(page, partial(self._read_rows, table))]
             await self.run_in_session(
                 partial(self._collection(table).delete_many, {"_id": {"$in": chosen}}), UNMEASURED_S
             )
         selection.emptied_whole()
 
-    async def _check_rules(self, table: str, description: Document, selection: Selection) -> None:
+    async def _check_options_and_indexes(self, table: str, description: Document, selection: Selection) -> None:
         """Refuse to drop a collection whose options or indexes show that an application owns it, even if it is
         empty."""
-        for option in _OF_APPLICATIONS:
+        for option in _APPLICATION_OPTIONS:
             if description.get("options", {}).get(option):
                 selection.refuse(f"it has the option {option}")
         indexes = await self.run_in_session(self._collection(table).index_information)
@@ -167,24 +173,24 @@ class MongoCatalog(Catalog):
             )
             if end is not None and type(end["_id"]) is not str:
                 selection.refuse("it has an _id that is not a string")
-        async for page in self._pages(table):
-            await selection.check_records(page, partial(self._rows, table))
+        async for page in self._key_pages(table):
+            await selection.check_records(page, partial(self._read_rows, table))
 
-    async def _pages(self, table: str) -> AsyncIterator[list[bytes]]:
+    async def _key_pages(self, table: str) -> AsyncIterator[list[bytes]]:
         """Yield all string keys in sorted order, one page at a time."""
         collection = self._collection(table)
         after: Document = {"$gte": ""}
         while page := await self.run_in_session(
-            collection.find({"_id": after}, ["_id"], sort=["_id"], limit=_PAGE).to_list
+            collection.find({"_id": after}, ["_id"], sort=["_id"], limit=_PAGE_KEYS).to_list
         ):
             yield [document["_id"].encode() for document in page]
             after = {"$gt": page[-1]["_id"]}
 
-    async def _rows(self, table: str, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
+    async def _read_rows(self, table: str, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
         documents = await self.run_in_session(
             self._collection(table).find({"_id": {"$in": [key.decode() for key in keys]}}).to_list
         )
-        return {document["_id"].encode(): fields_of(document) for document in documents}
+        return {document["_id"].encode(): binary_fields(document) for document in documents}
 
     async def command_if_allowed(self, database: str, command: Document) -> Document:
         """Run a command on the primary. Return an empty response if the command is forbidden or unsupported."""
@@ -211,19 +217,19 @@ class MongoCatalog(Catalog):
             except OperationFailure as error:
                 if error.code != UNAUTHORIZED:
                     raise
-                raise _NotAllowedError(f"mongodb: {reason_of(error)}") from None
+                raise _NotAllowedError(f"mongodb: {short_error_message(error)}") from None
 
         return await self._calls.run_admin(self._sessions, attempt, seconds=seconds)
 
 
-def fields_of(document: Document) -> dict[str, bytes] | None:
+def binary_fields(document: Document) -> dict[str, bytes] | None:
     """Return a document's fields without ``_id``, or ``None`` if any value is not binary."""
     values = dict(document)
     del values["_id"]
     return values if set(map(type, values.values())) <= {bytes} else None
 
 
-def _names_only(table: str) -> Document:
+def _list_name_command(table: str) -> Document:
     """Build a ``listCollections`` command for only the table's name and type, which needs no privilege."""
     return {"listCollections": 1, "filter": {"name": table}, "nameOnly": True, "authorizedCollections": True}
 

@@ -14,36 +14,36 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
-    from ycsbpy.databases.mongodb.layout import Layout
+    from ycsbpy.databases.mongodb.layout import CollectionLayout
     from ycsbpy.databases.mongodb.sessions import Document
     from ycsbpy.drivers.capabilities import Intent
 
 __all__ = [
-    "COMMAND_BYTES",
+    "MAX_COMMAND_BYTES",
     "check_capped_size",
     "check_isolation",
     "check_privileges",
     "check_record_size",
     "check_writable",
     "check_write_concern",
-    "empty_write",
+    "noop_write_command",
+    "requires_secondaries",
     "statement_bytes",
-    "waits_for_others",
 ]
 
-COMMAND_BYTES = 16 * 2**20
+MAX_COMMAND_BYTES = 16 * 2**20
 """MongoDB's maximum document size, which also limits the total size of a command's statements."""
-_FIELD_BYTES = 7
+_FIELD_OVERHEAD_BYTES = 7
 """BSON's overhead for a binary field, in addition to the name and value."""
-_FRAME_BYTES = 64
+_STATEMENT_OVERHEAD_BYTES = 64
 """The maximum overhead of a write statement, in addition to the key and fields."""
 _MAX_KEY_DIGITS = 20
-_SNAPSHOT = "repeatable read"
-_IMPOSSIBLE_CONCERNS = {
+_SNAPSHOT_ISOLATION = "repeatable read"
+_UNSATISFIABLE_CONCERN_CODES = {
     79: "the replica set has no write concern of that name",
     100: "the replica set has fewer members with data",
 }
-_ACTIONS = {
+_PRIVILEGES_BY_OPERATION = {
     "READ": ("find",),
     "SCAN": ("find",),
     "INSERT": ("insert",),
@@ -55,7 +55,13 @@ _ACTIONS = {
 
 def statement_bytes(key_bytes: int, fields: Collection[str], value_bytes: int) -> int:
     """Return an upper bound for the size of the statement that writes one record."""
-    return _FRAME_BYTES + key_bytes + len("".join(fields).encode()) + _FIELD_BYTES * len(fields) + value_bytes
+    return (
+        _STATEMENT_OVERHEAD_BYTES
+        + key_bytes
+        + len("".join(fields).encode())
+        + _FIELD_OVERHEAD_BYTES * len(fields)
+        + value_bytes
+    )
 
 
 def check_record_size(intent: Intent) -> None:
@@ -64,29 +70,29 @@ def check_record_size(intent: Intent) -> None:
         config.integer("zeropadding"), _MAX_KEY_DIGITS
     )
     size = statement_bytes(max(numbered, config.integer("maxkeylength")), field_names(config), intent.max_record_bytes)
-    if intent.max_record_bytes and size > COMMAND_BYTES:
+    if intent.max_record_bytes and size > MAX_COMMAND_BYTES:
         raise NotSupportedError(
             f"with their keys and the names of their fields, records have up to {size:,} bytes, and mongodb holds "
-            f"{COMMAND_BYTES:,}; lower fieldcount or fieldlength"
+            f"{MAX_COMMAND_BYTES:,}; lower fieldcount or fieldlength"
         )
 
 
 def check_isolation(isolation: str) -> None:
     """Raise ``NotSupportedError`` if MongoDB lacks this isolation level. An empty string means the default level."""
-    if isolation not in ("", _SNAPSHOT):
+    if isolation not in ("", _SNAPSHOT_ISOLATION):
         raise NotSupportedError(
-            f'MongoDB has no transaction="{isolation}"; write True, or "{_SNAPSHOT}" for one snapshot of all shards'
+            f'MongoDB has no transaction="{isolation}"; write True, or "{_SNAPSHOT_ISOLATION}" for one snapshot of all shards'
         )
 
 
-def check_capped_size(intent: Intent, layout: Layout) -> None:
+def check_capped_size(intent: Intent, layout: CollectionLayout) -> None:
     """Raise ``UsageError`` if a capped collection is too small for the load.
 
     A full capped collection acknowledges each insert, and silently deletes its oldest records.
     """
-    if not layout.cap:
+    if not layout.cap_text:
         return
-    config, problem = intent.config, f"the table {printable(intent.table)} is {layout.cap}"
+    config, problem = intent.config, f"the table {printable(intent.table)} is {layout.cap_text}"
     records = config.integer("insertcount" if config.value("insertcount") else "recordcount")
     is_constant = config.text("fieldlengthdistribution") == "constant"
     has_too_many = 0 < layout.options.get("max", 0) < records
@@ -104,7 +110,7 @@ def check_writable(hello: Document, copies: object, collections: Iterable[Docume
     """
     if hello.get("ismaster") is False:
         raise UsageError("mongodb.url names a member that is not the primary; name its replicaSet, or the primary")
-    if waits_for_others(copies) and "setName" not in hello and not is_router(hello):
+    if requires_secondaries(copies) and "setName" not in hello and not is_router(hello):
         raise UsageError(
             f"mongodb.url has w={printable(str(copies))}, but the server is not in a replica set; write w=1"
         )
@@ -116,12 +122,12 @@ def check_writable(hello: Document, copies: object, collections: Iterable[Docume
             )
 
 
-def waits_for_others(copies: object) -> bool:
+def requires_secondaries(copies: object) -> bool:
     """Return whether a write concern's ``w`` requires replica set members that may not exist."""
     return copies not in (None, 1, "majority")
 
 
-def empty_write(table: str, copies: object) -> Document:
+def noop_write_command(table: str, copies: object) -> Document:
     """Build a no-op update that makes the server validate the write concern's ``w``.
 
     The client cannot validate ``w``, because it sees neither hidden members nor the members of shards.
@@ -131,29 +137,29 @@ def empty_write(table: str, copies: object) -> Document:
 
 
 def check_write_concern(copies: object, response: Document) -> None:
-    """Raise ``UsageError`` if the response to ``empty_write`` shows that the replica set can never satisfy ``w``."""
-    if reason := _IMPOSSIBLE_CONCERNS.get(response.get("writeConcernError", {}).get("code")):
+    """Raise ``UsageError`` if the response to ``noop_write_command`` shows that the replica set can never satisfy ``w``."""
+    if reason := _UNSATISFIABLE_CONCERN_CODES.get(response.get("writeConcernError", {}).get("code")):
         raise UsageError(f"mongodb.url has w={printable(str(copies))}, but {reason}; write w=majority")
 
 
-def check_privileges(intent: Intent, database: str, privileges: Iterable[Document], remark: str) -> None:
+def check_privileges(intent: Intent, database: str, privileges: Iterable[Document], hint: str) -> None:
     """Raise ``UsageError`` if the user lacks a privilege for the job. ``privileges`` come from ``connectionStatus``."""
     granted = granted_actions(privileges, database, intent.table)
-    needed = _actions(intent)
+    needed = _required_privileges(intent)
     if "anyAction" not in granted and (missing := sorted(needed - granted)):
         namespace = printable(f"{database}.{intent.table}")
-        advice = remark or "grant it, for example with the role readWrite, or choose another mongodb.db"
+        advice = hint or "grant it, for example with the role readWrite, or choose another mongodb.db"
         raise UsageError(f"the user lacks the privilege to {', '.join(missing)} in {namespace}; {advice}")
 
 
-def _actions(intent: Intent) -> set[str]:
+def _required_privileges(intent: Intent) -> set[str]:
     """Return the privilege actions that a job needs on its table.
 
     A workload that does not declare its operations may use only some, so no privileges are required for them.
     """
     actions = set()
-    if not intent.operations.issuperset(_ACTIONS):
-        actions = {action for name in intent.operations for action in _ACTIONS.get(name, ())}
+    if not intent.operations.issuperset(_PRIVILEGES_BY_OPERATION):
+        actions = {action for name in intent.operations for action in _PRIVILEGES_BY_OPERATION.get(name, ())}
     if intent.drops:
         actions |= {"find", "listIndexes", "dropCollection"}
     return actions

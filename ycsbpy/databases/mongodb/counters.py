@@ -6,17 +6,24 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.watcher import Reading, Sample, Table, chosen, size_text, translated
-from ycsbpy.databases.mongodb.write_concern import is_router, write_setup
+from ycsbpy.databases.common.watcher import (
+    CounterMapping,
+    CounterSample,
+    ServerReading,
+    format_byte_size,
+    select_settings,
+    translate_counters,
+)
+from ycsbpy.databases.mongodb.write_concern import detect_durability, is_router
 
 if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.sessions import Document
     from ycsbpy.databases.mongodb.write_concern import RunAdminCommand
 
-__all__ = ["read_mongodb"]
+__all__ = ["read_mongodb_stats"]
 
-_CACHE = "wiredTigerCacheSizeGB"
-_COUNTERS: Table = {
+_CACHE_SETTING = "wiredTigerCacheSizeGB"
+_COUNTERS: CounterMapping = {
     "uptimeMillis": ("uptime_s", 1e-3),
     **{f"opcounters.{name}": ("requests", 1) for name in ("query", "insert", "update", "delete")},
     "wiredTiger.log.log sync operations": ("syncs", 1),
@@ -37,17 +44,19 @@ _COUNTERS: Table = {
 }
 
 
-async def read_mongodb(
+async def read_mongodb_stats(
     run_command: RunAdminCommand, address: str, concern: Document, database: str, layout: str
-) -> Reading:
+) -> ServerReading:
     """Read the server's settings and counters.
 
     ``concern`` is the job's write concern. ``database`` and ``layout`` describe the job's table.
     """
-    hello, status = await run_command({"isMaster": 1}), _with_dotted_names(await run_command({"serverStatus": 1}))
-    cache = {"WiredTiger's cache": size_text(status.get("wiredTiger.cache.maximum bytes configured"))}
+    hello, status = await run_command({"isMaster": 1}), _flatten(await run_command({"serverStatus": 1}))
+    cache = {"WiredTiger's cache": format_byte_size(status.get("wiredTiger.cache.maximum bytes configured"))}
     setup = replace(
-        await write_setup(run_command, hello, concern, database), settings=chosen(cache, cache), layout=layout
+        await detect_durability(run_command, hello, concern, database),
+        settings=select_settings(cache, cache),
+        layout=layout,
     )
     if status.get("storageEngine.persistent") is False:
         setup = replace(setup, syncs=False)
@@ -55,22 +64,22 @@ async def read_mongodb(
         gap = "the server's counters (serverStatus needs the role clusterMonitor)"
         if "setName" in hello:
             gap = "the server's counters and the replica set's settings (they need the role clusterMonitor)"
-        return Reading(setup=setup, gap=gap)
-    counters = translated(_COUNTERS, status)
+        return ServerReading(setup=setup, missing_data_reason=gap)
+    counters = translate_counters(_COUNTERS, status)
     if "scanned_rows:" in counters:  # it includes the documents that were found by an index
         counters["scanned_rows:"] -= counters.get("indexed_rows", 0.0)
     if "locks.Global.acquireCount.r" in status:  # the wait counters appear only after the first wait
         counters = {"global_lock_s": 0.0, "table_lock_s": 0.0} | counters
     gap = "the shards' counters and settings (a router does not report them)" if is_router(hello) else ""
-    sample = Sample(counters, str(status.get("host")))
-    return Reading({address: sample}, setup, gap, requests_per_record={"INSERT": 2}, cache_setting=_CACHE)
+    sample = CounterSample(counters, str(status.get("host")))
+    return ServerReading({address: sample}, setup, gap, requests_per_record={"INSERT": 2}, cache_setting=_CACHE_SETTING)
 
 
-def _with_dotted_names(document: Mapping[str, object], prefix: str = "") -> Document:
+def _flatten(document: Mapping[str, object], prefix: str = "") -> Document:
     flat: Document = {}
     for name, value in document.items():
         if isinstance(value, Mapping):
-            flat |= _with_dotted_names(value, f"{prefix}{name}.")
+            flat |= _flatten(value, f"{prefix}{name}.")
         else:
             flat[prefix + name] = value
     return flat

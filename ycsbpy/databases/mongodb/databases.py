@@ -14,8 +14,8 @@ from pymongo.errors import InvalidName, OperationFailure
 
 from ycsbpy.config.config import URL_ORIGIN
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.connections import one_line
-from ycsbpy.databases.mongodb.sessions import LATEST
+from ycsbpy.databases.common.connections import one_line_message
+from ycsbpy.databases.mongodb.sessions import LOCAL_READ_CONCERN
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -26,94 +26,106 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.mongodb.sessions import Document
 
-__all__ = ["ADMIN", "METADATA_COLLECTION", "Databases", "Home", "documents_of", "granted_actions", "privileges_of"]
+__all__ = [
+    "ADMIN_DB",
+    "METADATA_COLLECTION",
+    "DatabaseLocator",
+    "TableDatabase",
+    "first_batch",
+    "granted_actions",
+    "privileges_of",
+]
 
-ADMIN = "admin"
+ADMIN_DB = "admin"
 METADATA_COLLECTION = "ycsbpy.tables"
 """The collection that stores the metadata of all tables in its database."""
 
 
-class Home(NamedTuple):
+class TableDatabase(NamedTuple):
     """The MongoDB database that contains a table, with handles for two kinds of reads."""
 
     name: str
-    as_workload: AsyncDatabase[Document]
+    for_workload: AsyncDatabase[Document]
     """The database handle with the URL's read preference and read concern."""
     on_primary: AsyncDatabase[Document]
     """The database handle for reads that must see every acknowledged write, regardless of the URL's options."""
 
 
-class Databases:
+class DatabaseLocator:
     """Maps each table to its MongoDB database. Raises ``PropertyError``.
 
-    If ``must_search`` is true, call ``search_admin`` before ``home_of``.
+    If ``must_search_admin`` is true, call ``search_admin`` before ``database_of``.
     """
 
     def __init__(self, config: Config, client: AsyncMongoClient[Document]) -> None:
         try:
-            self.default = _home(client, config.text("mongodb.db"))
+            self.default = _open_database(client, config.text("mongodb.db"))
         except InvalidName as error:
-            raise config.error("mongodb.db", one_line(error)) from None
-        self._admin = _home(client, ADMIN)
-        self._of_url = client.get_default_database(self.default.name).name
-        self._was_chosen = config.was_set("mongodb.db")
-        self.must_search = self._of_url == ADMIN != self.default.name and config.origin("mongodb.url") == URL_ORIGIN
+            raise config.error("mongodb.db", one_line_message(error)) from None
+        self._admin = _open_database(client, ADMIN_DB)
+        self._url_database = client.get_default_database(self.default.name).name
+        self._db_was_set = config.was_set("mongodb.db")
+        self.must_search_admin = (
+            self._url_database == ADMIN_DB != self.default.name and config.origin("mongodb.url") == URL_ORIGIN
+        )
         self._tables_in_admin: set[str] = set()
         self._privileges: list[Document] = []
-        self._homes: dict[str, Home] = {}
+        self._by_table: dict[str, TableDatabase] = {}
 
     async def search_admin(self) -> None:
         """Find the tables in the ``admin`` database, including those for which a killed load left only metadata."""
         listing = await self._run_admin_command({"listCollections": 1, "nameOnly": True, "authorizedCollections": True})
-        names = {collection["name"] for collection in documents_of(listing)}
+        names = {collection["name"] for collection in first_batch(listing)}
         if METADATA_COLLECTION in names:
             recorded = await self._run_admin_command({"distinct": METADATA_COLLECTION, "key": "_id.table"})
             names.update(map(str, recorded.get("values", ())))
         self._tables_in_admin = {name for name in names if not name.startswith("system.")}
         self._privileges = privileges_of(await self._run_admin_command({"connectionStatus": 1, "showPrivileges": True}))
-        self._homes.clear()
+        self._by_table.clear()
 
     async def _run_admin_command(self, command: Document) -> Document:
         try:
-            return await self._admin.as_workload.command(command, read_preference=ReadPreference.PRIMARY_PREFERRED)
+            return await self._admin.for_workload.command(command, read_preference=ReadPreference.PRIMARY_PREFERRED)
         except OperationFailure:  # the user may not use admin, and so has no table there
             return {}
 
-    def home_of(self, table: str) -> Home:
-        if table not in self._homes:
+    def database_of(self, table: str) -> TableDatabase:
+        if table not in self._by_table:
             is_in_admin = table in self._tables_in_admin or self._is_allowed_only_in_admin(table)
-            self._homes[table] = self._admin if is_in_admin else self.default
-        return self._homes[table]
+            self._by_table[table] = self._admin if is_in_admin else self.default
+        return self._by_table[table]
 
     def _is_allowed_only_in_admin(self, table: str) -> bool:
-        may_insert_in_admin = "insert" in granted_actions(self._privileges, ADMIN, table)
+        may_insert_in_admin = "insert" in granted_actions(self._privileges, ADMIN_DB, table)
         return may_insert_in_admin and "insert" not in granted_actions(self._privileges, self.default.name, table)
 
-    def unused_database(self) -> str:
+    def unused_database_warning(self) -> str:
         """Return a warning if the URL names a database that is not used, otherwise an empty string."""
-        if self._was_chosen or self._of_url in (self.default.name, ADMIN):
+        if self._db_was_set or self._url_database in (self.default.name, ADMIN_DB):
             return ""
         return (
             f"as in go-ycsb, the table is in the database {self.default.name}; "
-            f"for that of mongodb.url, write -p mongodb.db={printable(self._of_url)}"
+            f"for that of mongodb.url, write -p mongodb.db={printable(self._url_database)}"
         )
 
-    def why_in_admin(self, table: str) -> str:
+    def admin_table_warning(self, table: str) -> str:
         """Return a warning if the table is in ``admin`` instead of ``mongodb.db``, otherwise an empty string."""
-        if self.home_of(table) is self.default:
+        if self.database_of(table) is self.default:
             return ""
-        remark = f"the table {printable(table)} is in the database admin, which MongoDB never shards"
+        warning = f"the table {printable(table)} is in the database admin, which MongoDB never shards"
         if self._is_allowed_only_in_admin(table):
-            return f"{remark}, because the user may not write to {self.default.name}"
-        return f"{remark}; for one in {self.default.name}, write /{self.default.name}?authSource=admin in the URL"
+            return f"{warning}, because the user may not write to {self.default.name}"
+        return f"{warning}; for one in {self.default.name}, write /{self.default.name}?authSource=admin in the URL"
 
 
-def _home(client: AsyncMongoClient[Document], name: str) -> Home:
+def _open_database(client: AsyncMongoClient[Document], name: str) -> TableDatabase:
     database = client[name]
-    return Home(name, database, database.with_options(read_preference=ReadPreference.PRIMARY, read_concern=LATEST))
+    return TableDatabase(
+        name, database, database.with_options(read_preference=ReadPreference.PRIMARY, read_concern=LOCAL_READ_CONCERN)
+    )
 
 
-def documents_of(response: Document) -> list[Document]:
+def first_batch(response: Document) -> list[Document]:
     """Return the documents in the first batch of a cursor response."""
     return list(response.get("cursor", {}).get("firstBatch", ()))
 

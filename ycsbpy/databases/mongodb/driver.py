@@ -16,18 +16,18 @@ import pymongo
 from pymongo.errors import InvalidName, OperationFailure
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.calls import READS, WRITES, Calls
-from ycsbpy.databases.common.connections import Pool, one_line
-from ycsbpy.databases.common.records import DONE, MISSING, NO_RECORD, Fields
-from ycsbpy.databases.common.watcher import Reading, ServerWatcher
+from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
+from ycsbpy.databases.common.connections import Pool, one_line_message
+from ycsbpy.databases.common.records import BAD_RECORD_RESULT, NOT_FOUND_RESULT, OK_RESULT, FieldOrder
+from ycsbpy.databases.common.watcher import ServerReading, ServerWatcher
 from ycsbpy.databases.mongodb import checks
-from ycsbpy.databases.mongodb.catalog import MongoCatalog, fields_of
-from ycsbpy.databases.mongodb.counters import read_mongodb
-from ycsbpy.databases.mongodb.databases import ADMIN, Databases, privileges_of
+from ycsbpy.databases.mongodb.catalog import MongoCatalog, binary_fields
+from ycsbpy.databases.mongodb.counters import read_mongodb_stats
+from ycsbpy.databases.mongodb.databases import ADMIN_DB, DatabaseLocator, privileges_of
 from ycsbpy.databases.mongodb.native import MongoAdapter, is_plain_name
-from ycsbpy.databases.mongodb.scenario_sessions import CommandCalls, MongoSessions
+from ycsbpy.databases.mongodb.scenario_sessions import MongoSessions, SharedSessionState
 from ycsbpy.databases.mongodb.scenario_tables import MongoTables
-from ycsbpy.databases.mongodb.sessions import PROPERTIES, MongoConnector, classify_error, failure
+from ycsbpy.databases.mongodb.sessions import PROPERTIES, MongoConnector, classify_error, classify_server_error
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
 from ycsbpy.databases.mongodb.waits import mongodb_sampler
 from ycsbpy.drivers.base import Driver
@@ -55,11 +55,13 @@ _BAD_NAME = Result(
     error="bad_name",
     detail="a key must be UTF-8, and the name of a field must not be _id, contain a dot or begin with $",
 )
-_AMBIGUOUS = Result(Outcome.UNKNOWN, error="ambiguous", detail="the server does not say which records were missing")
-_COMMAND_RECORDS = 100_000
-_GOODBYE_S = 1.0
-_LAYOUT_S = 2.0
-_STATEMENTS = {"insert": "documents", "update": "updates", "delete": "deletes"}
+_AMBIGUOUS_RESULT = Result(
+    Outcome.UNKNOWN, error="ambiguous", detail="the server does not say which records were missing"
+)
+_MAX_COMMAND_RECORDS = 100_000
+_CLOSE_TIMEOUT_S = 1.0
+_LAYOUT_TIMEOUT_S = 2.0
+_STATEMENT_LIST_FIELDS = {"insert": "documents", "update": "updates", "delete": "deletes"}
 
 
 class MongoDriver(Driver):
@@ -69,16 +71,16 @@ class MongoDriver(Driver):
         batches=True,
         has_server=True,
         skips_equal_writes=True,
-        data_limits=DataLimits(any_bytes=False, record_bytes=checks.COMMAND_BYTES),
+        data_limits=DataLimits(any_bytes=False, record_bytes=checks.MAX_COMMAND_BYTES),
         address=lambda driver: driver.connector.address,
         check_job=lambda driver, intent: driver.check_job(intent),
         check_server=lambda driver, intent: driver.check_server(intent),
         finish_cancelling=lambda driver: driver.connector.cancellations.finish(),
-        watcher=lambda driver: ServerWatcher(driver.reading, driver.ping),
+        watcher=lambda driver: ServerWatcher(driver.read_stats, driver.ping),
         native=lambda driver: MongoAdapter(driver.config, driver.connector, driver.databases),
         scenario_calls=frozenset({"command"}),
         scenario_tables=lambda driver: MongoTables(
-            driver.catalog(), driver.databases.home_of(driver.config.text("table"))
+            driver.catalog(), driver.databases.database_of(driver.config.text("table"))
         ),
     )
 
@@ -86,22 +88,22 @@ class MongoDriver(Driver):
         self.config = config
         self.connector = MongoConnector(config)
         self._client = self.connector.client
-        self.databases = Databases(config, self._client)
+        self.databases = DatabaseLocator(config, self._client)
         self._table = config.text("table")
         try:
-            self.databases.default.as_workload.get_collection(self._table)
+            self.databases.default.for_workload.get_collection(self._table)
         except InvalidName as error:
-            raise config.error("table", one_line(error)) from None
+            raise config.error("table", one_line_message(error)) from None
         if _record_id(b"", [f"{config.text('fieldnameprefix')}0"]) is None:
             raise config.error("fieldnameprefix", "must not contain a dot or begin with $, which MongoDB interprets")
         self._sessions = Pool(self.connector)
-        self._calls = Calls(config.number("mongodb.timeout"), classify_error)
-        self._fields = Fields(config)
+        self._calls = CallRunner(config.number("mongodb.timeout"), classify_error)
+        self._fields = FieldOrder(config)
         self._catalog = MongoCatalog(self.databases, self._calls, self._sessions)
         self._scenario_tables: Sequence[str] = ()
         self._layout = ""
-        self._commands = CommandCalls(self._sessions, self._calls.seconds, self.expect_clients)
-        self._write_concern = _option("writeConcern", self._client.write_concern.document)
+        self._commands = SharedSessionState(self._sessions, self._calls.seconds, self.expect_clients)
+        self._write_concern = _optional_field("writeConcern", self._client.write_concern.document)
         self._version = "unknown"
 
     @classmethod
@@ -110,7 +112,7 @@ class MongoDriver(Driver):
 
     async def open(self) -> None:
         self._version = (await self._run_command({"buildInfo": 1}))["version"]
-        if self.databases.must_search:
+        if self.databases.must_search_admin:
             await self._calls.run_admin(self._sessions, lambda _: self.databases.search_admin())
 
     def check_job(self, intent: Intent) -> None:
@@ -118,21 +120,23 @@ class MongoDriver(Driver):
         for transaction in intent.transactions:
             if isinstance(transaction, str):
                 checks.check_isolation(transaction)
-        for remark in filter(None, [self.databases.unused_database(), *unused_settings(self.config, self.connector)]):
-            intent.warn(remark)
+        for warning in filter(
+            None, [self.databases.unused_database_warning(), *unused_settings(self.config, self.connector)]
+        ):
+            intent.warn(warning)
 
     async def check_server(self, intent: Intent) -> None:
         self._table = table = intent.table
-        database = self.databases.home_of(table).name
-        if remark := self.databases.why_in_admin(table):
-            intent.warn(remark)
+        database = self.databases.database_of(table).name
+        if warning := self.databases.admin_table_warning(table):
+            intent.warn(warning)
         if intent.is_scenario:  # its required privileges are not known in advance
             self._commands.resumes_load, self._scenario_tables = intent.resumes, intent.scenario_tables
             if intent.loads:
                 await self._check_writes(intent, database)
             return
         if privileges := privileges_of(await self._run_if_supported({"connectionStatus": 1, "showPrivileges": True})):
-            checks.check_privileges(intent, database, privileges, self.databases.unused_database())
+            checks.check_privileges(intent, database, privileges, self.databases.unused_database_warning())
         else:
             await self._catalog.check_access(table)
         if intent.writes:
@@ -143,23 +147,25 @@ class MongoDriver(Driver):
     async def _check_writes(self, intent: Intent, database: str) -> None:
         run_command, copies = self._catalog.command_if_allowed, self._client.write_concern.document.get("w")
         # a scenario may use any type
-        collections = [] if intent.is_scenario else await self._catalog.listed(intent.table)
-        checks.check_writable(await run_command(ADMIN, {"isMaster": 1}), copies, collections)
-        if checks.waits_for_others(copies):
-            checks.check_write_concern(copies, await run_command(database, checks.empty_write(intent.table, copies)))
+        collections = [] if intent.is_scenario else await self._catalog.list_collection(intent.table)
+        checks.check_writable(await run_command(ADMIN_DB, {"isMaster": 1}), copies, collections)
+        if checks.requires_secondaries(copies):
+            checks.check_write_concern(
+                copies, await run_command(database, checks.noop_write_command(intent.table, copies))
+            )
         checks.check_capped_size(intent, await self._catalog.layout(intent.table))
 
     async def ping(self) -> None:
         await self._client.admin.command("ping", read_preference=self._client.read_preference)
 
-    async def reading(self) -> Reading:
+    async def read_stats(self) -> ServerReading:
         """Read the server's settings and counters."""
         with suppress(ClusterError, TimeoutError):  # still read the counters if a lock or a dead shard blocks this
-            async with asyncio.timeout(_LAYOUT_S):
+            async with asyncio.timeout(_LAYOUT_TIMEOUT_S):
                 self._layout = await self._layout_text()
-        run_command = partial(self._catalog.command_if_allowed, ADMIN)
-        concern, database = self._client.write_concern.document, self.databases.home_of(self._table).name
-        reading = await read_mongodb(run_command, self.connector.address, concern, database, self._layout)
+        run_command = partial(self._catalog.command_if_allowed, ADMIN_DB)
+        concern, database = self._client.write_concern.document, self.databases.database_of(self._table).name
+        reading = await read_mongodb_stats(run_command, self.connector.address, concern, database, self._layout)
         return replace(reading, sampler=mongodb_sampler(self._client, reading.setup))
 
     async def _layout_text(self) -> str:
@@ -195,7 +201,7 @@ class MongoDriver(Driver):
         self._commands.close()
         self._sessions.close()
         await self.connector.cancellations.finish()
-        with pymongo.timeout(_GOODBYE_S):  # PyMongo would wait for a dead server, to end its sessions
+        with pymongo.timeout(_CLOSE_TIMEOUT_S):  # PyMongo would wait for a dead server, to end its sessions
             await self._client.close()
 
     def describe(self) -> Mapping[str, str]:
@@ -208,7 +214,7 @@ class MongoDriver(Driver):
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
         """Return the session factory that scenarios use to send commands."""
-        return MongoSessions(self._commands, self.databases.home_of(table))
+        return MongoSessions(self._commands, self.databases.database_of(table))
 
     def catalog(self) -> MongoCatalog:
         return self._catalog
@@ -217,7 +223,7 @@ class MongoDriver(Driver):
         if (name := _record_id(key)) is None:
             return _BAD_NAME
         command = {"find": table, "filter": {"_id": name}, "limit": 1, "singleBatch": True}
-        if concern := self._source(table).read_concern.document:
+        if concern := self._database_for_read(table).read_concern.document:
             command["readConcern"] = concern
         if fields:
             command["projection"] = dict.fromkeys(fields, 1)
@@ -225,7 +231,7 @@ class MongoDriver(Driver):
         if isinstance(response, Result):
             return response
         documents = response["cursor"]["firstBatch"]
-        return self._fields.result(fields_of(documents[0]), fields) if documents else MISSING
+        return self._fields.result(binary_fields(documents[0]), fields) if documents else NOT_FOUND_RESULT
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         if (name := _record_id(start_key)) is None:
@@ -237,8 +243,8 @@ class MongoDriver(Driver):
             return documents
         rows = []
         for document in documents:
-            if (found := fields_of(document)) is None:
-                return NO_RECORD
+            if (found := binary_fields(document)) is None:
+                return BAD_RECORD_RESULT
             rows.append(self._fields.row(found, fields))
         return Result(Outcome.OK, rows=rows, keys=[document["_id"].encode() for document in documents])
 
@@ -268,21 +274,21 @@ class MongoDriver(Driver):
         documents = await self._find(table, {"$in": distinct}, wanted, len(distinct))
         if isinstance(documents, Result):
             return [documents] * len(rows)
-        found = {document["_id"]: fields_of(document) for document in documents}
+        found = {document["_id"]: binary_fields(document) for document in documents}
         results = []
         for name, row in zip(names, rows, strict=True):
-            absent = _BAD_NAME if name is None else MISSING
+            absent = _BAD_NAME if name is None else NOT_FOUND_RESULT
             results.append(self._fields.result(found[name], row.fields) if name in found else absent)
         return results
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await _batch(self._insert, table, rows)
+        return await _write_batch(self._insert, table, rows)
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await _batch(self._update, table, rows, merges=True)
+        return await _write_batch(self._update, table, rows, merges=True)
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await _batch(self._delete, table, rows)
+        return await _write_batch(self._delete, table, rows)
 
     async def _insert(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
         """Insert records with a plain ``insert``, as go-ycsb does. A second command replaces existing records."""
@@ -290,52 +296,57 @@ class MongoDriver(Driver):
         existing = [name for name, result in results.items() if result.error == "duplicate_key"]
         if existing:
             statements = {name: {"q": {"_id": name}, "u": rows[name], "upsert": True} for name in existing}
-            of_replacements, _ = await self._write("update", table, statements)
-            results |= of_replacements
+            replaced, _ = await self._write("update", table, statements)
+            results |= replaced
         return results
 
     async def _update(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
         statements = {name: {"q": {"_id": name}, "u": {"$set": row}} for name, row in rows.items()}
         results, matched = await self._write("update", table, statements)
-        accepted = [name for name, result in results.items() if result is DONE]
+        accepted = [name for name, result in results.items() if result is OK_RESULT]
         if matched >= len(accepted):
             return results
         if not matched:
-            return results | dict.fromkeys(accepted, MISSING)
+            return results | dict.fromkeys(accepted, NOT_FOUND_RESULT)
         # The server only counts the records that it has found.
         with reading_the_leader():
             documents = await self._find(table, {"$in": accepted}, ["_id"], len(accepted))
         if isinstance(documents, Result) or len(documents) != matched:
-            return results | dict.fromkeys(accepted, _AMBIGUOUS)
-        return results | dict.fromkeys(set(accepted) - {document["_id"] for document in documents}, MISSING)
+            return results | dict.fromkeys(accepted, _AMBIGUOUS_RESULT)
+        return results | dict.fromkeys(set(accepted) - {document["_id"] for document in documents}, NOT_FOUND_RESULT)
 
     async def _delete(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
         """Delete records. The server reports only a count, so the first records are assumed to be the missing ones, as
         in the SQL drivers."""
         results, deleted = await self._write("delete", table, {name: {"q": {"_id": name}, "limit": 1} for name in rows})
-        accepted = [name for name, result in results.items() if result is DONE]
-        return results | dict.fromkeys(accepted[: max(0, len(accepted) - deleted)], MISSING)
+        accepted = [name for name, result in results.items() if result is OK_RESULT]
+        return results | dict.fromkeys(accepted[: max(0, len(accepted) - deleted)], NOT_FOUND_RESULT)
 
     async def _write(self, kind: str, table: str, statements: Mapping[str, Document]) -> tuple[dict[str, Result], int]:
         """Send one write command. Return each statement's result and the number of matched records."""
-        command = {kind: table, _STATEMENTS[kind]: list(statements.values()), "ordered": False, **self._write_concern}
+        command = {
+            kind: table,
+            _STATEMENT_LIST_FIELDS[kind]: list(statements.values()),
+            "ordered": False,
+            **self._write_concern,
+        }
         response = await self._calls.run(self._sessions, WRITES, self._write_command, table, command)
         if isinstance(response, Result):
             return dict.fromkeys(statements, response), 0
-        result = DONE
+        result = OK_RESULT
         if "writeConcernError" in response:  # the primary has the write, but can still lose it
-            result = failure(response["writeConcernError"])._replace(outcome=Outcome.UNKNOWN)
+            result = classify_server_error(response["writeConcernError"])._replace(outcome=Outcome.UNKNOWN)
         results = dict.fromkeys(statements, result)
         if "writeErrors" in response:
             names = list(statements)
-            results |= {names[error["index"]]: failure(error) for error in response["writeErrors"]}
+            results |= {names[error["index"]]: classify_server_error(error) for error in response["writeErrors"]}
         return results, response["n"]
 
     async def _find(
         self, table: str, condition: Document, fields: Sequence[str] | None, count: int, **options: Any
     ) -> list[Document] | Result:
         def find(session: AsyncClientSession) -> Awaitable[list[Document]]:
-            collection, projection = self._source(table)[table], list(fields) if fields else None
+            collection, projection = self._database_for_read(table)[table], list(fields) if fields else None
             query = {"_id": condition}
             return collection.find(
                 query, projection, limit=count, batch_size=count, session=session, **options
@@ -343,20 +354,20 @@ class MongoDriver(Driver):
 
         return await self._calls.run(self._sessions, READS, find)
 
-    def _source(self, table: str) -> AsyncDatabase[Document]:
+    def _database_for_read(self, table: str) -> AsyncDatabase[Document]:
         """Return the table's database, with the read preference and read concern for the current read."""
-        home = self.databases.home_of(table)
-        return home.on_primary if reads_the_leader() else home.as_workload
+        home = self.databases.database_of(table)
+        return home.on_primary if reads_the_leader() else home.for_workload
 
     def _read_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
-        database = self._source(table)
+        database = self._database_for_read(table)
         return database.command(command, read_preference=database.read_preference, session=session)
 
     def _write_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
-        return self.databases.home_of(table).as_workload.command(command, session=session)
+        return self.databases.database_of(table).for_workload.command(command, session=session)
 
 
-async def _batch(
+async def _write_batch(
     write: Callable[[str, Mapping[str, Row]], Awaitable[dict[str, Result]]],
     table: str,
     rows: Sequence[Operation],
@@ -380,7 +391,7 @@ def _split_batch(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
     part, size = dict[str, "Row"](), 0
     for name, row in rows.items():
         more = checks.statement_bytes(len(name.encode()), row, sum(map(len, row.values())))
-        if part and (size + more > checks.COMMAND_BYTES or len(part) == _COMMAND_RECORDS):
+        if part and (size + more > checks.MAX_COMMAND_BYTES or len(part) == _MAX_COMMAND_RECORDS):
             yield part
             part, size = {}, 0
         part[name] = row
@@ -389,7 +400,7 @@ def _split_batch(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:
         yield part
 
 
-def _option(name: str, value: Document) -> Document:
+def _optional_field(name: str, value: Document) -> Document:
     return {name: value} if value else {}
 
 

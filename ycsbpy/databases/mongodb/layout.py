@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.mongodb.databases import documents_of
+from ycsbpy.databases.mongodb.databases import first_batch
 from ycsbpy.databases.mongodb.write_concern import is_router
 from ycsbpy.wording import counted
 
@@ -18,16 +18,21 @@ if TYPE_CHECKING:
     RunCommand = Callable[[str, Document], Awaitable[Document]]
     """A function that runs a command in a given database on the primary. A rejected command gives an empty response."""
 
-__all__ = ["Layout", "read_layout"]
+__all__ = ["CollectionLayout", "read_layout"]
 
 _NOT_SHARDED = "not sharded, so one shard gets all operations"
-_OPTIONS = {"validator": "a validator", "clusteredIndex": "clustered", "collation": "a collation", "viewOn": "a view"}
-_DETAILS = ("size", "max", "validationLevel", "validationAction", "pipeline")
+_OPTION_LABELS = {
+    "validator": "a validator",
+    "clusteredIndex": "clustered",
+    "collation": "a collation",
+    "viewOn": "a view",
+}
+_SUB_OPTIONS = ("size", "max", "validationLevel", "validationAction", "pipeline")
 """Collection options that only refine another option, and are not listed separately."""
 
 
 @dataclass(frozen=True, slots=True)
-class Layout:
+class CollectionLayout:
     """A collection's options, indexes and sharding. Shown in reports, and in the warning about what a drop loses.
 
     ``indexes`` names all indexes except the one on ``_id``. ``placement`` describes the sharding, and is empty unless
@@ -39,12 +44,12 @@ class Layout:
     placement: str = ""
 
     @property
-    def is_plain(self) -> bool:
+    def is_default(self) -> bool:
         """Whether the collection has the default layout, so that dropping and reloading it loses nothing."""
         return not self.options and not self.indexes and self.placement in ("", _NOT_SHARDED)
 
     @property
-    def cap(self) -> str:
+    def cap_text(self) -> str:
         """The size limit as text, such as ``capped at 4,096 bytes and 10 records``. Empty if there is no limit."""
         if not self.options.get("capped"):
             return ""
@@ -52,37 +57,39 @@ class Layout:
         return f"{cap} and {counted(int(self.options['max']), 'record')}" if self.options.get("max") else cap
 
     def __str__(self) -> str:
-        parts = [self.placement, self.cap]
+        parts = [self.placement, self.cap_text]
         if self.indexes:
             parts.append(f"{'index' if len(self.indexes) == 1 else 'indexes'} {', '.join(self.indexes)}")
-        named = (name for name in self.options if name not in ("capped", *_DETAILS))
-        parts += [_OPTIONS.get(name, f"the option {name}") for name in named]
+        named = (name for name in self.options if name not in ("capped", *_SUB_OPTIONS))
+        parts += [_OPTION_LABELS.get(name, f"the option {name}") for name in named]
         return printable("; ".join(filter(None, parts)), 300)
 
 
-async def read_layout(run_command: RunCommand, database: str, table: str) -> Layout:
+async def read_layout(run_command: RunCommand, database: str, table: str) -> CollectionLayout:
     """Read a collection's layout, as far as the user's privileges allow. A missing collection has the default
     layout."""
     listed = await run_command(database, {"listCollections": 1, "filter": {"name": table}})
-    collections = documents_of(listed)
+    collections = first_batch(listed)
     if listed and not collections:
-        return Layout()
+        return CollectionLayout()
     placement = (
-        await _placement(run_command, database, table) if is_router(await run_command("admin", {"isMaster": 1})) else ""
+        await _describe_sharding(run_command, database, table)
+        if is_router(await run_command("admin", {"isMaster": 1}))
+        else ""
     )
-    indexes = documents_of(await run_command(database, {"listIndexes": table}))
-    of_id = [{"_id": 1}, {"_id": "hashed"}] if placement.startswith("sharded") else [{"_id": 1}]
-    return Layout(
+    indexes = first_batch(await run_command(database, {"listIndexes": table}))
+    id_indexes = [{"_id": 1}, {"_id": "hashed"}] if placement.startswith("sharded") else [{"_id": 1}]
+    return CollectionLayout(
         options=collections[0].get("options", {}) if collections else {},
-        indexes=tuple(index["name"] for index in indexes if dict(index["key"]) not in of_id),
+        indexes=tuple(index["name"] for index in indexes if dict(index["key"]) not in id_indexes),
         placement=placement,
     )
 
 
-async def _placement(run_command: RunCommand, database: str, table: str) -> str:
+async def _describe_sharding(run_command: RunCommand, database: str, table: str) -> str:
     """Describe how a collection is sharded. The role ``readWrite`` can see whether it is, but not the shard key."""
     statistics = await run_command(database, {"collStats": table})
-    entries = documents_of(
+    entries = first_batch(
         await run_command("config", {"find": "collections", "filter": {"_id": f"{database}.{table}"}})
     )
     entry = entries[0] if entries else {}

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import bson
 
-from ycsbpy.databases.common.connections import one_line
+from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.server_entry import install_command
 from ycsbpy.version import __version__
@@ -19,16 +19,16 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.mongodb.sessions import Document
 
-__all__ = ["MECHANISMS", "User", "greet", "log_in"]
+__all__ = ["MECHANISMS", "Credentials", "handshake", "log_in"]
 
 MECHANISMS = _SHA_256, _SHA_1 = "SCRAM-SHA-256", "SCRAM-SHA-1"
 _OP_MSG = 2013
 _AUTHENTICATION_FAILED = 18
-_HEAD = struct.Struct("<iiiiIB")
+_HEADER = struct.Struct("<iiiiIB")
 """The ``OP_MSG`` header: messageLength, requestID, responseTo, opCode, flagBits, and the first section's kind."""
 
 
-class User(NamedTuple):
+class Credentials(NamedTuple):
     """The credentials for a login. An empty ``mechanism`` selects the strongest one that the user supports."""
 
     name: str
@@ -37,7 +37,7 @@ class User(NamedTuple):
     mechanism: str
 
 
-async def greet(wire: Wire, user: User | None, application: str) -> Document:
+async def handshake(wire: Wire, user: Credentials | None, application: str) -> Document:
     """Send the ``isMaster`` handshake and return the server's response."""
     client: Document = {"driver": {"name": "ycsbpy", "version": __version__}, "os": {"type": platform.system()}}
     if application:
@@ -45,10 +45,10 @@ async def greet(wire: Wire, user: User | None, application: str) -> Document:
     hello: Document = {"isMaster": 1, "client": client}
     if user is not None:
         hello["saslSupportedMechs"] = f"{user.database}.{user.name}"
-    return await _command(wire, "admin", hello)
+    return await _run_command(wire, "admin", hello)
 
 
-async def log_in(wire: Wire, user: User, hello: Document) -> None:
+async def log_in(wire: Wire, user: Credentials, hello: Document) -> None:
     """Log in with SCRAM, or raise ``NeedsPythonError``.
 
     PyMongo has already logged in as this user, so after a rejection here the phase can still run in Python.
@@ -65,32 +65,32 @@ async def log_in(wire: Wire, user: User, hello: Document) -> None:
     if mechanism == _SHA_1:
         password = hashlib.md5(f"{user.name}:mongo:{password}".encode(), usedforsecurity=False).hexdigest()
     try:
-        await _converse(wire, user, ScramClient([mechanism], user.name, password))
+        await _run_scram_exchange(wire, user, ScramClient([mechanism], user.name, password))
     except (ScramException, PermissionError) as error:
-        raise NeedsPythonError(f"the engine cannot log in: {one_line(error)}") from None
+        raise NeedsPythonError(f"the engine cannot log in: {one_line_message(error)}") from None
 
 
-async def _converse(wire: Wire, user: User, scram: Any) -> None:
+async def _run_scram_exchange(wire: Wire, user: Credentials, scram: Any) -> None:
     start = {"saslStart": 1, "mechanism": scram.mechanism_name, "options": {"skipEmptyExchange": True}}
-    response = await _command(wire, user.database, {**start, "payload": scram.get_client_first().encode()})
+    response = await _run_command(wire, user.database, {**start, "payload": scram.get_client_first().encode()})
     scram.set_server_first(response["payload"].decode())
     proof = await asyncio.to_thread(scram.get_client_final)  # it takes milliseconds
     further = {"saslContinue": 1, "conversationId": response["conversationId"]}
-    response = await _command(wire, user.database, {**further, "payload": proof.encode()})
+    response = await _run_command(wire, user.database, {**further, "payload": proof.encode()})
     scram.set_server_final(response["payload"].decode())
     if not response["done"]:  # before MongoDB 4.4
-        response = await _command(wire, user.database, {**further, "payload": b""})
+        response = await _run_command(wire, user.database, {**further, "payload": b""})
     if not response["done"]:
         raise ConnectionError("the login does not end")
 
 
-async def _command(wire: Wire, database: str, command: Document) -> Document:
+async def _run_command(wire: Wire, database: str, command: Document) -> Document:
     body = bson.encode({**command, "$db": database})
-    await wire.send(_HEAD.pack(_HEAD.size + len(body), 1, 0, _OP_MSG, 0, 0) + body)
-    length, _, *rest = _HEAD.unpack(await wire.receive(_HEAD.size))
+    await wire.send(_HEADER.pack(_HEADER.size + len(body), 1, 0, _OP_MSG, 0, 0) + body)
+    length, _, *rest = _HEADER.unpack(await wire.receive(_HEADER.size))
     if rest != [1, _OP_MSG, 0, 0]:
         raise ConnectionError("it speaks another protocol")
-    response: Document = bson.decode(await wire.receive(length - _HEAD.size))
+    response: Document = bson.decode(await wire.receive(length - _HEADER.size))
     if response.get("code") == _AUTHENTICATION_FAILED:
         raise PermissionError(response.get("errmsg"))
     if not response.get("ok"):

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mongodb.scenario_commands import Command
 
-__all__ = ["MergedInsert", "MergedInserts"]
+__all__ = ["InsertBuffer", "MergedInsert"]
 
 _MAX_BYTES, _MAX_DOCUMENTS = 8 * 2**20, 50_000
 """The limits for buffered inserts: half of MongoDB's limits for one command."""
@@ -25,16 +25,16 @@ _MAX_BYTES, _MAX_DOCUMENTS = 8 * 2**20, 50_000
 class MergedInsert:
     """The buffered inserts from one source line of a scenario into one collection. Errors are reported at that line."""
 
-    first: Command
+    first_command: Command
     line: tuple[str, int]
     documents: list[RawBSONDocument] = field(default_factory=list)
 
     @property
     def command(self) -> Command:
-        return self.first._replace(document={**self.first.document, "documents": self.documents})
+        return self.first_command._replace(document={**self.first_command.document, "documents": self.documents})
 
 
-class MergedInserts:
+class InsertBuffer:
     """A buffer of inserts that will be sent together.
 
     Documents are encoded immediately, because the scenario may modify them after its call.

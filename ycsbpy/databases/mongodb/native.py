@@ -17,9 +17,14 @@ from pymongo.uri_parser import parse_uri
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.native_path import ServerAdapter
-from ycsbpy.databases.common.tls import check_of, tls_context
-from ycsbpy.databases.mongodb.login import MECHANISMS, User, greet, log_in
-from ycsbpy.databases.mongodb.sessions import LATEST, NOT_PRIMARY, failure, reason_of
+from ycsbpy.databases.common.tls import tls_context, verification_level
+from ycsbpy.databases.mongodb.login import MECHANISMS, Credentials, handshake, log_in
+from ycsbpy.databases.mongodb.sessions import (
+    LOCAL_READ_CONCERN,
+    NOT_PRIMARY_CODES,
+    classify_server_error,
+    short_error_message,
+)
 from ycsbpy.drivers.native_path import NeedsPythonError, RecordForm
 from ycsbpy.drivers.own_reads import reads_the_leader
 from ycsbpy.drivers.rowcodec import field_names
@@ -34,13 +39,13 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.native_path import CodecArgs
     from ycsbpy.databases.common.tls import TlsContext
     from ycsbpy.databases.common.wire import Wire
-    from ycsbpy.databases.mongodb.databases import Databases
+    from ycsbpy.databases.mongodb.databases import DatabaseLocator
     from ycsbpy.databases.mongodb.sessions import Document, MongoConnector
     from ycsbpy.drivers.native_path import NativeWork
 
 __all__ = ["MongoAdapter", "is_plain_name"]
 
-_ANY_VALUE = re.compile(
+_SUPPORTED_URL_OPTIONS = re.compile(
     "appName|authSource|connectTimeoutMS|directConnection|fsync|heartbeatFrequencyMS|journal|localThresholdMS"
     "|maxConnecting|maxIdleTimeMS|maxPoolSize|minPoolSize|readConcernLevel|replicaSet|retryReads|retryWrites"
     "|serverMonitoringMode|serverSelectionTimeoutMS|srv.*|ssl|tls|tlsAllowInvalid.*|tlsCAFile|tlsCertificateKeyFile"
@@ -48,7 +53,7 @@ _ANY_VALUE = re.compile(
     re.IGNORECASE,
 )
 """The URL options that the engine supports with any value, or that do not affect commands."""
-_VALUES = {"authmechanism": MECHANISMS, "readpreference": ("primary",), "loadbalanced": ("false",)}
+_SUPPORTED_OPTION_VALUES = {"authmechanism": MECHANISMS, "readpreference": ("primary",), "loadbalanced": ("false",)}
 _WIRE_VERSION_OF_4_2 = 8
 
 
@@ -60,27 +65,27 @@ def is_plain_name(field: str) -> bool:
 class MongoAdapter(ServerAdapter):
     codec = "mongodb"
     max_message_bytes = 48_000_000
-    wrong_server = frozenset(NOT_PRIMARY.values())
+    failover_errors = frozenset(NOT_PRIMARY_CODES.values())
 
-    def __init__(self, config: Config, connector: MongoConnector, databases: Databases) -> None:
-        self.server_label, self.seconds = connector.server_label, config.number("mongodb.timeout")
+    def __init__(self, config: Config, connector: MongoConnector, databases: DatabaseLocator) -> None:
+        self.server_label, self.call_timeout_s = connector.server_label, config.number("mongodb.timeout")
         self._config, self._connector, self._client = config, connector, connector.client
         self._databases = databases
-        self._read_concern = LATEST if reads_the_leader() else connector.client.read_concern
-        self._given = {name.lower(): value for name, value in connector.options.items()}
+        self._read_concern = LOCAL_READ_CONCERN if reads_the_leader() else connector.client.read_concern
+        self._client_options = {name.lower(): value for name, value in connector.options.items()}
         self._tls: TlsContext | None = None
-        self._user: User | None = None
+        self._user: Credentials | None = None
         self._application = ""
 
     def unsupported_reason(self, work: NativeWork) -> str:
-        if not self._connector.reveals_tls():
+        if not self._connector.exposes_tls_context():
             return "this version of PyMongo does not reveal how it uses TLS"
         for option in filter(None, re.split("[&;]", self._config.text("mongodb.url").partition("?")[2])):
             name, _, value = option.partition("=")
-            if name.lower() in _VALUES:
-                if value not in _VALUES[name.lower()]:
+            if name.lower() in _SUPPORTED_OPTION_VALUES:
+                if value not in _SUPPORTED_OPTION_VALUES[name.lower()]:
                     return f"the engine does not support {printable(option)} of mongodb.url"
-            elif not _ANY_VALUE.fullmatch(name):
+            elif not _SUPPORTED_URL_OPTIONS.fullmatch(name):
                 return f"the engine does not support the option {printable(name)} of mongodb.url"
         return super().unsupported_reason(work)
 
@@ -91,33 +96,35 @@ class MongoAdapter(ServerAdapter):
         url = self._config.text("mongodb.url")
         parts = await asyncio.to_thread(parse_uri, url if "://" in url else f"mongodb://{url}")  # may query DNS
         options = {name.lower(): value for name, value in parts["options"].items()}
-        options = {"username": parts["username"], "password": parts["password"], **options, **self._given}
+        options = {"username": parts["username"], "password": parts["password"], **options, **self._client_options}
         if options.get("loadbalanced"):
             raise NeedsPythonError("the engine does not work behind MongoDB's load balancer")
         self._application = options.get("appname") or ""
         if options["username"]:
             database = options.get("authsource") or parts["database"] or "admin"
-            self._user = User(options["username"], options["password"], database, options.get("authmechanism", ""))
-        if (of_pymongo := self._connector.pymongo_tls()) is not None:
-            self._tls = self._tls_context(of_pymongo, options)
+            self._user = Credentials(
+                options["username"], options["password"], database, options.get("authmechanism", "")
+            )
+        if (pymongo_context := self._connector.pymongo_tls()) is not None:
+            self._tls = self._tls_context(pymongo_context, options)
 
-    def _tls_context(self, of_pymongo: SSLContext, options: Mapping[str, Any]) -> TlsContext:
+    def _tls_context(self, pymongo_context: SSLContext, options: Mapping[str, Any]) -> TlsContext:
         """Build the engine's TLS context, with the same certificate verification as PyMongo's."""
         config, ca = self._config, "mongodb.tls_ca_file"
         if options.get("tlscafile"):
             config = config.with_value(ca, options["tlscafile"], "mongodb.url")
-        context = tls_context(config, ca=ca, check=check_of(of_pymongo))
+        context = tls_context(config, ca=ca, check=verification_level(pymongo_context))
         if both := options.get("tlscertificatekeyfile"):
             context.files = {**context.files, "cert": Path(both), "key": Path(both)}
         return context
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
-        servers = await self._servers()
+        servers = await self._writable_servers()
         host, port = servers[number % len(servers)]
         await wire.connect(host if host.endswith(".sock") else (host, port))
         if self._tls is not None:
             await wire.start_tls(self._tls, host)
-        hello = await greet(wire, self._user, self._application)
+        hello = await handshake(wire, self._user, self._application)
         if hello.get("maxWireVersion", 0) < _WIRE_VERSION_OF_4_2:
             raise NeedsPythonError("the engine needs MongoDB 4.2 or newer")
         reading: Document = {}
@@ -135,18 +142,18 @@ class MongoAdapter(ServerAdapter):
         session = {"id": Binary.from_uuid(uuid4())} if "logicalSessionTimeoutMinutes" in hello else None
         wire.cancel_call = partial(self._cancel_call, session)
         options = (reading, writing, {"lsid": session} if session else {})
-        return self.table, self._databases.home_of(self.table).name, *map(_elements, options)
+        return self.table, self._databases.database_of(self.table).name, *map(_encode_elements, options)
 
-    def _cancel_call(self, session: Document | None, kept: socket.socket | None) -> None:
-        if kept is not None:
-            kept.close()
+    def _cancel_call(self, session: Document | None, old_socket: socket.socket | None) -> None:
+        if old_socket is not None:
+            old_socket.close()
         self._connector.kill(session)
 
     def _is_direct(self) -> bool:
         """Return whether the URL selects a direct connection to one server, whatever its role."""
         return self._client.topology_description.topology_type_name == "Single"
 
-    async def _servers(self) -> list[tuple[str, Any]]:
+    async def _writable_servers(self) -> list[tuple[str, Any]]:
         """Return the address of the primary, or the addresses of a sharded cluster's routers."""
         while True:
             known = self._client.topology_description.server_descriptions()
@@ -155,21 +162,21 @@ class MongoAdapter(ServerAdapter):
             try:
                 await self._client.admin.command("ping")  # waits for a primary
             except PyMongoError as error:
-                raise ConnectionError(reason_of(error)) from None
+                raise ConnectionError(short_error_message(error)) from None
 
-    def meaning(self, code: str, message: str) -> Result | None:
+    def classify_error(self, code: str, message: str) -> Result | None:
         """Convert a server error to a result. ``code`` holds the error's kind, number and name, separated by spaces."""
         kind, number, name = code.split(" ", 2)
         error: Document = {"code": int(number), "errmsg": message}
         if name:
             error["codeName"] = name
-        result = failure(error)
+        result = classify_server_error(error)
         return result._replace(outcome=Outcome.UNKNOWN) if kind == "concern" else result
 
     def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         raise ValueError(f"the codec has no question about {topic}")
 
 
-def _elements(document: Document) -> bytes:
+def _encode_elements(document: Document) -> bytes:
     """Encode a document as BSON elements, without the length prefix and the terminator."""
     return bson.encode(document)[4:-1]

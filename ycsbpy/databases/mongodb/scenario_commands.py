@@ -7,7 +7,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.mongodb.sessions import NOT_PRIMARY, failure
+from ycsbpy.databases.mongodb.sessions import NOT_PRIMARY_CODES, classify_server_error
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import UsageError
@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mongodb.sessions import Document
 
-__all__ = ["Command", "Effect", "command_of", "error_in_response", "error_of"]
+__all__ = ["Command", "CommandEffect", "error_in_response", "parse_command", "to_statement_error"]
 
 
-class Effect(Enum):
+class CommandEffect(Enum):
     """Whether a command reads or writes."""
 
     READS = auto()
@@ -29,14 +29,23 @@ class Effect(Enum):
     UNKNOWN = auto()
 
 
-_WITH_CURSOR = frozenset({"find", "aggregate", "listCollections", "listIndexes"})
-_WITH_READ_CONCERN = frozenset({"find", "aggregate", "count", "distinct"})
-_READING = (*_WITH_CURSOR, *_WITH_READ_CONCERN, "explain", "ping", "hello", "buildInfo", "collStats", "dbStats")
-_WRITING = (
+_CURSOR_COMMANDS = frozenset({"find", "aggregate", "listCollections", "listIndexes"})
+_READ_CONCERN_COMMANDS = frozenset({"find", "aggregate", "count", "distinct"})
+_READ_COMMANDS = (
+    *_CURSOR_COMMANDS,
+    *_READ_CONCERN_COMMANDS,
+    "explain",
+    "ping",
+    "hello",
+    "buildInfo",
+    "collStats",
+    "dbStats",
+)
+_WRITE_COMMANDS = (
     *("insert", "update", "delete", "findAndModify", "findandmodify"),
     *("create", "createIndexes", "collMod", "renameCollection", "drop", "dropIndexes", "dropDatabase"),
 )
-_EFFECTS = dict.fromkeys(_READING, Effect.READS) | dict.fromkeys(_WRITING, Effect.WRITES)
+_EFFECTS = dict.fromkeys(_READ_COMMANDS, CommandEffect.READS) | dict.fromkeys(_WRITE_COMMANDS, CommandEffect.WRITES)
 
 _CURSOR_ADVICE, _TRANSACTION_ADVICE = (
     "each response already contains all documents of its cursor",
@@ -54,8 +63,8 @@ _REFUSED_FIELDS = {
     "$readPreference": "write readPreference in mongodb.url",
 }
 
-_CONFLICTS = {24: "LockTimeout", 112: "WriteConflict", 239: "MigrationConflict", 246: "SnapshotUnavailable"}
-_OF_THE_MOMENT = NOT_PRIMARY | {
+_CONFLICT_CODES = {24: "LockTimeout", 112: "WriteConflict", 239: "MigrationConflict", 246: "SnapshotUnavailable"}
+_TRANSIENT_CODES = NOT_PRIMARY_CODES | {
     1: "InternalError",
     6: "HostUnreachable",
     7: "HostNotFound",
@@ -71,7 +80,7 @@ _OF_THE_MOMENT = NOT_PRIMARY | {
     14031: "OutOfDiskSpace",
 }
 """The codes of errors that are caused by the server's state, not by an invalid command."""
-_NOT_UNDERSTOOD = {
+_INVALID_COMMAND_CODES = {
     9: "FailedToParse",
     13: "Unauthorized",
     26: "NamespaceNotFound",
@@ -96,7 +105,7 @@ class Command(NamedTuple):
     """A mutable copy of the command document, without ``$db``."""
     database: str
     """The target database. Empty means ``mongodb.db``."""
-    effect: Effect
+    effect: CommandEffect
 
     @property
     def has_cursor(self) -> bool:
@@ -104,20 +113,20 @@ class Command(NamedTuple):
 
         False for a pipeline that writes, because its whole response must be checked for errors.
         """
-        return self.name in _WITH_CURSOR and self.effect is Effect.READS and not self.document.get("explain")
+        return self.name in _CURSOR_COMMANDS and self.effect is CommandEffect.READS and not self.document.get("explain")
 
     @property
     def takes_read_concern(self) -> bool:
-        return self.name in _WITH_READ_CONCERN
+        return self.name in _READ_CONCERN_COMMANDS
 
     @property
-    def changes_many(self) -> bool:
+    def is_multi_write(self) -> bool:
         """Whether the command can fail after changing some documents, without the server counting those changes."""
         if self.name == "update":
             return any(statement.get("multi") for statement in _documents_in(self.document, "updates"))
         if self.name == "delete":
             return any(not statement.get("limit") for statement in _documents_in(self.document, "deletes"))
-        return self.name == "aggregate" or self.effect is Effect.UNKNOWN
+        return self.name == "aggregate" or self.effect is CommandEffect.UNKNOWN
 
     @property
     def text(self) -> str:
@@ -131,7 +140,7 @@ class Command(NamedTuple):
         return f"{text} by {', '.join(map(str, condition))}" if condition and isinstance(condition, Mapping) else text
 
 
-def command_of(args: Sequence[object]) -> Command:
+def parse_command(args: Sequence[object]) -> Command:
     """Parse and validate the arguments of ``db.command``. Raises ``UsageError``."""
     if len(args) != 1 or not isinstance(args[0], Mapping) or not isinstance(next(iter(args[0]), None), str):
         raise UsageError('on MongoDB, db.command takes one document, such as {"find": "account", "filter": {"_id": 1}}')
@@ -146,7 +155,7 @@ def command_of(args: Sequence[object]) -> Command:
         raise UsageError(f"db.command cannot send {printable(field)}: {_REFUSED_FIELDS[field]}")
     if isinstance(concern := document.get("writeConcern"), Mapping) and concern.get("w") == 0:
         raise UsageError("db.command: with w=0, writes are not acknowledged; use w=1")
-    effect = _EFFECTS.get(name, Effect.UNKNOWN)
+    effect = _EFFECTS.get(name, CommandEffect.UNKNOWN)
     if name == "aggregate":
         if not document.get("explain"):
             document.setdefault("cursor", {})
@@ -154,7 +163,7 @@ def command_of(args: Sequence[object]) -> Command:
         if "$changeStream" in stages:
             raise UsageError("db.command cannot send $changeStream: its cursor would never end")
         if stages & {"$out", "$merge"}:
-            effect = Effect.WRITES
+            effect = CommandEffect.WRITES
     return Command(name, document, database, effect)
 
 
@@ -164,15 +173,15 @@ def _documents_in(document: Document, field: str) -> list[Mapping[str, Any]]:
     return [part for part in parts if isinstance(part, Mapping)] if isinstance(parts, list | tuple) else []
 
 
-def error_of(command: Command, error: Mapping[str, Any], *, in_transaction: bool) -> StatementError:
+def to_statement_error(command: Command, error: Mapping[str, Any], *, in_transaction: bool) -> StatementError:
     """Convert a server error to a ``StatementError``."""
-    code, result = error.get("code", 0), failure(error)
-    if code in _CONFLICTS and in_transaction:
+    code, result = error.get("code", 0), classify_server_error(error)
+    if code in _CONFLICT_CODES and in_transaction:
         return StatementError(Outcome.FAILED, WRITE_CONFLICT, result.detail)
-    outcome = Outcome.UNKNOWN if command.changes_many else result.outcome
-    if in_transaction or command.effect is Effect.READS or code in _NOT_UNDERSTOOD:
+    outcome = Outcome.UNKNOWN if command.is_multi_write else result.outcome
+    if in_transaction or command.effect is CommandEffect.READS or code in _INVALID_COMMAND_CODES:
         outcome = Outcome.FAILED
-    is_script_error = code not in _OF_THE_MOMENT and code not in _CONFLICTS
+    is_script_error = code not in _TRANSIENT_CODES and code not in _CONFLICT_CODES
     return StatementError(outcome, result.error, result.detail, is_script_error=is_script_error)
 
 
@@ -182,14 +191,14 @@ def error_in_response(command: Command, response: Document, *, in_transaction: b
     MongoDB responds with ``ok: 1`` even if single statements failed, or too few members acknowledged the write.
     """
     if errors := response.get("writeErrors"):
-        error = error_of(command, errors[0], in_transaction=in_transaction)
-        others = (error_of(command, other, in_transaction=False) for other in errors[1:])
+        error = to_statement_error(command, errors[0], in_transaction=in_transaction)
+        others = (to_statement_error(command, other, in_transaction=False) for other in errors[1:])
         if in_transaction or not (response.get("n") or any(other.may_have_written for other in others)):
             return error
         return StatementError(
             Outcome.UNKNOWN, error.result.error, error.result.detail, is_script_error=error.is_script_error
         )
     if "writeConcernError" in response:
-        result = failure(response["writeConcernError"])
+        result = classify_server_error(response["writeConcernError"])
         return StatementError(Outcome.UNKNOWN, result.error, result.detail)
     return None

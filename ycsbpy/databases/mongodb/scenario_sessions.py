@@ -20,12 +20,18 @@ from pymongo.asynchronous.client_session import AsyncClientSession
 from pymongo.errors import InvalidName, OperationFailure
 from pymongo.read_concern import ReadConcern
 
-from ycsbpy.databases.common.calls import READS, WRITES, Calls
-from ycsbpy.databases.common.connections import Connections, one_line
+from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
+from ycsbpy.databases.common.connections import ConnectionSource, one_line_message
 from ycsbpy.databases.mongodb.checks import check_isolation
-from ycsbpy.databases.mongodb.merged_inserts import MergedInserts
-from ycsbpy.databases.mongodb.scenario_commands import Command, Effect, command_of, error_in_response, error_of
-from ycsbpy.databases.mongodb.sessions import classify_error, failure
+from ycsbpy.databases.mongodb.merged_inserts import InsertBuffer
+from ycsbpy.databases.mongodb.scenario_commands import (
+    Command,
+    CommandEffect,
+    error_in_response,
+    parse_command,
+    to_statement_error,
+)
+from ycsbpy.databases.mongodb.sessions import classify_error, classify_server_error
 from ycsbpy.drivers.access import unsupported_call_error as access_refusal
 from ycsbpy.drivers.own_tables import GUARD, ScriptRefusedError
 from ycsbpy.drivers.sessions import CANNOT_WRITE, UNMEASURED_S, Session, Sessions, StatementError, StatementTally
@@ -39,19 +45,19 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.channels import Statement
     from ycsbpy.databases.common.connections import Pool
-    from ycsbpy.databases.mongodb.databases import Home
+    from ycsbpy.databases.mongodb.databases import TableDatabase
     from ycsbpy.databases.mongodb.sessions import Document
     from ycsbpy.drivers.access import Transaction
 
-__all__ = ["CommandCalls", "MongoSessions"]
+__all__ = ["MongoSessions", "SharedSessionState"]
 
-_RESULT_BYTES = 64 * 2**20
+_MAX_RESULT_BYTES = 64 * 2**20
 """The maximum BSON size of a result. The decoded Python objects need several times as much memory."""
-_ABORT_S = 1.0
-_COMMIT = Command("commitTransaction", {"commitTransaction": 1}, "", Effect.WRITES)
+_ABORT_TIMEOUT_S = 1.0
+_COMMIT = Command("commitTransaction", {"commitTransaction": 1}, "", CommandEffect.WRITES)
 
 
-class CommandCalls:
+class SharedSessionState:
     """The connection pool and timeouts that all scenario sessions of one driver share.
 
     ``open_sockets`` opens the connections for a given number of clients.
@@ -63,9 +69,9 @@ class CommandCalls:
         self, pool: Pool[AsyncClientSession], seconds: float, open_sockets: Callable[[int], Awaitable[None]]
     ) -> None:
         self.pool, self.open_sockets = pool, open_sockets
-        self.measured = Calls(seconds, classify_error)
-        self.unmeasured = Calls(max(seconds, UNMEASURED_S), classify_error)
-        self.aborts = Calls(_ABORT_S, classify_error)
+        self.measured = CallRunner(seconds, classify_error)
+        self.unmeasured = CallRunner(max(seconds, UNMEASURED_S), classify_error)
+        self.aborts = CallRunner(_ABORT_TIMEOUT_S, classify_error)
 
     def close(self) -> None:
         for calls in (self.measured, self.unmeasured, self.aborts):
@@ -73,9 +79,9 @@ class CommandCalls:
 
 
 class MongoSessions(Sessions):
-    def __init__(self, shared: CommandCalls, home: Home) -> None:
-        self.shared, self._home = shared, home
-        self.database = home.as_workload
+    def __init__(self, shared: SharedSessionState, table_database: TableDatabase) -> None:
+        self.shared, self._table_database = shared, table_database
+        self.database = table_database.for_workload
         self.calls, self.seconds = shared.measured, shared.measured.seconds
         self.statements = StatementTally()
         self.only_reads, self.resumes_load = False, shared.resumes_load
@@ -91,7 +97,7 @@ class MongoSessions(Sessions):
     def unmeasured(self, *, only_reads: bool) -> Self:
         other = self.counted_as(0)
         other.calls, other.seconds = self.shared.unmeasured, self.shared.unmeasured.seconds
-        other.database, other.only_reads = self._home.on_primary, only_reads
+        other.database, other.only_reads = self._table_database.on_primary, only_reads
         other.resumes_load = False
         return other
 
@@ -115,33 +121,33 @@ class _MongoSession(Session):
 
     is_transaction = False
     _has_committed = False
-    _merged: MergedInserts | None = None
+    _insert_buffer: InsertBuffer | None = None
 
-    def __init__(self, sessions: MongoSessions, connections: Connections[AsyncClientSession]) -> None:
+    def __init__(self, sessions: MongoSessions, connections: ConnectionSource[AsyncClientSession]) -> None:
         self._sessions, self._connections = sessions, connections
         self._transactions: list[_MongoTransaction] = []
-        self._turn = asyncio.Lock()
+        self._send_lock = asyncio.Lock()
 
     def command(self, words: Sequence[object]) -> Awaitable[Document]:
-        command = command_of(words)
-        if self._sessions.only_reads and command.effect is Effect.WRITES:
+        command = parse_command(words)
+        if self._sessions.only_reads and command.effect is CommandEffect.WRITES:
             raise UsageError(CANNOT_WRITE)
         if command.name == "renameCollection":
             _check_rename(command.document, self._sessions.database.name)
-        if self._merged is None:
+        if self._insert_buffer is None:
             return self._execute(command)
         caller = sys._getframe(2)  # noqa: SLF001  an error comes when the caller has long returned
-        if self._merged.add(command, (caller.f_code.co_filename, caller.f_lineno)):
+        if self._insert_buffer.add(command, (caller.f_code.co_filename, caller.f_lineno)):
             return _immediate_response({"n": len(command.document["documents"]), "ok": 1.0})
         return self._flush_and_execute(command)
 
     def merge_inserts(self) -> None:
         """Start buffering plain inserts until ``send_merged`` is called or another command is sent."""
-        self._merged = MergedInserts(self._sessions.database.codec_options)
+        self._insert_buffer = InsertBuffer(self._sessions.database.codec_options)
 
     async def send_merged(self) -> None:
-        async with self._turn:
-            for insert in self._merged.take_all() if self._merged else ():
+        async with self._send_lock:
+            for insert in self._insert_buffer.take_all() if self._insert_buffer else ():
                 try:
                     await self._execute(insert.command)
                 except StatementError as error:
@@ -153,7 +159,7 @@ class _MongoSession(Session):
         return await self._execute(command)
 
     def _execute(self, command: Command) -> Awaitable[Document]:
-        if self._sessions.resumes_load and command.name == "insert" and (ids := _ids_of(command)):
+        if self._sessions.resumes_load and command.name == "insert" and (ids := _document_ids(command)):
             return self._insert_missing(command, ids)
         return self._send(command)
 
@@ -169,7 +175,7 @@ class _MongoSession(Session):
                 if error.result.error != "duplicate_key":
                     raise
         query = {"find": command.document["insert"], "filter": {"_id": {"$in": ids}}, "projection": {"_id": 1}}
-        found = await self._send(Command("find", query, command.database, Effect.READS))
+        found = await self._send(Command("find", query, command.database, CommandEffect.READS))
         codec = self._sessions.database.codec_options
         present = {bson.encode(document, codec_options=codec) for document in found["cursor"]["firstBatch"]}
         documents = command.document["documents"]
@@ -179,8 +185,8 @@ class _MongoSession(Session):
         return {"n": len(ids), "ok": 1.0}
 
     async def _send(self, command: Command) -> Document:
-        may_commit = command.effect is not Effect.READS and not self.is_transaction
-        response: Document = await self._send_and_count(command, WRITES if may_commit else READS, self._exchange)
+        may_commit = command.effect is not CommandEffect.READS and not self.is_transaction
+        response: Document = await self._send_and_count(command, WRITES if may_commit else READS, self._round_trip)
         self._has_committed |= may_commit
         return response
 
@@ -201,31 +207,33 @@ class _MongoSession(Session):
         finally:
             counts.record_call(monotonic_ns() - began_ns, has_failed)
 
-    async def _exchange(
+    async def _round_trip(
         self, session: AsyncClientSession, command: Command, counts: Statement
     ) -> Document | StatementError:
         try:
             database, document = self._database_of(command), self._with_concerns(command)
-            may_use_secondary = command.effect is Effect.READS and not self.is_transaction
-            source = database.read_preference if may_use_secondary else ReadPreference.PRIMARY
+            may_use_secondary = command.effect is CommandEffect.READS and not self.is_transaction
+            read_preference = database.read_preference if may_use_secondary else ReadPreference.PRIMARY
             if command.has_cursor:
-                return await _all_documents(database, document, source, session, counts)
+                return await _drain_cursor(database, document, read_preference, session, counts)
             options = database.codec_options
             response: Document = await database.command(
-                document, read_preference=source, codec_options=options, session=session
+                document, read_preference=read_preference, codec_options=options, session=session
             )
         except OperationFailure as error:
-            return error_of(command, error.details or {}, in_transaction=self.is_transaction)
+            return to_statement_error(command, error.details or {}, in_transaction=self.is_transaction)
         except InvalidBSON as error:
-            outcome = Outcome.FAILED if command.effect is Effect.READS or self.is_transaction else Outcome.UNKNOWN
-            return StatementError(outcome, "bad_reply", one_line(error), is_script_error=True)
+            outcome = (
+                Outcome.FAILED if command.effect is CommandEffect.READS or self.is_transaction else Outcome.UNKNOWN
+            )
+            return StatementError(outcome, "bad_reply", one_line_message(error), is_script_error=True)
         except (InvalidDocument, InvalidName, OverflowError, TypeError, ValueError) as error:
-            return StatementError(Outcome.FAILED, "bad_document", one_line(error)[:200], is_script_error=True)
+            return StatementError(Outcome.FAILED, "bad_document", one_line_message(error)[:200], is_script_error=True)
         for field in ("$clusterTime", "operationTime"):
             response.pop(field, None)
         if problem := error_in_response(command, response, in_transaction=self.is_transaction):
             return problem
-        if command.effect is Effect.WRITES:
+        if command.effect is CommandEffect.WRITES:
             counts.bytes_written += len(bson.encode(command.document, codec_options=options))
         return response
 
@@ -245,7 +253,7 @@ class _MongoSession(Session):
             return document
         if command.takes_read_concern and database.read_concern.document:
             document.setdefault("readConcern", database.read_concern.document)
-        if command.effect is Effect.WRITES and database.write_concern.document:
+        if command.effect is CommandEffect.WRITES and database.write_concern.document:
             document.setdefault("writeConcern", database.write_concern.document)
         return document
 
@@ -277,19 +285,19 @@ class _MongoTransaction(_MongoSession):
     _has_written = False
 
     def __init__(self, sessions: MongoSessions, outer: _MongoSession, isolation: str) -> None:
-        self._kept = _KeptSession(sessions, ReadConcern("snapshot") if isolation else None)
-        super().__init__(sessions, self._kept)
+        self._pinned = _PinnedSession(sessions, ReadConcern("snapshot") if isolation else None)
+        super().__init__(sessions, self._pinned)
         self._outer = outer
         self._error: StatementError | None = None
 
     async def _send(self, command: Command) -> Document:
-        async with self._turn:
+        async with self._send_lock:
             await self._outer.send_merged()  # the transaction may need these documents
             if self._error is not None:  # the server has rolled the transaction back, and would hide the reason
                 raise self._error
             if self.has_ended:
                 raise access_refusal("ended")
-            self._has_written |= command.effect is not Effect.READS
+            self._has_written |= command.effect is not CommandEffect.READS
             try:
                 return await super()._send(command)
             except StatementError as error:
@@ -298,7 +306,7 @@ class _MongoTransaction(_MongoSession):
 
     async def commit(self) -> None:
         self.has_ended = True
-        if self._kept.session is not None:
+        if self._pinned.session is not None:
             await self._send_and_count(_COMMIT, WRITES if self._has_written else READS, self._commit)
         if self._has_written:
             self._outer.note_commit()
@@ -310,8 +318,8 @@ class _MongoTransaction(_MongoSession):
             await session.commit_transaction()
         except OperationFailure as error:
             if error.has_error_label("TransientTransactionError") or not self._has_written:
-                return error_of(command, error.details or {}, in_transaction=True)
-            result = failure(error.details or {})
+                return to_statement_error(command, error.details or {}, in_transaction=True)
+            result = classify_server_error(error.details or {})
             return StatementError(Outcome.UNKNOWN, result.error, result.detail)
         return None
 
@@ -322,21 +330,21 @@ class _MongoTransaction(_MongoSession):
         """
         self.has_ended = True
         try:
-            async with self._turn:
-                if self._kept.session is not None and self._kept.session.in_transaction:
-                    await self._sessions.shared.aborts.run(self._kept, READS, AsyncClientSession.abort_transaction)
+            async with self._send_lock:
+                if self._pinned.session is not None and self._pinned.session.in_transaction:
+                    await self._sessions.shared.aborts.run(self._pinned, READS, AsyncClientSession.abort_transaction)
         finally:
             self.release()
 
     def release(self) -> None:
         self.has_ended = True
-        self._kept.close()
+        self._pinned.close()
 
     def begin(self, **_: Any) -> Transaction:
         raise UsageError("transactions cannot be nested")
 
 
-class _KeptSession(Connections[AsyncClientSession]):
+class _PinnedSession(ConnectionSource[AsyncClientSession]):
     """Pins one pooled session to a transaction, so that all of the transaction's calls use that session."""
 
     session: AsyncClientSession | None = None
@@ -366,25 +374,29 @@ class _KeptSession(Connections[AsyncClientSession]):
             return
         has_server = session.client.topology_description.has_writable_server()  # PyMongo hides that an abort has failed
         if self._is_broken or session.in_transaction or not has_server:
-            self._pool.give_up(session, is_lost=self._is_lost)
+            self._pool.cancel_and_discard(session, is_lost=self._is_lost)
         else:
             self._pool.give_back(session)
 
 
-async def _all_documents(
-    database: AsyncDatabase[Document], command: Document, source: Any, session: AsyncClientSession, counts: Statement
+async def _drain_cursor(
+    database: AsyncDatabase[Document],
+    command: Document,
+    read_preference: Any,
+    session: AsyncClientSession,
+    counts: Statement,
 ) -> Document | StatementError:
     """Run a cursor command to its end, and return a response whose first batch holds all documents."""
     undecoded = database.codec_options.with_options(document_class=RawBSONDocument)
     cursor = await database.with_options(undecoded).cursor_command(
-        command, read_preference=source, codec_options=undecoded, session=session
+        command, read_preference=read_preference, codec_options=undecoded, session=session
     )
     documents, size = [], 0
     async for document in cursor:
         size += len(document.raw)
-        if size > _RESULT_BYTES:
+        if size > _MAX_RESULT_BYTES:
             await cursor.close()
-            problem = f"the result has more than {_RESULT_BYTES >> 20} MiB; give it a limit"
+            problem = f"the result has more than {_MAX_RESULT_BYTES >> 20} MiB; give it a limit"
             return StatementError(Outcome.FAILED, "result_too_large", problem, is_script_error=True)
         documents.append(bson.decode(document.raw, database.codec_options))
     counts.keys_found += len(documents)
@@ -397,7 +409,7 @@ async def _immediate_response(response: Document) -> Document:
     return response
 
 
-def _ids_of(insert: Command) -> list[object]:
+def _document_ids(insert: Command) -> list[object]:
     """Return the ``_id`` of each document in an insert, or an empty list if any is missing.
 
     A load that repeats records rejects inserts without ``_id`` before they get here.

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 from pymongo.errors import InvalidName
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.connections import one_line
-from ycsbpy.databases.mongodb.databases import METADATA_COLLECTION, documents_of
+from ycsbpy.databases.common.connections import one_line_message
+from ycsbpy.databases.mongodb.databases import METADATA_COLLECTION, first_batch
 from ycsbpy.databases.mongodb.repeatable import is_idempotent
 from ycsbpy.databases.mongodb.write_concern import is_router
 from ycsbpy.drivers.catalog import UNMEASURED_S
@@ -27,30 +27,36 @@ if TYPE_CHECKING:
     from pymongo.asynchronous.collection import AsyncCollection
 
     from ycsbpy.databases.mongodb.catalog import MongoCatalog
-    from ycsbpy.databases.mongodb.databases import Home
+    from ycsbpy.databases.mongodb.databases import TableDatabase
     from ycsbpy.databases.mongodb.sessions import Document
     from ycsbpy.drivers.own_tables import DatabaseObject
 
 __all__ = ["MongoTables"]
 
-_WITHOUT_UUID = "view "
-_BUCKETS = "system.buckets."
+_VIEW_IDENTITY_PREFIX = "view "
+_BUCKETS_PREFIX = "system.buckets."
 
 
 class MongoTables(ScenarioTableManager):
     noun = "collection"
 
-    def __init__(self, catalog: MongoCatalog, home: Home) -> None:
-        self._catalog, self._database = catalog, home.on_primary
+    def __init__(self, catalog: MongoCatalog, table_database: TableDatabase) -> None:
+        self._catalog, self._database = catalog, table_database.on_primary
 
     async def identities(self, names: Sequence[str]) -> dict[str, str]:
         """Return the UUID of each existing collection.
 
         A view has no UUID, so a hash of its definition is used. A time series uses the UUID of its buckets.
         """
-        listed = await self._listed([self._collection(name).name for name in names])
-        buckets = await self._listed([_BUCKETS + name for name, found in listed.items() if not _uuid_of(found)])
-        return {name: _identity(listed[name], buckets.get(_BUCKETS + name, {})) for name in names if name in listed}
+        listed = await self._list_by_name([self._collection(name).name for name in names])
+        buckets = await self._list_by_name(
+            [_BUCKETS_PREFIX + name for name, found in listed.items() if not _uuid_of(found)]
+        )
+        return {
+            name: _collection_identity(listed[name], buckets.get(_BUCKETS_PREFIX + name, {}))
+            for name in names
+            if name in listed
+        }
 
     async def proven(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Return the collections whose current identity matches the one recorded in the metadata.
@@ -60,11 +66,12 @@ class MongoTables(ScenarioTableManager):
         return [
             name
             for name, identity in present.items()
-            if recorded.get(name) == identity or (recorded.get(name) == "" and identity.startswith(_WITHOUT_UUID))
+            if recorded.get(name) == identity
+            or (recorded.get(name) == "" and identity.startswith(_VIEW_IDENTITY_PREFIX))
         ]
 
     async def serials(self) -> set[str]:
-        return set(map(_uuid_of, (await self._matching({})).values()))
+        return set(map(_uuid_of, (await self._list_collections({})).values()))
 
     def serial_of(self, identity: str) -> str:
         return identity
@@ -107,12 +114,12 @@ class MongoTables(ScenarioTableManager):
         database = f"db.getSiblingDB({json.dumps(self._database.name)})"
         return "; ".join(f"{database}.getCollection({json.dumps(name)}).drop()" for name in names)
 
-    async def _listed(self, names: Sequence[str]) -> dict[str, Document]:
+    async def _list_by_name(self, names: Sequence[str]) -> dict[str, Document]:
         if not names:
             return {}
-        return await self._matching({"name": {"$in": list(names)}})
+        return await self._list_collections({"name": {"$in": list(names)}})
 
-    async def _matching(self, condition: Document) -> dict[str, Document]:
+    async def _list_collections(self, condition: Document) -> dict[str, Document]:
         async def list_all() -> list[Document]:
             cursor = await self._database.list_collections(filter=condition)
             return [dict(found) async for found in cursor]
@@ -129,7 +136,7 @@ class MongoTables(ScenarioTableManager):
             "nameOnly": True,
             "authorizedCollections": True,
         }
-        time_series = documents_of(await self._catalog.run_in_session(partial(self._database.command, listing)))
+        time_series = first_batch(await self._catalog.run_in_session(partial(self._database.command, listing)))
         return partial(is_idempotent, [found["name"] for found in time_series])
 
     def _collection(self, name: str) -> AsyncCollection[Document]:
@@ -138,12 +145,12 @@ class MongoTables(ScenarioTableManager):
         try:
             return self._database[name]
         except InvalidName as error:
-            raise UsageError(f"tables: {printable(name)}: {one_line(error)}") from None
+            raise UsageError(f"tables: {printable(name)}: {one_line_message(error)}") from None
 
 
-def _identity(listed: Document, buckets: Document) -> str:
+def _collection_identity(listed: Document, buckets: Document) -> str:
     definition = hashlib.sha256(repr(listed.get("options")).encode()).hexdigest()
-    return _uuid_of(listed) or _WITHOUT_UUID + (_uuid_of(buckets) or definition)
+    return _uuid_of(listed) or _VIEW_IDENTITY_PREFIX + (_uuid_of(buckets) or definition)
 
 
 def _uuid_of(listed: Document) -> str:

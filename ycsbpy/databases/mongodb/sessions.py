@@ -22,13 +22,13 @@ from pymongo.uri_parser import parse_uri
 
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, printable
-from ycsbpy.databases.common.cancellations import Cancellations
-from ycsbpy.databases.common.connections import Connector, one_line
-from ycsbpy.databases.common.renewals import Renewals
-from ycsbpy.databases.common.sampler import name_of_sessions
-from ycsbpy.databases.common.settings import address_text, of_go_ycsb, timeout_property
+from ycsbpy.databases.common.cancellations import CallCanceller
+from ycsbpy.databases.common.connections import Connector, one_line_message
+from ycsbpy.databases.common.renewals import ReconnectTracker
+from ycsbpy.databases.common.sampler import session_application_name
+from ycsbpy.databases.common.settings import format_address, tag_as_go_ycsb, timeout_property
 from ycsbpy.databases.common.tls import tls_context
-from ycsbpy.databases.mongodb.cancel import MongoLeftover
+from ycsbpy.databases.mongodb.cancel import MongoAbandonedCall
 from ycsbpy.databases.mongodb.safe_waits import make_waits_safe_to_cancel
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.ops import Outcome, Result
@@ -40,16 +40,16 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
 
 __all__ = [
-    "LATEST",
-    "NOT_PRIMARY",
+    "LOCAL_READ_CONCERN",
+    "NOT_PRIMARY_CODES",
     "PROPERTIES",
     "UNAUTHORIZED",
     "Document",
     "MongoConnector",
     "classify_error",
-    "failure",
-    "reason_of",
-    "url_login",
+    "classify_server_error",
+    "short_error_message",
+    "url_credentials",
     "url_options",
 ]
 
@@ -58,7 +58,7 @@ Document = dict[str, Any]
 _URL, _CA, _SKIP_VERIFY = "mongodb.url", "mongodb.tls_ca_file", "mongodb.tls_skip_verify"
 _USER, _PASSWORD = "mongodb.username", "mongodb.password"
 
-_OF_GO_YCSB = of_go_ycsb(
+_GO_YCSB_PROPERTIES = tag_as_go_ycsb(
     Property(
         _URL,
         Kind.TEXT,
@@ -76,20 +76,20 @@ _OF_GO_YCSB = of_go_ycsb(
     Property("mongodb.namespace", Kind.TEXT, None, "", ignored="go-ycsb ignores it too; the collection is the table"),
 )
 PROPERTIES = (
-    *_OF_GO_YCSB,
+    *_GO_YCSB_PROPERTIES,
     Property("mongodb.db", Kind.TEXT, "ycsb", "The database of the table.", minimum=1),
     timeout_property("mongodb"),
 )
 
 _TLS_URL_PATTERN = re.compile(r"^mongodb\+srv://|[?&](tls|ssl)\w*=(?!false)", re.IGNORECASE)
-_WAS_CLOSED = re.compile("connection (is )?(already )?(closed|reset|lost)|broken pipe", re.IGNORECASE)
+_CONNECTION_CLOSED_PATTERN = re.compile("connection (is )?(already )?(closed|reset|lost)|broken pipe", re.IGNORECASE)
 """Matches PyMongo's errors for a connection that the server has closed. Their wording depends on the timing."""
-_SELECTION_S = 5.0
-LATEST = ReadConcern("local")
+_SERVER_SELECTION_TIMEOUT_S = 5.0
+LOCAL_READ_CONCERN = ReadConcern("local")
 """The read concern that sees every acknowledged write on the primary. The server's default may be ``majority``, which
 does not."""
 UNAUTHORIZED = 13
-_NOT_DONE = {
+_NOT_APPLIED_CODES = {
     2: "bad_value",
     9: "failed_to_parse",
     UNAUTHORIZED: "unauthorized",
@@ -105,7 +105,7 @@ _NOT_DONE = {
 }
 """The error codes which prove that nothing was written. Other errors can interrupt a write, or come from a router that
 has lost track of the write."""
-NOT_PRIMARY = {
+NOT_PRIMARY_CODES = {
     91: "shutdown_in_progress",
     189: "primary_stepped_down",
     10107: "not_writable_primary",
@@ -117,32 +117,32 @@ NOT_PRIMARY = {
 """The error codes of a member that is no longer the primary, with their names, which per-statement errors omit."""
 
 
-def failure(error: Mapping[str, Any]) -> Result:
+def classify_server_error(error: Mapping[str, Any]) -> Result:
     """Convert a server's error document to the ``Result`` of a write."""
-    code, text = error.get("code", 0), one_line(Exception(error.get("errmsg", "")))
-    if code in _NOT_DONE:
-        return Result(Outcome.FAILED, error=_NOT_DONE[code], detail=text)
+    code, text = error.get("code", 0), one_line_message(Exception(error.get("errmsg", "")))
+    if code in _NOT_APPLIED_CODES:
+        return Result(Outcome.FAILED, error=_NOT_APPLIED_CODES[code], detail=text)
     name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", error.get("codeName", f"error_{code}")).lower()
-    return Result(Outcome.UNKNOWN, error=NOT_PRIMARY.get(code, name), detail=text)
+    return Result(Outcome.UNKNOWN, error=NOT_PRIMARY_CODES.get(code, name), detail=text)
 
 
 def classify_error(error: Exception) -> Result | None:
     """Convert a PyMongo exception to a write's ``Result``. Return ``None`` for other errors, such as a lost
     connection."""
     if isinstance(error, OperationFailure | NotPrimaryError) and isinstance(error.details, Mapping):
-        return failure(error.details)
+        return classify_server_error(error.details)
     if isinstance(error, ServerSelectionTimeoutError):
-        return Result(Outcome.FAILED, error="no_connection", detail=reason_of(error))
+        return Result(Outcome.FAILED, error="no_connection", detail=short_error_message(error))
     if isinstance(error, BSONError):
-        return Result(Outcome.FAILED, error="bad_document", detail=one_line(error))
+        return Result(Outcome.FAILED, error="bad_document", detail=one_line_message(error))
     return None
 
 
-class _Heartbeats(ServerHeartbeatListener):
-    """Calls ``lost`` with a server's address when PyMongo's heartbeat to that server fails."""
+class _HeartbeatListener(ServerHeartbeatListener):
+    """Calls ``on_lost`` with a server's address when PyMongo's heartbeat to that server fails."""
 
-    def __init__(self, lost: Callable[[Any], None]) -> None:
-        self._lost = lost
+    def __init__(self, on_lost: Callable[[Any], None]) -> None:
+        self._on_lost = on_lost
 
     def started(self, event: object) -> None:
         pass
@@ -151,7 +151,7 @@ class _Heartbeats(ServerHeartbeatListener):
         pass
 
     def failed(self, event: ServerHeartbeatFailedEvent) -> None:
-        self._lost(event.connection_id)
+        self._on_lost(event.connection_id)
 
 
 class MongoConnector(Connector[AsyncClientSession]):
@@ -161,22 +161,24 @@ class MongoConnector(Connector[AsyncClientSession]):
         url = config.text(_URL)
         _check_options(config)
         make_waits_safe_to_cancel()
-        self.options = _options(config)
-        self.renewals = Renewals(NOT_PRIMARY.values())
-        self.cancellations = Cancellations()
-        self._rounds_of_sockets = 0
-        self._open: set[AsyncClientSession] = set()
+        self.options = _client_options(config)
+        self.reconnects = ReconnectTracker(NOT_PRIMARY_CODES.values())
+        self.cancellations = CallCanceller()
+        self._socket_generation = 0
+        self._open_sessions: set[AsyncClientSession] = set()
         try:
             with warnings.catch_warnings(action="ignore", category=UserWarning):  # about other makers' servers
-                self.client = AsyncMongoClient[Document](url, event_listeners=[_Heartbeats(self._lost)], **self.options)
+                self.client = AsyncMongoClient[Document](
+                    url, event_listeners=[_HeartbeatListener(self._on_server_lost)], **self.options
+                )
         except (PyMongoError, ValueError, TypeError, OSError) as error:
-            raise config.error(_URL, one_line(error)) from None
+            raise config.error(_URL, one_line_message(error)) from None
         if not self.client.write_concern.acknowledged:
             raise config.error(_URL, "with w=0, writes are not acknowledged; use w=1")
         self.address = re.split("[/?]", url.rpartition("://")[2].rpartition("@")[2])[0]
         self.server_label = f"mongodb at {self.address}"
 
-    def reveals_tls(self) -> bool:
+    def exposes_tls_context(self) -> bool:
         """Return whether this version of PyMongo has the private attribute that ``pymongo_tls`` reads."""
         return hasattr(self.client.options.pool_options, "_ssl_context")
 
@@ -190,7 +192,7 @@ class MongoConnector(Connector[AsyncClientSession]):
         await self._renew_sockets()
         await self.client.admin.command("ping", read_preference=self.client.read_preference)
         session = self.client.start_session(causal_consistency=False)
-        self._open.add(session)
+        self._open_sessions.add(session)
         return session
 
     async def _renew_sockets(self) -> None:
@@ -198,8 +200,8 @@ class MongoConnector(Connector[AsyncClientSession]):
 
         PyMongo would keep its sockets to the former primary, although the address may now lead to the new primary.
         """
-        if self._rounds_of_sockets != self.renewals.rounds:
-            self._rounds_of_sockets = self.renewals.rounds
+        if self._socket_generation != self.reconnects.rounds:
+            self._socket_generation = self.reconnects.rounds
             try:
                 for address in self.client.topology_description.server_descriptions():
                     if server := self.client._topology.get_server_by_address(address):  # noqa: SLF001  no public way
@@ -209,7 +211,9 @@ class MongoConnector(Connector[AsyncClientSession]):
 
     def lost_server(self, connection: AsyncClientSession) -> str:
         known = self.client.topology_description.server_descriptions()
-        failed = [address_text(host, port) if port else host for (host, port), server in known.items() if server.error]
+        failed = [
+            format_address(host, port) if port else host for (host, port), server in known.items() if server.error
+        ]
         return f"mongodb at {','.join(sorted(failed))}" if failed else self.server_label
 
     def cancel_call(self, connection: AsyncClientSession) -> None:
@@ -217,68 +221,68 @@ class MongoConnector(Connector[AsyncClientSession]):
 
     def kill(self, session: Mapping[str, Any] | None) -> None:
         """Kill a session's commands and transaction in the background. The session must not be used again."""
-        self.cancellations.add(MongoLeftover(self.server_label, self.client, session))
+        self.cancellations.add(MongoAbandonedCall(self.server_label, self.client, session))
 
     def abort(self, connection: AsyncClientSession) -> None:
         """Discard a session. PyMongo has already closed the failed call's socket, and the server expires idle
         sessions."""
-        self._open.discard(connection)
+        self._open_sessions.discard(connection)
 
     def is_open(self, connection: AsyncClientSession) -> bool:
-        return connection in self._open
+        return connection in self._open_sessions
 
-    def _lost(self, address: Any) -> None:
+    def _on_server_lost(self, address: Any) -> None:
         """Mark all sessions as closed if the lost server was the primary.
 
         PyMongo replaces the sockets silently, so the pool would not notice the failure otherwise.
         """
         server = self.client.topology_description.server_descriptions().get(address)
         if server is not None and server.is_writable:
-            self._open.clear()
+            self._open_sessions.clear()
 
-    def why_not(self, error: Exception) -> str:
-        reason = reason_of(error)
-        if _WAS_CLOSED.search(reason) and self.reveals_tls() and self.pymongo_tls() is None:
+    def explain_connect_error(self, error: Exception) -> str:
+        reason = short_error_message(error)
+        if _CONNECTION_CLOSED_PATTERN.search(reason) and self.exposes_tls_context() and self.pymongo_tls() is None:
             return f"{reason}; if the server requires TLS, add tls=true to mongodb.url"
         return reason
 
 
-def _written_options(config: Config) -> list[str]:
+def _split_url_options(config: Config) -> list[str]:
     return list(filter(None, re.split("[&;]", config.text(_URL).partition("?")[2])))
 
 
 def url_options(config: Config) -> dict[str, str]:
     """Map the lowercase name of each URL option to the option as written, such as ``retryWrites=true``."""
-    return {option.partition("=")[0].lower(): option for option in _written_options(config)}
+    return {option.partition("=")[0].lower(): option for option in _split_url_options(config)}
 
 
-def url_login(config: Config) -> str:
+def url_credentials(config: Config) -> str:
     """Return the credentials in the URL: ``USER:PASSWORD``, ``USER`` or an empty string."""
     return config.text(_URL).partition("?")[0].split("://", 1)[-1].rpartition("@")[0]
 
 
 def _check_options(config: Config) -> None:
     """Raise an error that names any URL option which PyMongo rejects. PyMongo's own message omits the name."""
-    for option in _written_options(config):
+    for option in _split_url_options(config):
         try:
             parse_uri(f"mongodb://localhost/?{option}")
         except (PyMongoError, ValueError, TypeError, OSError) as error:
             if "mongodb+srv://" in str(error):
                 continue  # the option is valid with that scheme, and the client checks the real one
-            raise config.error(_URL, f"{printable(option.partition('=')[0])}: {one_line(error)}") from None
+            raise config.error(_URL, f"{printable(option.partition('=')[0])}: {one_line_message(error)}") from None
 
 
-def _options(config: Config) -> dict[str, Any]:
+def _client_options(config: Config) -> dict[str, Any]:
     url = config.text(_URL)
     options: dict[str, Any] = {"connect": False, "retryReads": False, "retryWrites": False}
     options |= {"maxPoolSize": None, "maxConnecting": 2**16}  # our pool is the limit
     if "serverselectiontimeoutms=" not in url.lower():  # expires first, because its error gives the cause
         options["serverSelectionTimeoutMS"] = max(
-            1, int(1000 * min(_SELECTION_S, config.number("mongodb.timeout") / 2))
+            1, int(1000 * min(_SERVER_SELECTION_TIMEOUT_S, config.number("mongodb.timeout") / 2))
         )
     if "appname=" not in url.lower():
-        options["appname"] = name_of_sessions(config)
-    options |= _login(config)
+        options["appname"] = session_application_name(config)
+    options |= _login_options(config)
     if config.text(_CA):
         tls_context(config, ca=_CA)  # checks the file
         options["tlsCAFile"] = str(Path(config.text(_CA)).expanduser())
@@ -287,18 +291,18 @@ def _options(config: Config) -> dict[str, Any]:
     return options
 
 
-def _login(config: Config) -> dict[str, str]:
+def _login_options(config: Config) -> dict[str, str]:
     """Return the PyMongo login options from the properties, which complete or replace the URL's credentials."""
-    user, password, of_url = config.text(_USER), config.text(_PASSWORD), url_login(config)
+    user, password, credentials = config.text(_USER), config.text(_PASSWORD), url_credentials(config)
     if user and password:
         return {"username": user, "password": password, "authSource": config.text("mongodb.authdb")}
     if user:
         raise config.error(_USER, f"needs {_PASSWORD} too")
-    if password and (not of_url or ":" in of_url):
+    if password and (not credentials or ":" in credentials):
         raise config.error(_PASSWORD, f"needs {_USER} too")
     return {"password": password} if password else {}
 
 
-def reason_of(error: Exception) -> str:
+def short_error_message(error: Exception) -> str:
     """Return PyMongo's error message without the appended dump of servers, settings or the command."""
-    return re.split(r" \(configured timeouts|, Timeout: |, full error: | \{ ", one_line(error))[0]
+    return re.split(r" \(configured timeouts|, Timeout: |, full error: | \{ ", one_line_message(error))[0]

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.no_effect import no_effect_warning
 from ycsbpy.config.values import printable
-from ycsbpy.databases.mongodb.sessions import url_login, url_options
+from ycsbpy.databases.mongodb.sessions import url_credentials, url_options
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -19,42 +19,42 @@ if TYPE_CHECKING:
 
 __all__ = ["unused_settings"]
 
-_ONCE, _NO_POOL_REASON = "requests are never retried", "each client keeps a connection of its own"
-_NEVER_USED = {
-    "retrywrites=true": _ONCE,
-    "retryreads=true": _ONCE,
-    "maxadaptiveretries": _ONCE,
-    "enableoverloadretargeting=true": _ONCE,
+_NO_RETRY_REASON, _NO_POOL_REASON = "requests are never retried", "each client keeps a connection of its own"
+_IGNORED_OPTIONS = {
+    "retrywrites=true": _NO_RETRY_REASON,
+    "retryreads=true": _NO_RETRY_REASON,
+    "maxadaptiveretries": _NO_RETRY_REASON,
+    "enableoverloadretargeting=true": _NO_RETRY_REASON,
     "maxpoolsize": _NO_POOL_REASON,
     "maxconnecting": _NO_POOL_REASON,
     "waitqueuetimeoutms": _NO_POOL_REASON,
     "waitqueuemultiple": _NO_POOL_REASON,
     "tlsdisableocspendpointcheck=false": "no OCSP responder is asked",
 }
-_ONLY_IN_PYTHON = {
+_PYTHON_ONLY_OPTIONS = {
     "minpoolsize": _NO_POOL_REASON,
     "maxidletimems": _NO_POOL_REASON,
     "serverselectiontimeoutms": "a call waits up to mongodb.timeout",
     "localthresholdms": "it uses all routers in turn",
 }
 """The URL options that the native engine ignores, each with the reason."""
-_LESS_SECURE = ("tlsinsecure", "tlsallowinvalidcertificates", "tlsallowinvalidhostnames")
+_INSECURE_TLS_OPTIONS = ("tlsinsecure", "tlsallowinvalidcertificates", "tlsallowinvalidhostnames")
 
 
 def unused_settings(config: Config, connector: MongoConnector) -> list[str]:
     """Return a warning for each option and property that has no effect."""
-    return [*_of_connections(config), *_of_login(config), *_of_tls(config, connector)]
+    return [*_connection_warnings(config), *_login_warnings(config), *_tls_warnings(config, connector)]
 
 
-def _of_connections(config: Config) -> Iterator[str]:
+def _connection_warnings(config: Config) -> Iterator[str]:
     for name, option in url_options(config).items():
-        if reason := _NEVER_USED.get(name) or _NEVER_USED.get(option.lower()):
+        if reason := _IGNORED_OPTIONS.get(name) or _IGNORED_OPTIONS.get(option.lower()):
             yield f"mongodb.url: {printable(option)} has no effect: {reason}"
-        elif name in _ONLY_IN_PYTHON and config.text("engine") != "python":
-            yield f"mongodb.url: {printable(option)} has no effect in the native engine: {_ONLY_IN_PYTHON[name]}"
+        elif name in _PYTHON_ONLY_OPTIONS and config.text("engine") != "python":
+            yield f"mongodb.url: {printable(option)} has no effect in the native engine: {_PYTHON_ONLY_OPTIONS[name]}"
 
 
-def _of_login(config: Config) -> Iterator[str]:
+def _login_warnings(config: Config) -> Iterator[str]:
     """Yield warnings about ignored login settings. As in go-ycsb, ``mongodb.username`` replaces the URL's whole
     login."""
     if not config.text("mongodb.username"):
@@ -62,26 +62,26 @@ def _of_login(config: Config) -> Iterator[str]:
             text = "mongodb.authdb: has no effect without mongodb.username; in mongodb.url, write authSource"
             yield no_effect_warning("mongodb.authdb", "it needs mongodb.username", text)
         return
-    if url_login(config):
+    if url_credentials(config):
         yield "mongodb.url: its user has no effect, because mongodb.username is set"
     source = url_options(config).get("authsource", "")
     if source and source.partition("=")[2] != config.text("mongodb.authdb"):
         yield f"mongodb.url: {printable(source)} has no effect with mongodb.username; set mongodb.authdb"
 
 
-def _of_tls(config: Config, connector: MongoConnector) -> Iterator[str]:
+def _tls_warnings(config: Config, connector: MongoConnector) -> Iterator[str]:
     options = url_options(config)
     if config.text("mongodb.tls_ca_file") and "tlscafile" in options:
         yield "mongodb.url: tlsCAFile has no effect, because mongodb.tls_ca_file is set"
     if config.text("mongodb.url").startswith("mongodb+srv:"):  # implies TLS, but PyMongo shows that only later
         return
-    if not connector.reveals_tls():
-        if config.boolean("mongodb.tls_skip_verify") or options.keys() & _LESS_SECURE:
+    if not connector.exposes_tls_context():
+        if config.boolean("mongodb.tls_skip_verify") or options.keys() & _INSECURE_TLS_OPTIONS:
             yield "mongodb.url: this version of PyMongo does not reveal whether it uses TLS; tls=true makes sure of it"
         return
     tls = connector.pymongo_tls()
     if tls is None:
-        for name in _LESS_SECURE:
+        for name in _INSECURE_TLS_OPTIONS:
             if options.get(name, "").endswith("=true"):
                 yield f"mongodb.url: {options[name]} does not turn on TLS, so there is none; add tls=true"
     if config.boolean("mongodb.tls_skip_verify") and (tls is None or tls.verify_mode):

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from pymongo.read_preferences import Primary, Secondary
 
-from ycsbpy.databases.common.sampler import ActivitySample, Sampler, Seen
+from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup
 from ycsbpy.measure.waits import Activity
 
 if TYPE_CHECKING:
@@ -17,15 +17,15 @@ if TYPE_CHECKING:
 
 __all__ = ["mongodb_sampler", "sample_command"]
 
-_PAUSE_S = 0.4
+_SAMPLE_INTERVAL_S = 0.4
 
 _METADATA_COLLECTION = "ycsbpy.tables"
-_ENDINGS = ("commitTransaction", "abortTransaction")
-_BY_OPERATION = {"update": "update", "remove": "delete", "insert": "insert"}
+_TXN_END_COMMANDS = ("commitTransaction", "abortTransaction")
+_COMMAND_BY_OP = {"update": "update", "remove": "delete", "insert": "insert"}
 """The command name for each type of write. For writes, ``$currentOp`` shows one statement instead of the command."""
 
 
-def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> Sampler:
+def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> ActivitySampler:
     """Create a sampler that polls ``$currentOp``.
 
     The sampler uses none of the clients' sessions. PyMongo opens another socket if all are in use.
@@ -34,22 +34,22 @@ def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> 
     waits_for_replicas = setup is None or setup.copies != 1
 
     async def poll() -> ActivitySample:
-        seen = _seen_in(await client.admin.command(command), waits_for_replicas=waits_for_replicas)
+        seen = _parse_sample(await client.admin.command(command), waits_for_replicas=waits_for_replicas)
         if client.read_preference.mode != Primary().mode:
-            seen += await _on_secondaries(client, command)
+            seen += await _sample_secondaries(client, command)
         return ActivitySample(seen)
 
-    return Sampler(poll, _PAUSE_S)
+    return ActivitySampler(poll, _SAMPLE_INTERVAL_S)
 
 
-async def _on_secondaries(client: AsyncMongoClient[Document], command: Document) -> list[Seen]:
+async def _sample_secondaries(client: AsyncMongoClient[Document], command: Document) -> list[SessionGroup]:
     """Sample one secondary, which PyMongo picks at random, and scale its counts to all eligible secondaries."""
     preference = Secondary(client.read_preference.tag_sets, client.read_preference.max_staleness)
     members = client.topology_description.apply_selector(preference)
     secondaries = sum(member.server_type_name == "RSSecondary" for member in members)
     if not secondaries or not client.topology_description.replica_set_name:
         return []
-    seen = _seen_in(await client.admin.command(command, read_preference=preference), waits_for_replicas=True)
+    seen = _parse_sample(await client.admin.command(command, read_preference=preference), waits_for_replicas=True)
     return [each._replace(sessions=each.sessions * secondaries) for each in seen]
 
 
@@ -63,8 +63,8 @@ def sample_command(application: str) -> Document:
     group = {
         "op": "$op",
         "ns": "$ns",
-        "name": {"$arrayElemAt": [_names_in(command), 0]},
-        "by": _names_in(condition),
+        "name": {"$arrayElemAt": [_field_names_expression(command), 0]},
+        "by": _field_names_expression(condition),
         "is_active": "$active",
         "in_transaction": {"$gt": ["$transaction", None]},
         "waits_for_lock": "$waitingForLock",
@@ -83,31 +83,34 @@ def sample_command(application: str) -> Document:
     return {"aggregate": 1, "pipeline": pipeline, "cursor": {"batchSize": 10_000}}
 
 
-def _names_in(document: object) -> Document:
+def _field_names_expression(document: object) -> Document:
     fields = {"$objectToArray": {"$cond": [{"$eq": [{"$type": document}, "object"]}, document, {}]}}
     return {"$map": {"input": fields, "in": "$$this.k"}}
 
 
-def _seen_in(response: Document, *, waits_for_replicas: bool) -> list[Seen]:
+def _parse_sample(response: Document, *, waits_for_replicas: bool) -> list[SessionGroup]:
     """Parse the response to ``sample_command`` into session counts by activity."""
     seen = []
     for group in response["cursor"]["firstBatch"]:
         fields = group["_id"]
         database, _, collection = fields.get("ns", "").partition(".")
-        name = _BY_OPERATION.get(fields.get("op"), fields.get("name") or "")
+        name = _COMMAND_BY_OP.get(fields.get("op"), fields.get("name") or "")
         if not fields.get("is_active"):
             activity, text = Activity.IN_TRANSACTION if fields["in_transaction"] else Activity.IDLE, ""
-        elif name in _ENDINGS:
-            activity, text = _activity(fields, waits_for_replicas=waits_for_replicas), name
+        elif name in _TXN_END_COMMANDS:
+            activity, text = _classify_activity(fields, waits_for_replicas=waits_for_replicas), name
         elif collection == _METADATA_COLLECTION or (database == "admin" and collection.startswith("$cmd")):
             continue  # this sample, and PyMongo's heartbeats
         else:
-            activity, text = _activity(fields, waits_for_replicas=waits_for_replicas), _text(name, collection, fields)
-        seen.append(Seen(activity, text, group["count"]))
+            activity, text = (
+                _classify_activity(fields, waits_for_replicas=waits_for_replicas),
+                _command_label(name, collection, fields),
+            )
+        seen.append(SessionGroup(activity, text, group["count"]))
     return seen
 
 
-def _text(name: str, collection: str, fields: Document) -> str:
+def _command_label(name: str, collection: str, fields: Document) -> str:
     """Return a sampled command's label, which is a prefix of ``Command.text``.
 
     While a write waits for its write concern, the server may omit the collection.
@@ -117,7 +120,7 @@ def _text(name: str, collection: str, fields: Document) -> str:
     return f"{name} {collection} by {', '.join(fields['by'])}" if fields["by"] else f"{name} {collection}"
 
 
-def _activity(fields: Document, *, waits_for_replicas: bool) -> Activity:
+def _classify_activity(fields: Document, *, waits_for_replicas: bool) -> Activity:
     if fields["waits_for_concern"]:
         return Activity.REPLICA if waits_for_replicas else Activity.LOG
     signs = (

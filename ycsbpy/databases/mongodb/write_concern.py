@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.watcher import chosen
+from ycsbpy.databases.common.watcher import select_settings
 from ycsbpy.measure.server_facts import Setup
 
 if TYPE_CHECKING:
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     RunAdminCommand = Callable[[Document], Awaitable[Document]]
     """A function that runs a command in ``admin`` on the primary. A rejected command gives an empty response."""
 
-__all__ = ["is_router", "write_setup"]
+__all__ = ["detect_durability", "is_router"]
 
-_MAJORITY_SYNCS = "writeConcernMajorityJournalDefault"
+_MAJORITY_JOURNAL_SETTING = "writeConcernMajorityJournalDefault"
 _WIRE_VERSION_OF_7_0, _WIRE_VERSION_OF_8_0 = 21, 25
 _INTERNAL_DATABASES = ("admin", "config", "local")
 """MongoDB's internal databases. A router sends their writes to the config server, with another write concern. ``local``
@@ -35,11 +35,14 @@ def is_router(hello: Document) -> bool:
     return hello.get("msg") == "isdbgrid"
 
 
-async def write_setup(run_command: RunAdminCommand, hello: Document, concern: Document, database: str) -> Setup:
+async def detect_durability(run_command: RunAdminCommand, hello: Document, concern: Document, database: str) -> Setup:
     """Determine the syncs and replicas that a write with this write concern waits for, as far as the server reports."""
     if "setName" not in hello and not is_router(hello):
         return Setup(
-            _single_server_syncs(hello, concern), copies=1, replicas=1, write_settings=_settings({"w": 1, **concern})
+            _single_server_syncs(hello, concern),
+            copies=1,
+            replicas=1,
+            write_settings=_as_url_options({"w": 1, **concern}),
         )
     if database in _INTERNAL_DATABASES or any(
         domain in str(hello.get("me", "")) for domain in _REPLICATED_STORAGE_DOMAINS
@@ -48,13 +51,13 @@ async def write_setup(run_command: RunAdminCommand, hello: Document, concern: Do
     if "w" not in concern:
         concern = {**await _default_concern(run_command), **concern}
     if "w" not in concern:
-        return Setup(concern.get("j") or None, write_settings=_settings(concern))
+        return Setup(concern.get("j") or None, write_settings=_as_url_options(concern))
     config = {} if is_router(hello) else (await run_command({"replSetGetConfig": 1})).get("config", {})
     members = config.get("members", ())
     with_data = [member for member in members if not member.get("arbiterOnly")]
-    setup = Setup(_requests_sync(concern), replicas=len(with_data), write_settings=_settings(concern))
+    setup = Setup(_requests_sync(concern), replicas=len(with_data), write_settings=_as_url_options(concern))
     if concern["w"] == "majority":
-        return _with_majority(setup, concern, config)
+        return _majority_durability(setup, concern, config)
     listed = len(hello.get("hosts", ())) + len(hello.get("passives", ()))  # these lack the hidden members
     if isinstance(concern["w"], int) and concern["w"] <= max(len(with_data), listed, 1):
         return replace(setup, copies=concern["w"])
@@ -81,7 +84,7 @@ def _single_server_syncs(hello: Document, concern: Document) -> bool | None:
     return True if version <= _WIRE_VERSION_OF_7_0 and not concern.get("fsync") else None
 
 
-def _with_majority(setup: Setup, concern: Document, config: Document) -> Setup:
+def _majority_durability(setup: Setup, concern: Document, config: Document) -> Setup:
     """Fill in the syncs and acknowledged copies for ``w=majority``.
 
     ``journal=false`` has no effect if the replica set has ``writeConcernMajorityJournalDefault`` enabled.
@@ -90,10 +93,10 @@ def _with_majority(setup: Setup, concern: Document, config: Document) -> Setup:
         return replace(setup, syncs=concern.get("j") or None)
     voters = [member for member in config["members"] if member.get("votes", 1)]
     copies = min(len(voters) // 2 + 1, sum(not voter.get("arbiterOnly") for voter in voters))
-    always_syncs = bool(config.get(_MAJORITY_SYNCS, True))
+    always_syncs = bool(config.get(_MAJORITY_JOURNAL_SETTING, True))
     settings = dict(setup.write_settings)
     if not always_syncs or concern.get("j") is False:
-        settings[_MAJORITY_SYNCS] = str(always_syncs).lower()
+        settings[_MAJORITY_JOURNAL_SETTING] = str(always_syncs).lower()
     return replace(setup, syncs=always_syncs or setup.syncs, copies=copies, write_settings=settings)
 
 
@@ -104,11 +107,11 @@ async def _default_concern(run_command: RunAdminCommand) -> Document:
     return dict(response.get("defaultWriteConcern", implied))
 
 
-def _settings(concern: Document) -> dict[str, str]:
+def _as_url_options(concern: Document) -> dict[str, str]:
     """Express a write concern as URL options."""
     settings = {"w": concern.get("w")}
     if "j" in concern or concern.get("w") not in (None, "majority"):
         settings["journal"] = str(bool(concern.get("j"))).lower()
     if concern.get("fsync"):
         settings["fsync"] = "true"
-    return chosen(settings, settings)
+    return select_settings(settings, settings)

@@ -13,31 +13,38 @@ from typing import TYPE_CHECKING, NamedTuple
 from asyncmy.constants import ER
 from asyncmy.errors import MySQLError
 
-from ycsbpy.databases.common.cancellations import CannotCancelError, Leftover
+from ycsbpy.databases.common.cancellations import AbandonedCall, CannotCancelError
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["KILL_POLL_DELAYS_S", "SESSION", "WHO_AM_I", "MysqlLeftover", "SessionName", "session_name"]
+__all__ = [
+    "KILL_POLL_DELAYS_S",
+    "SESSION_IDENTITY_QUERY",
+    "SESSION_IDENTITY_SQL",
+    "MysqlAbandonedCall",
+    "SessionIdentity",
+    "parse_session_identity",
+]
 
-SESSION = "CONCAT_WS(' ', CONNECTION_ID(), RIGHT(UUID(), 17), @@port, LEFT(@@hostname, 100))"
+SESSION_IDENTITY_SQL = "CONCAT_WS(' ', CONNECTION_ID(), RIGHT(UUID(), 17), @@port, LEFT(@@hostname, 100))"
 """An SQL expression that identifies the session and the server process. A UUID ends with the machine's address and a
 random number chosen at server start."""
-WHO_AM_I = f"SELECT {SESSION} LIMIT 1"
+SESSION_IDENTITY_QUERY = f"SELECT {SESSION_IDENTITY_SQL} LIMIT 1"
 
 KILL_POLL_DELAYS_S = (0.005, 0.02, 0.1)
-_PASSING = (ER.SERVER_SHUTDOWN, ER.QUERY_INTERRUPTED, 1927, 1969, 3024)
+_TRANSIENT_ERROR_CODES = (ER.SERVER_SHUTDOWN, ER.QUERY_INTERRUPTED, 1927, 1969, 3024)
 """The error codes for which ``KILL`` is retried: the server is shutting down, or has interrupted the ``KILL`` or its
 connection."""
-_OF_LIBRARY = range(2000, 3000)
+_CLIENT_ERROR_CODES = range(2000, 3000)
 
 
-class SessionName(NamedTuple):
+class SessionIdentity(NamedTuple):
     """Uniquely identifies a session across all servers."""
 
-    number: int
+    connection_id: int
     process: str
     port_and_host: str
     client: str = ""
@@ -46,21 +53,21 @@ class SessionName(NamedTuple):
     """The ids of the cluster's nodes at login. TiDB only."""
 
 
-def session_name(response: str, announced: int) -> SessionName | None:
-    """Parse the result of ``WHO_AM_I``, or return ``None`` behind a proxy.
+def parse_session_identity(response: str, greeting_id: int) -> SessionIdentity | None:
+    """Parse the result of ``SESSION_IDENTITY_QUERY``, or return ``None`` behind a proxy.
 
-    ``announced`` is the connection id from the server's greeting. A proxy makes up its own id, and may later give the
+    ``greeting_id`` is the connection id from the server's greeting. A proxy makes up its own id, and may later give the
     server session to other clients.
     """
     own, _, in_cluster = response.partition("\n")
     parts = own.split(" ", 2)
-    if len(parts) < 3 or not parts[0].isdecimal() or int(parts[0]) % 2**32 != announced:
+    if len(parts) < 3 or not parts[0].isdecimal() or int(parts[0]) % 2**32 != greeting_id:
         return None
     client, _, nodes = in_cluster.partition("\n")
-    return SessionName(int(parts[0]), parts[1], parts[2], client, frozenset(nodes.split(",")))
+    return SessionIdentity(int(parts[0]), parts[1], parts[2], client, frozenset(nodes.split(",")))
 
 
-class MysqlLeftover(Leftover):
+class MysqlAbandonedCall(AbandonedCall):
     """An abandoned MySQL statement. ``connect`` opens a new connection to the same address, and returns it with its
     session identity."""
 
@@ -69,19 +76,21 @@ class MysqlLeftover(Leftover):
     def __init__(
         self,
         server_label: str,
-        session: SessionName | None,
-        connect: Callable[[], Awaitable[tuple[SqlConnection, SessionName | None]]],
+        session: SessionIdentity | None,
+        connect: Callable[[], Awaitable[tuple[SqlConnection, SessionIdentity | None]]],
     ) -> None:
         self.server_label, self._session, self._connect = server_label, session, connect
 
     async def cancel(self) -> bool:
         if self._session is None:
             raise CannotCancelError("a proxy, or the server, hides which of its sessions is ours")
-        connection, reached = await self._connect()
+        connection, current_session = await self._connect()
         try:
-            has_ended = reached is not None and await self.end_session(connection, self._session, reached)
+            has_ended = current_session is not None and await self.end_session(
+                connection, self._session, current_session
+            )
             with suppress(MySQLError, OSError):
-                await connection.leave()
+                await connection.close_gracefully()
         except MySQLError as error:
             if _is_permanent_error(error.args[0]):
                 raise CannotCancelError(f"it rejects KILL: {error.args[-1]}") from error
@@ -90,16 +99,18 @@ class MysqlLeftover(Leftover):
             connection.abort()
         return has_ended
 
-    async def end_session(self, connection: SqlConnection, session: SessionName, reached: SessionName) -> bool:
-        """Try to kill ``session``, and return whether it has ended. ``reached`` identifies the session of
+    async def end_session(
+        self, connection: SqlConnection, session: SessionIdentity, current_session: SessionIdentity
+    ) -> bool:
+        """Try to kill ``session``, and return whether it has ended. ``current_session`` identifies the session of
         ``connection`` itself."""
-        if reached.port_and_host != session.port_and_host:
+        if current_session.port_and_host != session.port_and_host:
             return False
-        if reached.process != session.process:  # the server has restarted
+        if current_session.process != session.process:  # the server has restarted
             return True
         for seconds in KILL_POLL_DELAYS_S:
             try:
-                await connection.command(f"KILL CONNECTION {session.number}")
+                await connection.command(f"KILL CONNECTION {session.connection_id}")
             except MySQLError as error:
                 if error.args[0] == ER.NO_SUCH_THREAD:
                     return True
@@ -111,4 +122,9 @@ class MysqlLeftover(Leftover):
 def _is_permanent_error(number: object) -> bool:
     """Return whether an error code from ``KILL`` is permanent. Unknown codes are, because proxies and hosted services
     define their own."""
-    return isinstance(number, int) and number > 0 and number not in _PASSING and number not in _OF_LIBRARY
+    return (
+        isinstance(number, int)
+        and number > 0
+        and number not in _TRANSIENT_ERROR_CODES
+        and number not in _CLIENT_ERROR_CODES
+    )

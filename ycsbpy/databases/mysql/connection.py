@@ -8,14 +8,14 @@ from asyncmy.connection import Connection
 
 from ycsbpy.databases.common.keepalive import enable_keepalive
 from ycsbpy.databases.mysql.session import IN_TRANSACTION
-from ycsbpy.databases.sql.dialect import STATEMENTS, SqlConnection
+from ycsbpy.databases.sql.dialect import STATEMENT_CACHE_SIZE, SqlConnection
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.databases.mysql.cancel import SessionName
+    from ycsbpy.databases.mysql.cancel import SessionIdentity
 
-__all__ = ["Library", "MysqlConnection", "query_texts", "whole_number"]
+__all__ = ["LibraryConnection", "MysqlConnection", "int_or_zero", "query_text_rows"]
 
 
 def _transport_of(library: Connection) -> Any:
@@ -23,7 +23,7 @@ def _transport_of(library: Connection) -> Any:
     return getattr(library, "_transport", None)
 
 
-class Library(Connection):
+class LibraryConnection(Connection):
     def close(self) -> None:
         """Abort the connection, because the event loop may end before a TLS shutdown completes. The library calls this
         after a failed login."""
@@ -33,7 +33,7 @@ class Library(Connection):
 
 
 class MysqlConnection(SqlConnection):
-    session: SessionName | None = None
+    session: SessionIdentity | None = None
 
     def __init__(self, library: Any, host: str, port: int) -> None:
         self.library, self.host, self.port = library, host, port
@@ -48,7 +48,7 @@ class MysqlConnection(SqlConnection):
         self.check_committed()
         return result.rows  # type: ignore[no-any-return]
 
-    async def change(self, sql: str, parameters: Sequence[object]) -> int:
+    async def execute_write(self, sql: str, parameters: Sequence[object]) -> int:
         statement = self._statements.get(sql) or await self._prepare(sql)
         result = await statement.execute(parameters)
         self.check_committed()
@@ -66,12 +66,12 @@ class MysqlConnection(SqlConnection):
             return list(await cursor.fetchall())
 
     async def _prepare(self, sql: str) -> Any:
-        if len(self._statements) >= STATEMENTS:
+        if len(self._statements) >= STATEMENT_CACHE_SIZE:
             await self._statements.pop(next(iter(self._statements))).close()
         statement = self._statements[sql] = await self.library.prepare(sql)
         return statement
 
-    async def leave(self) -> None:
+    async def close_gracefully(self) -> None:
         await self.library.ensure_closed()
 
     def abort(self) -> None:
@@ -85,7 +85,7 @@ class MysqlConnection(SqlConnection):
         return not self._transport.is_closing()
 
 
-async def query_texts(connection: SqlConnection, sql: str) -> list[list[Any]]:
+async def query_text_rows(connection: SqlConnection, sql: str) -> list[list[Any]]:
     """Run a query without preparing it, and return its rows with bytes decoded to ``str``. Use this for queries that
     some servers cannot prepare."""
     assert isinstance(connection, MysqlConnection)
@@ -93,6 +93,6 @@ async def query_texts(connection: SqlConnection, sql: str) -> list[list[Any]]:
     return [[cell.decode(errors="replace") if isinstance(cell, bytes) else cell for cell in row] for row in rows]
 
 
-def whole_number(value: object) -> int:
+def int_or_zero(value: object) -> int:
     """Parse a column or variable value as a non-negative integer, or return 0."""
     return int(str(value)) if str(value).isdecimal() else 0

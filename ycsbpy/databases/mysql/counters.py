@@ -5,7 +5,15 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.watcher import EVERYTHING, Reading, Sample, Table, chosen, size_text, translated
+from ycsbpy.databases.common.watcher import (
+    ALL_STATS_LABEL,
+    CounterMapping,
+    CounterSample,
+    ServerReading,
+    format_byte_size,
+    select_settings,
+    translate_counters,
+)
 from ycsbpy.databases.mysql import durability as mysql_writes
 
 if TYPE_CHECKING:
@@ -14,9 +22,9 @@ if TYPE_CHECKING:
     Query = Callable[[str], Awaitable[Sequence[Sequence[Any]]]]
     """A function that returns a query's rows, or no rows if the server rejects the query."""
 
-__all__ = ["read_mysql", "show_values"]
+__all__ = ["fetch_variables", "read_mysql_stats"]
 
-_COUNTERS: Table = {
+_COUNTERS: CounterMapping = {
     "Uptime": ("uptime_s", 1),
     **{f"Com_{name}": ("requests", 1) for name in ("select", "insert", "replace", "update", "delete")},
     "Innodb_buffer_pool_read_requests": ("pages", 1),
@@ -33,49 +41,54 @@ _COUNTERS: Table = {
     "innodb_log_file.sync_time": ("sync_s", 1e-12),
     "innodb_data_file.read_time": ("miss_s", 1e-12),
 }
-_FILES = (
+_FILE_IO_QUERY = (
     "SELECT SUBSTRING_INDEX(event_name, '/', -1), count_misc, sum_timer_misc, sum_timer_read "
     "FROM performance_schema.file_summary_by_event_name "
     "WHERE event_name LIKE 'wait/io/file/innodb/%' AND sum_timer_wait > 0"
 )
-_CACHE = "innodb_buffer_pool_size"
-_SIZES = (_CACHE, "innodb_log_file_size", "innodb_redo_log_capacity")
-_SETTINGS = (*_SIZES, "innodb_flush_method", "innodb_doublewrite", "log_bin")
+_CACHE_SIZE_VARIABLE = "innodb_buffer_pool_size"
+_SIZE_VARIABLES = (_CACHE_SIZE_VARIABLE, "innodb_log_file_size", "innodb_redo_log_capacity")
+_SETTINGS = (*_SIZE_VARIABLES, "innodb_flush_method", "innodb_doublewrite", "log_bin")
 _VARIABLES = (*_SETTINGS, *mysql_writes.VARIABLES, "performance_schema", "hostname", "port", "version")
-_STATUS = (*_COUNTERS, *mysql_writes.STATUS)
+_STATUS_VARIABLES = (*_COUNTERS, *mysql_writes.STATUS_VARIABLES)
 
 
-async def read_mysql(query: Query, address: str, engine: str) -> Reading:
+async def read_mysql_stats(query: Query, address: str, engine: str) -> ServerReading:
     """Read the server's settings and counters. ``engine`` is the table's storage engine, or empty if unknown."""
     variables, status = (
-        await show_values(query, "VARIABLES", _VARIABLES),
-        await show_values(query, "GLOBAL STATUS", _STATUS),
+        await fetch_variables(query, "VARIABLES", _VARIABLES),
+        await fetch_variables(query, "GLOBAL STATUS", _STATUS_VARIABLES),
     )
     identity = f"{variables.get('hostname')}:{variables.get('port')}"
-    counters = translated(_COUNTERS, {"Uptime": status.get("Uptime")})
+    counters = translate_counters(_COUNTERS, {"Uptime": status.get("Uptime")})
     if not variables or "Innodb_buffer_pool_reads" not in status:  # a proxy, or another kind of server
-        return Reading({address: Sample(counters, identity)}, gap=f"{EVERYTHING} (only those of InnoDB are known)")
-    writes = mysql_writes.Writes(engine, variables, status)
-    sizes = {name: size_text(variables.get(name)) for name in _SIZES}
-    setup = replace(writes.setup(), settings=chosen(_SETTINGS, {**variables, **sizes}))
+        return ServerReading(
+            {address: CounterSample(counters, identity)},
+            missing_data_reason=f"{ALL_STATS_LABEL} (only those of InnoDB are known)",
+        )
+    writes = mysql_writes.DurabilitySettings(engine, variables, status)
+    sizes = {name: format_byte_size(variables.get(name)) for name in _SIZE_VARIABLES}
+    setup = replace(writes.setup(), settings=select_settings(_SETTINGS, {**variables, **sizes}))
     gap = "the server's counters (only those of InnoDB are known)"
     if engine in ("InnoDB", ""):
         files = await _file_counters(query) if variables.get("performance_schema") == "ON" else {}
-        counters, gap = translated(_COUNTERS, status | files), ""
+        counters, gap = translate_counters(_COUNTERS, status | files), ""
         if "deadlocks" not in counters:  # MySQL does not count them, but its only conflicts are deadlocks
             counters["serialization_failures"] = 0.0
         counters["untimed_misses"] = counters.get("misses", 0.0)
-    sample = Sample(counters | translated(mysql_writes.COUNTERS, status), identity)
-    return Reading({address: sample}, setup, gap, cache_setting=_CACHE, confirm=writes.confirm)
+    sample = CounterSample(counters | translate_counters(mysql_writes.COUNTERS, status), identity)
+    return ServerReading(
+        {address: sample}, setup, gap, cache_setting=_CACHE_SIZE_VARIABLE, confirm_setup=writes.confirm_setup
+    )
 
 
-async def show_values(query: Query, what: str, names: Iterable[str]) -> dict[str, str]:
+async def fetch_variables(query: Query, what: str, names: Iterable[str]) -> dict[str, str]:
     listed = ", ".join(f"'{name}'" for name in names)
     return {name: value for name, value, *_ in await query(f"SHOW {what} WHERE Variable_name IN ({listed})")}
 
 
 async def _file_counters(query: Query) -> dict[str, str]:
     counters: dict[str, str] = {}
-    for name, *numbers in await query(_FILES):
+    for name, *numbers in await query(_FILE_IO_QUERY):
         counters |= dict(zip((f"{name}.syncs", f"{name}.sync_time", f"{name}.read_time"), numbers, strict=True))
     return counters

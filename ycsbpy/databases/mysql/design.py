@@ -7,49 +7,49 @@ from __future__ import annotations
 
 import re
 
-from ycsbpy.databases.sql.layout import Design
+from ycsbpy.databases.sql.layout import TableDesign
 from ycsbpy.wording import counted
 
-__all__ = ["NONCLUSTERED", "design_of"]
+__all__ = ["NONCLUSTERED", "parse_table_design"]
 
 NONCLUSTERED = "a NONCLUSTERED primary key"
 
-_TEXT = r"'(?:[^'\\]|\\.|'')*'"
-_FREE_TEXTS = re.compile(rf"\b(?:COMMENT|CONNECTION)\s*=?\s*{_TEXT}", re.DOTALL)
+_STRING_LITERAL = r"'(?:[^'\\]|\\.|'')*'"
+_FREE_TEXT_OPTIONS = re.compile(rf"\b(?:COMMENT|CONNECTION)\s*=?\s*{_STRING_LITERAL}", re.DOTALL)
 """Matches the COMMENT and CONNECTION strings, which are removed before parsing. A CONNECTION can contain a password."""
 _VERSION_COMMENT_DELIMITERS = re.compile(r"/\*(?:T!\[\w+\]|[TM]?!\d*)|\*/")
-_USUAL_OPTIONS = re.compile(r"\b(?:ENGINE|DEFAULT CHARSET|COLLATE|AUTO_INCREMENT|PAGE_CHECKSUM)=\w+")
-_INDEX = re.compile(r"^\s+(?:\w+ )?(?<!PRIMARY )KEY (`(?:[^`]|``)+`|\S+)", re.MULTILINE)
+_STANDARD_TABLE_OPTIONS = re.compile(r"\b(?:ENGINE|DEFAULT CHARSET|COLLATE|AUTO_INCREMENT|PAGE_CHECKSUM)=\w+")
+_SECONDARY_INDEX_PATTERN = re.compile(r"^\s+(?:\w+ )?(?<!PRIMARY )KEY (`(?:[^`]|``)+`|\S+)", re.MULTILINE)
 
 
-def design_of(definition: str, usual_engine: str) -> Design:
+def parse_table_design(definition: str, default_engine: str) -> TableDesign:
     """Parse a table's customisations from its ``CREATE TABLE`` text. The storage engine counts only if it is not the
     default."""
-    plain = _VERSION_COMMENT_DELIMITERS.sub("", _FREE_TEXTS.sub("", definition))
+    plain = _VERSION_COMMENT_DELIMITERS.sub("", _FREE_TEXT_OPTIONS.sub("", definition))
     body, _, rest = plain.partition("\n)")
     options, _, partitions = rest.partition("PARTITION BY ")
     engine = match[1] if (match := re.search(r"\bENGINE=(\w+)", options)) else ""
     traits, belongings = [], []
     if partitions:
-        traits.append(_partitions_text(partitions))
-    if engine and engine != usual_engine:
+        traits.append(_describe_partitions(partitions))
+    if engine and engine != default_engine:
         traits.append(f"ENGINE={engine}")
     if re.search(r"PRIMARY KEY .*NONCLUSTERED", body):
         traits.append(NONCLUSTERED)
-    traits += ["the index " + name.strip('`"') for name in _INDEX.findall(body)]
+    traits += ["the index " + name.strip('`"') for name in _SECONDARY_INDEX_PATTERN.findall(body)]
     if re.search(r"^\s+CONSTRAINT |\bCHECK \(", body, re.MULTILINE):
         traits.append("constraints")
     if re.search(r"\bCOMPRESSED\b", body):
         traits.append("compressed columns")
-    if others := " ".join(_USUAL_OPTIONS.sub("", options).split()):
+    if others := " ".join(_STANDARD_TABLE_OPTIONS.sub("", options).split()):
         traits.append(others)
     if re.search(r"\bCOMMENT[ =]'", definition):
         belongings.append("comments")
     why_not_emptied = "its history cannot be emptied" if "SYSTEM VERSIONING" in options else ""
-    return Design(tuple(traits), tuple(belongings), engine, why_not_emptied)
+    return TableDesign(tuple(traits), tuple(belongings), engine, why_not_emptied)
 
 
-def _partitions_text(clause: str) -> str:
+def _describe_partitions(clause: str) -> str:
     """Summarise the clause after ``PARTITION BY``, for example as ``4 partitions by key``."""
     method = re.split(r"[\s(]", clause.removeprefix("LINEAR "))[0].lower()
     number = re.search(r"\bPARTITIONS (\d+)", clause)

@@ -19,15 +19,26 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.config.no_effect import no_effect_warning
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind
-from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.databases.common.renewals import ReconnectTracker
 from ycsbpy.databases.common.settings import host_and_port
-from ycsbpy.databases.mysql.cancel import WHO_AM_I, MysqlLeftover, SessionName, session_name
-from ycsbpy.databases.mysql.connection import Library, MysqlConnection, query_texts, whole_number
-from ycsbpy.databases.mysql.counters import read_mysql
-from ycsbpy.databases.mysql.design import design_of
-from ycsbpy.databases.mysql.login import log_in, with_remedy
-from ycsbpy.databases.mysql.session import STATE, TAG_SESSION_SQL, USUAL_SETUP, corrections, set_up
-from ycsbpy.databases.mysql.variables import session_variables, try_variable
+from ycsbpy.databases.mysql.cancel import (
+    SESSION_IDENTITY_QUERY,
+    MysqlAbandonedCall,
+    SessionIdentity,
+    parse_session_identity,
+)
+from ycsbpy.databases.mysql.connection import LibraryConnection, MysqlConnection, int_or_zero, query_text_rows
+from ycsbpy.databases.mysql.counters import read_mysql_stats
+from ycsbpy.databases.mysql.design import parse_table_design
+from ycsbpy.databases.mysql.login import explain_login_error, log_in
+from ycsbpy.databases.mysql.session import (
+    DEFAULT_SESSION_SETUP,
+    SESSION_STATE_QUERY,
+    TAG_SESSION_SQL,
+    session_fix_statements,
+    set_up_session,
+)
+from ycsbpy.databases.mysql.variables import session_variables, set_and_verify_variable
 from ycsbpy.databases.mysql.waits import mysql_sampler
 from ycsbpy.databases.sql.dialect import (
     NO_TABLE,
@@ -38,15 +49,15 @@ from ycsbpy.databases.sql.dialect import (
     proves_failure,
 )
 from ycsbpy.databases.sql.driver import SqlDriver
-from ycsbpy.databases.sql.layout import Column, Design, KeyIndex
+from ycsbpy.databases.sql.layout import Column, KeyIndex, TableDesign
 from ycsbpy.databases.sql.native import SqlAdapter
-from ycsbpy.databases.sql.sample_connection import SampleConnection
-from ycsbpy.databases.sql.settings import KEY, Login, login_properties
+from ycsbpy.databases.sql.sample_connection import SamplerConnection
+from ycsbpy.databases.sql.settings import KEY_COLUMN, Login, login_properties
 from ycsbpy.databases.sql.statements.parsing import MYSQL
 from ycsbpy.databases.tidb import errors as tidb_errors
-from ycsbpy.databases.tidb.cancel import WHO_AM_I_IN_CLUSTER, TidbLeftover
-from ycsbpy.databases.tidb.layout import KeyChoice
-from ycsbpy.databases.tidb.limits import limits_of
+from ycsbpy.databases.tidb.cancel import CLUSTER_SESSION_IDENTITY_QUERY, TidbAbandonedCall
+from ycsbpy.databases.tidb.layout import KeyClustering
+from ycsbpy.databases.tidb.limits import parse_table_limits
 from ycsbpy.drivers.own_reads import reading_the_leader, reads_the_leader
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
@@ -57,9 +68,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.common.native_path import CodecArgs
-    from ycsbpy.databases.common.watcher import Reading
+    from ycsbpy.databases.common.watcher import ServerReading
     from ycsbpy.databases.common.wire import Wire
-    from ycsbpy.databases.sql.checks import Checks
+    from ycsbpy.databases.sql.checks import SqlJobChecks
     from ycsbpy.databases.sql.layout import TableName
     from ycsbpy.drivers.capabilities import Intent
 
@@ -68,49 +79,54 @@ __all__ = ["MysqlDriver"]
 _PORT, _TIDB_PORT = 3306, 4000
 _ERROR_NAMES = {number: name.lower() for name, number in vars(ER).items() if isinstance(number, int)}
 _ERROR_NAMES |= dict.fromkeys((ER.TABLEACCESS_DENIED_ERROR, ER.COLUMNACCESS_DENIED_ERROR), NOT_ALLOWED)
-_ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE, **tidb_errors.NAMES}
-_NOT_APPLIED = frozenset({1114, 1205, 1364, 1366, *tidb_errors.NOT_APPLIED})
+_ERROR_NAMES |= {ER.NO_SUCH_TABLE: NO_TABLE, **tidb_errors.ERROR_NAMES}
+_NOT_APPLIED_ERROR_CODES = frozenset({1114, 1205, 1364, 1366, *tidb_errors.NOT_APPLIED_CODES})
 """Error codes with the generic SQLSTATE that prove a write was not applied: a full table, a lock wait timeout, and
 missing or invalid column values."""
-_WRONG_SERVER = {1047: "unknown_com_error", 1290: "option_prevents_statement", 1792: "mysql_1792", 1836: "mysql_1836"}
+_FAILOVER_ERRORS = {
+    1047: "unknown_com_error",
+    1290: "option_prevents_statement",
+    1792: "mysql_1792",
+    1836: "mysql_1836",
+}
 """The errors from a read-only server or a Galera node that is not ready. They prove that the write was not applied."""
-_CLOSING = frozenset({1927, 4031})
+_DISCONNECT_ERROR_CODES = frozenset({1927, 4031})
 """The error codes after which the server closes the connection, in addition to SQLSTATE class 08."""
 _TEXT_TYPE = re.compile(
     r"(?P<name>(?:var)?(?:char|binary)|(?P<size>tiny|medium|long|)(?:text|blob))\b(?:\((?P<length>[0-9]+)\))?"
 )
 _TEXT_BYTES = {"tiny": 2**8 - 1, "": 2**16 - 1, "medium": 2**24 - 1}
-_VARIABLES = (
+_LIMITS_QUERY = (
     "SHOW VARIABLES WHERE Variable_name IN ('lower_case_table_names', 'max_allowed_packet', 'default_storage_engine', "
     "'innodb_page_size', 'innodb_strict_mode', 'character_set_database', 'max_prepared_stmt_count', "
     "'tidb_txn_entry_size_limit', 'tidb_config', 'tidb_enable_clustered_index')"
 )
-_HAS_TRIGGER = (
+_HAS_TRIGGER_QUERY = (
     "SELECT 1 FROM information_schema.triggers "
     "WHERE event_object_schema = COALESCE(?, DATABASE()) AND event_object_table = ? LIMIT 1"
 )
 _PLACEHOLDER_OR_IDENTIFIER = re.compile(r"\?|(`[^`]*`)")
 _CHARACTER_BYTES = {"utf8mb4": 4, "utf8mb3": 3, "utf8": 3}
 _INNODB_MAX_COLUMNS = 1017
-_INNODB_POINTER = 22
+_INNODB_POINTER_BYTES = 22
 """The bytes that remain in an InnoDB row for a value stored off-page."""
-_INNODB_NEVER_MOVED = 40
+_INNODB_ALWAYS_INLINE_BYTES = 40
 """InnoDB always stores values of up to this many bytes in the row."""
-_INNODB_SHORT_COLUMN = 255
+_INNODB_INLINE_VARCHAR_BYTES = 255
 """InnoDB always stores a VARCHAR in the row if its declared size is at most this many bytes."""
 
 
-class _Mysql(Dialect):
+class _MysqlDialect(Dialect):
     library = "asyncmy"
     syntax = MYSQL
     max_parameters = 65535
-    analyze = "ANALYZE TABLE"
+    analyze_command = "ANALYZE TABLE"
     metadata_column_type = "MEDIUMTEXT CHARACTER SET utf8mb4"
-    find_schema = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
-    session_setup = USUAL_SETUP
+    schema_exists_query = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
+    session_setup = DEFAULT_SESSION_SETUP
     is_tidb = False
     """Whether the server is TiDB. Set by ``identify``."""
-    who_am_i = ""
+    identity_query = ""
     """The query that identifies a connection's session; empty unless the server is known to support it."""
     _are_variables_checked = False
 
@@ -123,10 +139,10 @@ class _Mysql(Dialect):
             raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
         super().__init__("mysql", Login.from_config(config, "mysql", socket), instances)
         self.variables = session_variables(config)
-        self._key = KeyChoice(config.boolean("tidb.cluster_index"), config.was_set("tidb.cluster_index"))
-        self.renewals = Renewals(_WRONG_SERVER.values())
+        self._key_clustering = KeyClustering(config.boolean("tidb.cluster_index"), config.was_set("tidb.cluster_index"))
+        self.reconnects = ReconnectTracker(_FAILOVER_ERRORS.values())
         self._version = ""
-        self._usual_engine = "InnoDB"
+        self._default_engine = "InnoDB"
         self._ignores_case = False
         self._max_columns = 4096
         self._page_bytes = 0
@@ -138,11 +154,11 @@ class _Mysql(Dialect):
             self.index_hint = " FORCE INDEX(`PRIMARY`)"
 
     async def connect_to(self, host: str, port: int) -> MysqlConnection:
-        return await self._log_in(host, port, self.who_am_i)
+        return await self._log_in(host, port, self.identity_query)
 
-    async def _log_in(self, host: str, port: int, who_am_i: str) -> MysqlConnection:
+    async def _log_in(self, host: str, port: int, identity_query: str) -> MysqlConnection:
         login = self.login
-        library = Library(  # type: ignore[no-untyped-call]
+        library = LibraryConnection(  # type: ignore[no-untyped-call]
             host=host,
             port=port,
             unix_socket=self.socket or None,
@@ -161,7 +177,9 @@ class _Mysql(Dialect):
             offers_tls = bool(getattr(library, "server_capabilities", CLIENT.SSL) & CLIENT.SSL)
             if self.tls is not None and not offers_tls:
                 raise NoTlsError from error
-            if message := with_remedy(error, self, getattr(library, "server_version", ""), offers_tls=offers_tls):
+            if message := explain_login_error(
+                error, self, getattr(library, "server_version", ""), offers_tls=offers_tls
+            ):
                 raise ConnectionError(message) from None
             raise
         connection = MysqlConnection(library, host, port)
@@ -169,41 +187,43 @@ class _Mysql(Dialect):
             await self._set_up(connection, self.session_setup)
             if set_variables := self.variables_statement():
                 await connection.command(set_variables)
-            if who_am_i:
-                await _name_session(connection, who_am_i)
+            if identity_query:
+                await _identify_session(connection, identity_query)
         except BaseException:
             connection.abort()
             raise
         return connection
 
-    async def name_session(self, connection: SqlConnection) -> None:
+    async def identify_session(self, connection: SqlConnection) -> None:
         """Identify the connection's server session. If that succeeds, all later connections do the same at login."""
         assert isinstance(connection, MysqlConnection)
-        for who_am_i in (WHO_AM_I, WHO_AM_I_IN_CLUSTER) if self.is_tidb else (WHO_AM_I,):
-            await _name_session(connection, who_am_i)
+        for identity_query in (
+            (SESSION_IDENTITY_QUERY, CLUSTER_SESSION_IDENTITY_QUERY) if self.is_tidb else (SESSION_IDENTITY_QUERY,)
+        ):
+            await _identify_session(connection, identity_query)
             if connection.session is not None:
-                self.who_am_i = who_am_i
-        if self.who_am_i and not self.is_tidb:  # with a lock, a proxy would stop sharing its sessions
+                self.identity_query = identity_query
+        if self.identity_query and not self.is_tidb:  # with a lock, a proxy would stop sharing its sessions
             self.session_setup = (*self.session_setup, TAG_SESSION_SQL)
 
     def cancel_call(self, connection: SqlConnection) -> None:
         assert isinstance(connection, MysqlConnection)
         self.kill(connection.host, connection.port, connection.session)
 
-    def kill(self, host: str, port: int, session: SessionName | None) -> None:
+    def kill(self, host: str, port: int, session: SessionIdentity | None) -> None:
         """Kill one of this driver's sessions in the background."""
 
-        async def connect() -> tuple[SqlConnection, SessionName | None]:
+        async def connect() -> tuple[SqlConnection, SessionIdentity | None]:
             try:
-                connection = await self._log_in(host, port, WHO_AM_I)
+                connection = await self._log_in(host, port, SESSION_IDENTITY_QUERY)
             except MySQLError as error:
                 if isinstance(error.__cause__, ConnectionRefusedError | FileNotFoundError):
                     raise ConnectionRefusedError from error
-                raise ConnectionError(self.why_not(error)) from error
+                raise ConnectionError(self.explain_connect_error(error)) from error
             return connection, connection.session
 
-        leftover = TidbLeftover if self.is_tidb else MysqlLeftover
-        self.cancellations.add(leftover(self.server_label_at(host, port), session, connect))
+        call_class = TidbAbandonedCall if self.is_tidb else MysqlAbandonedCall
+        self.cancellations.add(call_class(self.server_label_at(host, port), session, connect))
 
     async def _set_up(self, connection: MysqlConnection, statements: Sequence[str]) -> None:
         async def status_after(sql: str) -> int:
@@ -215,19 +235,21 @@ class _Mysql(Dialect):
                 return 0
             return connection.library.server_status  # type: ignore[no-any-return]
 
-        await set_up(status_after, statements)
+        await set_up_session(status_after, statements)
 
-    async def correct_sessions(self, connection: SqlConnection) -> None:
+    async def fix_session_defaults(self, connection: SqlConnection) -> None:
         """Detect and fix unusual session defaults, for this connection and all later ones."""
         assert isinstance(connection, MysqlConnection)
-        for state in await query_texts(connection, STATE):
-            needed = corrections(*state)
+        for state in await query_text_rows(connection, SESSION_STATE_QUERY):
+            needed = session_fix_statements(*state)
             await self._set_up(connection, needed)
-            self.session_setup = (*USUAL_SETUP, *needed)
+            self.session_setup = (*DEFAULT_SESSION_SETUP, *needed)
 
     async def apply_variables(self, connection: SqlConnection) -> str:
         """Set the user's variables in this session and all later ones. Returns their values for reports."""
-        shown = [await try_variable(connection, variable, is_tidb=self.is_tidb) for variable in self.variables]
+        shown = [
+            await set_and_verify_variable(connection, variable, is_tidb=self.is_tidb) for variable in self.variables
+        ]
         self._are_variables_checked = True
         return "; ".join(shown)
 
@@ -236,11 +258,11 @@ class _Mysql(Dialect):
         assignments = [each.assignment for each in self.variables if is_client_of_run or not each.is_only_for_runs]
         return "SET " + ", ".join(assignments) if assignments and self._are_variables_checked else ""
 
-    def message(self, error: Exception) -> str:
+    def error_message(self, error: Exception) -> str:
         cause = error.__cause__
         if isinstance(cause, OSError):
-            return cause.strerror or super().message(cause)
-        return safe_text(" ".join(str(error.args[-1]).split())) if error.args else super().message(error)
+            return cause.strerror or super().error_message(cause)
+        return safe_text(" ".join(str(error.args[-1]).split())) if error.args else super().error_message(error)
 
     def classify_error(self, error: Exception) -> Result | None:
         sqlstate = getattr(error, "sqlstate", None)
@@ -250,47 +272,51 @@ class _Mysql(Dialect):
 
     def error_result(self, number: int, sqlstate: str, message: str) -> Result | None:
         detail = safe_text(" ".join(message.split()))
-        if number in _WRONG_SERVER:
-            return Result(Outcome.FAILED, error=_WRONG_SERVER[number], detail=detail)
-        if sqlstate.startswith("08") or number in _CLOSING:
+        if number in _FAILOVER_ERRORS:
+            return Result(Outcome.FAILED, error=_FAILOVER_ERRORS[number], detail=detail)
+        if sqlstate.startswith("08") or number in _DISCONNECT_ERROR_CODES:
             return None
         if self.is_tidb and (name := tidb_errors.failure_name(number, message)):
             return Result(Outcome.FAILED, error=name, detail=detail)
-        outcome = Outcome.FAILED if proves_failure(sqlstate) or number in _NOT_APPLIED else Outcome.UNKNOWN
+        outcome = Outcome.FAILED if proves_failure(sqlstate) or number in _NOT_APPLIED_ERROR_CODES else Outcome.UNKNOWN
         return Result(outcome, error=_ERROR_NAMES.get(number, f"mysql_{number}"), detail=detail)
 
     async def identify(self, connection: SqlConnection) -> str:
-        ((self._version,),) = await query_texts(connection, "SELECT VERSION()")
-        self.learn(self._version, {})
+        ((self._version,),) = await query_text_rows(connection, "SELECT VERSION()")
+        self.apply_server_info(self._version, {})
         assert isinstance(connection, MysqlConnection)
         connection.server_label = self.server_label_at(connection.host, connection.port)  # the label may now say TiDB
         return server_name(safe_text(self._version))
 
     async def read_limits(self, connection: SqlConnection) -> None:
-        self.learn(self._version, {name: value for name, value, *_ in await query_texts(connection, _VARIABLES)})
+        self.apply_server_info(
+            self._version, {name: value for name, value, *_ in await query_text_rows(connection, _LIMITS_QUERY)}
+        )
 
-    def learn(self, version: str, variables: Mapping[str, str]) -> None:
+    def apply_server_info(self, version: str, variables: Mapping[str, str]) -> None:
         """Set the server's type and limits from its version string and whichever variables it has."""
         self.is_tidb = "-TiDB-" in version
-        self._ignores_case = whole_number(variables.get("lower_case_table_names")) != 0
-        self.statement_bytes = whole_number(variables.get("max_allowed_packet")) or self.statement_bytes
-        self.prepared_limit = whole_number(variables.get("max_prepared_stmt_count")) or None  # TiDB says -1
-        self._usual_engine = variables.get("default_storage_engine", "InnoDB")
+        self._ignores_case = int_or_zero(variables.get("lower_case_table_names")) != 0
+        self.max_statement_bytes = int_or_zero(variables.get("max_allowed_packet")) or self.max_statement_bytes
+        self.prepared_limit = int_or_zero(variables.get("max_prepared_stmt_count")) or None  # TiDB says -1
+        self._default_engine = variables.get("default_storage_engine", "InnoDB")
         if self.is_tidb:
-            self.call_it("TiDB")
-            self.lost_with_rows = "Regions from SPLIT TABLE"
-            self._key = replace(self._key, server_clusters=variables.get("tidb_enable_clustered_index") == "ON")
+            self.set_display_name("TiDB")
+            self.lost_on_truncate = "Regions from SPLIT TABLE"
+            self._key_clustering = replace(
+                self._key_clustering, is_clustered_by_default=variables.get("tidb_enable_clustered_index") == "ON"
+            )
         if self.is_tidb and variables:
-            self._max_columns, self._tidb_row_bytes = limits_of(variables)
+            self._max_columns, self._tidb_row_bytes = parse_table_limits(variables)
         elif variables.get("default_storage_engine") == "InnoDB":
-            self._max_columns, self._page_bytes = _INNODB_MAX_COLUMNS, whole_number(variables.get("innodb_page_size"))
+            self._max_columns, self._page_bytes = _INNODB_MAX_COLUMNS, int_or_zero(variables.get("innodb_page_size"))
             self._is_strict = variables.get("innodb_strict_mode") == "ON"
             self._character_bytes = _CHARACTER_BYTES.get(variables.get("character_set_database", ""), 1)
 
     def begin_statements(self, level: str) -> Sequence[str]:
         return [f"SET TRANSACTION ISOLATION LEVEL {level}", "BEGIN"]
 
-    def folded(self, table: str) -> str:
+    def fold_case(self, table: str) -> str:
         return table.lower() if self._ignores_case else table
 
     def column_name(self, name: str) -> str:
@@ -313,57 +339,61 @@ class _Mysql(Dialect):
         return "ON DUPLICATE KEY UPDATE " + ", ".join(f"{name} = VALUES({name})" for name in others)
 
     async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
-        rows = await query_texts(connection, f"SHOW COLUMNS FROM {self.qualified(table)}")
+        rows = await query_text_rows(connection, f"SHOW COLUMNS FROM {self.qualified(table)}")
         columns = {}
         for name, kind, nullable, _, default, extra, *_ in rows:
             is_required = nullable == "NO" and default is None and not extra
-            columns[name.lower()] = _column(kind, is_required=is_required)
+            columns[name.lower()] = _parse_column_type(kind, is_required=is_required)
         return columns
 
     async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex:
         unique: dict[str, list[str]] = {}
-        for _, is_not_unique, index, _, column, *_ in await query_texts(
+        for _, is_not_unique, index, _, column, *_ in await query_text_rows(
             connection, f"SHOW INDEX FROM {self.qualified(table)}"
         ):
-            if not whole_number(is_not_unique):
+            if not int_or_zero(is_not_unique):
                 unique.setdefault(index, []).append(str(column).upper())
-        return KeyIndex(is_unique=[KEY] in unique.values(), is_primary=unique.get("PRIMARY", [])[:1] == [KEY])
+        return KeyIndex(
+            is_unique=[KEY_COLUMN] in unique.values(), is_primary=unique.get("PRIMARY", [])[:1] == [KEY_COLUMN]
+        )
 
-    async def design(self, connection: SqlConnection, table: TableName) -> Design:
-        ((_, definition, *_),) = await query_texts(connection, f"SHOW CREATE TABLE {self.qualified(table)}")
-        design = design_of(definition, self._usual_engine)
+    async def fetch_table_design(self, connection: SqlConnection, table: TableName) -> TableDesign:
+        ((_, definition, *_),) = await query_text_rows(connection, f"SHOW CREATE TABLE {self.qualified(table)}")
+        design = parse_table_design(definition, self._default_engine)
         if not self.is_tidb:  # TiDB has no triggers
-            has_trigger = await connection.rows(_HAS_TRIGGER, [table.schema or None, table.name])
-            return replace(design, traits=(*design.traits, "triggers")) if has_trigger else design
-        return self._key.applied_to(design, definition)
+            has_trigger = await connection.rows(_HAS_TRIGGER_QUERY, [table.schema or None, table.name])
+            return replace(design, custom_features=(*design.custom_features, "triggers")) if has_trigger else design
+        return self._key_clustering.applied_to(design, definition)
 
-    def unmet_wish(self, design: Design | None) -> str:
-        return self._key.why_not_met(design) if self.is_tidb else ""
+    def design_mismatch_warning(self, design: TableDesign | None) -> str:
+        return self._key_clustering.mismatch_warning(design) if self.is_tidb else ""
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
         """Run EXPLAIN as plain text, because TiDB 6.0 to 6.4 close the connection if it is prepared."""
         await connection.command("EXPLAIN " + _PLACEHOLDER_OR_IDENTIFIER.sub(lambda found: found[1] or "''", sql))
 
-    def too_wide(self, count: int, length: int) -> str:
+    def too_wide_reason(self, count: int, length: int) -> str:
         if count >= self._max_columns:
             return f"a table has at most {self._max_columns - 1:,} fields"
-        if not self._fits_in_row(count, min(length + 1, _INNODB_POINTER)):
+        if not self._fits_in_row(count, min(length + 1, _INNODB_POINTER_BYTES)):
             return "InnoDB keeps a part of each field in the row, which must fit into half a page"
         return ""
 
-    def usually_too_wide(self, count: int, length: int) -> str:
+    def default_too_wide_reason(self, count: int, length: int) -> str:
         usual = copy.copy(self)
-        usual.learn("", {"default_storage_engine": "InnoDB", "innodb_page_size": "16384"})
-        return usual.too_wide(count, length)
+        usual.apply_server_info("", {"default_storage_engine": "InnoDB", "innodb_page_size": "16384"})
+        return usual.too_wide_reason(count, length)
 
-    def too_large(self, size: int) -> str:
+    def too_large_reason(self, size: int) -> str:
         if 0 < self._tidb_row_bytes < size:
             return f"a row in TiDB has at most {self._tidb_row_bytes:,}; raise tidb_txn_entry_size_limit"
-        if size > self.statement_bytes:
-            return f"the server accepts at most {self.statement_bytes:,} per statement; raise its max_allowed_packet"
+        if size > self.max_statement_bytes:
+            return (
+                f"the server accepts at most {self.max_statement_bytes:,} per statement; raise its max_allowed_packet"
+            )
         return ""
 
-    def cost_of_width(self, count: int, length: int) -> str:
+    def wide_row_warning(self, count: int, length: int) -> str:
         if self._fits_in_row(count, length + 1) or length * 10 > self._page_bytes:
             return ""
         return (
@@ -371,12 +401,12 @@ class _Mysql(Dialect):
             f"own: each of these takes {self._page_bytes:,} bytes"
         )
 
-    def _fits_in_row(self, count: int, each: int) -> bool:
+    def _fits_in_row(self, count: int, field_bytes: int) -> bool:
         """Return whether ``count`` fields of the given size fit into an InnoDB row.
 
         A row may use half a page. The overhead is one bit per field, plus about 50 bytes with a typical key.
         """
-        return not self._page_bytes or count * (each + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
+        return not self._page_bytes or count * (field_bytes + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
 
     async def check_width(self, connection: SqlConnection, count: int, length: int) -> None:
         """Raise ``NotSupportedError`` if the table is too wide for ``innodb_strict_mode``, and the user may not disable
@@ -384,7 +414,7 @@ class _Mysql(Dialect):
 
         In strict mode, MySQL assumes that up to 40 bytes of each value stay in the row.
         """
-        in_row = min(length * self._character_bytes, _INNODB_NEVER_MOVED) + 1
+        in_row = min(length * self._character_bytes, _INNODB_ALWAYS_INLINE_BYTES) + 1
         if self._is_strict and not self._fits_in_row(count, in_row):
             await _set_strict_mode(connection, "ON", count)  # a no-op that needs the same privilege
 
@@ -395,7 +425,7 @@ class _Mysql(Dialect):
         if self.is_tidb:
             return True
         try:
-            await (await connection.library.prepare(self.definition(table, (), ""))).close()
+            await (await connection.library.prepare(self.create_table_sql(table, (), ""))).close()
         except MySQLError as error:
             if error.args[0] not in (ER.TABLEACCESS_DENIED_ERROR, ER.DBACCESS_DENIED_ERROR):
                 raise
@@ -405,22 +435,22 @@ class _Mysql(Dialect):
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
         """Create the YCSB table, with VARCHAR fields as in go-ycsb, or LONGTEXT fields if the row would be too wide."""
         needs_moving = not self._fits_in_row(len(fields), length + 1)
-        as_in_go = self.definition(table, fields, f"VARCHAR({length})", self._key.option)
-        if (length > _INNODB_SHORT_COLUMN or not needs_moving) and await _create_if_fits(connection, as_in_go):
+        as_in_go = self.create_table_sql(table, fields, f"VARCHAR({length})", self._key_clustering.sql_clause)
+        if (length > _INNODB_INLINE_VARCHAR_BYTES or not needs_moving) and await _create_if_fits(connection, as_in_go):
             return
         long_type = "LONGTEXT"
-        if needs_moving and length <= _INNODB_NEVER_MOVED:
+        if needs_moving and length <= _INNODB_ALWAYS_INLINE_BYTES:
             long_type += " CHARACTER SET utf16"  # doubles the size, so that values can be stored off-page
-        definition = self.definition(table, fields, long_type, self._key.option)
+        definition = self.create_table_sql(table, fields, long_type, self._key_clustering.sql_clause)
         if await _create_if_fits(connection, definition):
             return
         await _set_strict_mode(connection, "OFF", len(fields))
         await connection.command(definition)
 
 
-async def _name_session(connection: MysqlConnection, who_am_i: str) -> None:
-    for (identity,) in await query_texts(connection, who_am_i):
-        connection.session = session_name(str(identity), connection.library.thread_id())
+async def _identify_session(connection: MysqlConnection, identity_query: str) -> None:
+    for (identity,) in await query_text_rows(connection, identity_query):
+        connection.session = parse_session_identity(str(identity), connection.library.thread_id())
 
 
 async def _set_strict_mode(connection: SqlConnection, value: str, count: int) -> None:
@@ -444,7 +474,7 @@ async def _create_if_fits(connection: SqlConnection, definition: str) -> bool:
     return True
 
 
-def _column(kind: str, *, is_required: bool) -> Column:
+def _parse_column_type(kind: str, *, is_required: bool) -> Column:
     """Parse a column's SQL type. CHAR does not count as padded, because the server strips its padding."""
     text = _TEXT_TYPE.match(kind)
     if text is None:
@@ -464,7 +494,7 @@ def server_name(version: str) -> str:
 
 class MysqlAdapter(SqlAdapter):
     codec = "mysql"
-    _dialect: _Mysql
+    _dialect: _MysqlDialect
 
     def __init__(self, driver: SqlDriver) -> None:
         super().__init__(driver)
@@ -474,14 +504,14 @@ class MysqlAdapter(SqlAdapter):
         """Connect and log in for the native engine. After a failure, the next attempt goes to the next server."""
         host, port = self._dialect.address_of(number, self._failures[number])
         self._failures[number] += 1
-        with self._dialect.trying(host, port):
+        with self._dialect.log_connect_failure(host, port):
             await wire.connect(self._dialect.socket or (host, port))
-            session = await log_in(wire, self._dialect, host, who_am_i=self._dialect.who_am_i)
+            session = await log_in(wire, self._dialect, host, identity_query=self._dialect.identity_query)
         del self._failures[number]
 
-        def cancel_call(kept: socket.socket | None) -> None:
-            if kept is not None:
-                kept.close()
+        def cancel_call(duplicate: socket.socket | None) -> None:
+            if duplicate is not None:
+                duplicate.close()
             self._dialect.kill(host, port, session)
 
         wire.cancel_call = cancel_call
@@ -496,7 +526,7 @@ class MysqlDriver(SqlDriver):
         may_be_tidb=True,
         check_server=lambda driver, intent: driver.check_server(intent),
     )
-    dialect: _Mysql
+    dialect: _MysqlDialect
     name: ClassVar[str] = "mysql"
     scenario_tables_class = "ycsbpy.databases.mysql.scenario_tables:MysqlTables"
     _session_variables = ""
@@ -540,17 +570,17 @@ class MysqlDriver(SqlDriver):
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
-        return cls(_Mysql(config), config)
+        return cls(_MysqlDialect(config), config)
 
     @property
     def is_tidb(self) -> bool:
         """Whether the server is TiDB. Valid once the driver is open."""
         return self.dialect.is_tidb
 
-    def checks(self, intent: Intent) -> Checks:
+    def checks(self, intent: Intent) -> SqlJobChecks:
         if intent.config.text("mysql.prepare") == "never":
             if intent.is_scenario:
-                self.dialect.names_statements = False
+                self.dialect.prepares_statements = False
             else:
                 intent.warn(no_effect_warning("mysql.prepare", "it is for scenarios, such as oltp"))
         return super().checks(intent)
@@ -561,43 +591,43 @@ class MysqlDriver(SqlDriver):
             intent.warn(f"tidb_read_staleness: the run first waits {seconds} s, so that it sees all loaded rows")
             await asyncio.sleep(seconds)
 
-    async def rows_after(self, statements: Sequence[str], query: str) -> Sequence[Sequence[Any]]:
+    async def execute_then_query(self, statements: Sequence[str], query: str) -> Sequence[Sequence[Any]]:
         """Run statements that may take long, and then a query on the same connection. Raises ``ClusterError``."""
 
         async def work(connection: SqlConnection) -> Sequence[Sequence[Any]]:
             for sql in statements:
                 await connection.command(sql)
-            return await query_texts(connection, query)
+            return await query_text_rows(connection, query)
 
-        return await self._catalog.work_on_whole(work)
+        return await self._catalog.run_long_task(work)
 
     async def _identify(self) -> str:
-        dialect, try_query = self.dialect, self._catalog.optional.try_query
-        await try_query("the session's state", dialect.correct_sessions)
+        dialect, try_query = self.dialect, self._catalog.optional_queries.try_query
+        await try_query("the session's state", dialect.fix_session_defaults)
         server = await super()._identify()
-        await try_query("the session's number", dialect.name_session)
-        self._session_variables = await self._calls.run_admin(self._spare, dialect.apply_variables)
+        await try_query("the session's number", dialect.identify_session)
+        self._session_variables = await self._calls.run_admin(self._admin_pool, dialect.apply_variables)
         await try_query("the server's limits", dialect.read_limits)
         return server
 
     def describe(self) -> Mapping[str, str]:
         return {**super().describe(), **without_empty(session=self._session_variables)}
 
-    async def reading(self) -> Reading:
+    async def read_server_stats(self) -> ServerReading:
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
-            return self._rows_if_allowed(self._spare, lambda connection: query_texts(connection, sql))
+            return self._rows_if_allowed(self._admin_pool, lambda connection: query_text_rows(connection, sql))
 
         async def strict_query(sql: str) -> Sequence[Sequence[Any]]:
             with reading_the_leader():
-                return await self._calls.run_admin(self._spare, query_texts, sql)
+                return await self._calls.run_admin(self._admin_pool, query_text_rows, sql)
 
         if self.dialect.is_tidb:
-            from ycsbpy.databases.tidb.counters import read_tidb
+            from ycsbpy.databases.tidb.counters import read_tidb_stats
 
             table = self.statements.layout(self._table).name.name
-            samples = SampleConnection(self._calls, self._spare)
-            return await read_tidb(query, strict_query, self.dialect.address, table, samples)
-        reading = await read_mysql(query, self.dialect.address, (await self._written_table()).design.engine)
+            samples = SamplerConnection(self._calls, self._admin_pool)
+            return await read_tidb_stats(query, strict_query, self.dialect.address, table, samples)
+        reading = await read_mysql_stats(query, self.dialect.address, (await self._written_table()).design.engine)
         if reading.setup is None:  # it is neither MySQL nor MariaDB
             return reading
-        return replace(reading, sampler=mysql_sampler(self._calls, self._spare))
+        return replace(reading, sampler=mysql_sampler(self._calls, self._admin_pool))

@@ -10,53 +10,53 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.common.watcher import Table, chosen
+from ycsbpy.databases.common.watcher import CounterMapping, select_settings
 from ycsbpy.measure.server_facts import Setup
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["COUNTERS", "STATUS", "VARIABLES", "Writes"]
+__all__ = ["COUNTERS", "STATUS_VARIABLES", "VARIABLES", "DurabilitySettings"]
 
-_FLUSH, _REDO_LOG = "innodb_flush_log_at_trx_commit", "Innodb_redo_log_enabled"
+_FLUSH_LOG_VARIABLE, _REDO_LOG = "innodb_flush_log_at_trx_commit", "Innodb_redo_log_enabled"
 _REPLICAS_TO_WAIT_FOR = {
     "master": "rpl_semi_sync_master_wait_for_slave_count",
     "source": "rpl_semi_sync_source_wait_for_replica_count",
 }
 """The variable that holds the number of semi-synchronous replicas to wait for, in MySQL's old and new terminology."""
-_NEVER_SYNCED = ("MEMORY", "MyISAM")
-_ON_THIS_SERVER = (*_NEVER_SYNCED, "InnoDB", "Aria", "ROCKSDB")
+_UNSYNCED_ENGINES = ("MEMORY", "MyISAM")
+_LOCAL_ENGINES = (*_UNSYNCED_ENGINES, "InnoDB", "Aria", "ROCKSDB")
 """The storage engines that store rows locally. Others, such as NDB and Spider, may store them on other servers."""
 _CLOUD_VERSIONS = ("-google", "-azure")
 """The version suffixes of Cloud SQL and Azure, which, like RDS, can mirror the disk to another zone."""
 
-COUNTERS: Table = {
+COUNTERS: CounterMapping = {
     **dict.fromkeys(("Binlog_cache_use", "Binlog_stmt_cache_use", "Binlog_bytes_written"), ("binlog_use", 1)),
     **{f"Rpl_semi_sync_{role}_yes_tx": ("commits_with_replica", 1) for role in _REPLICAS_TO_WAIT_FOR},
     **{f"Rpl_semi_sync_{role}_no_tx": ("commits_without_replica", 1) for role in _REPLICAS_TO_WAIT_FOR},
 }
-STATUS = (
+STATUS_VARIABLES = (
     *COUNTERS,
     _REDO_LOG,
     "wsrep_cluster_size",
     *(f"Rpl_semi_sync_{role}_clients" for role in _REPLICAS_TO_WAIT_FOR),
 )
 VARIABLES = (
-    *(_FLUSH, "innodb_flush_method", "flush", "log_bin", "sql_log_bin", "sync_binlog"),
+    *(_FLUSH_LOG_VARIABLE, "innodb_flush_method", "flush", "log_bin", "sql_log_bin", "sync_binlog"),
     *("group_replication_group_name", "aurora_version", "basedir", "version"),
     *_REPLICAS_TO_WAIT_FOR.values(),
     *(f"rpl_semi_sync_{role}_enabled" for role in _REPLICAS_TO_WAIT_FOR),
 )
 
 
-class _Syncs(NamedTuple):
+class _LogSyncPolicy(NamedTuple):
     """Whether a write waits for a sync of one log, and the settings that decide this."""
 
     waits: bool | None
     settings: Mapping[str, str]
 
 
-class _Copies(NamedTuple):
+class _ReplicationPolicy(NamedTuple):
     """How many servers have a write when it is acknowledged (0 if unknown), and the settings that decide this."""
 
     servers: int
@@ -64,7 +64,7 @@ class _Copies(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Writes:
+class DurabilitySettings:
     """The settings that determine the durability of acknowledged writes to one table.
 
     ``engine`` is the table's storage engine, and ``variables`` are the benchmark's session variables.
@@ -78,7 +78,7 @@ class Writes:
         """Return the durability that the settings imply, before the counters confirm it."""
         if "aurora_version" in self.variables:  # it has its own storage
             return Setup()
-        engine, binlog, copies = self._engine_syncs(), self._binlog_syncs(), self._copies()
+        engine, binlog, copies = self._engine_syncs(), self._binlog_syncs(), self._replication_policy()
         return Setup(
             syncs=binlog.waits or engine.waits,
             copies=copies.servers,
@@ -86,7 +86,7 @@ class Writes:
             only_leader_syncs=copies.servers > 1,
         )
 
-    def confirm(self, setup: Setup, growth: Mapping[str, float]) -> Setup:
+    def confirm_setup(self, setup: Setup, growth: Mapping[str, float]) -> Setup:
         """Downgrade the durability guarantees in ``setup`` that the phase's counter deltas do not confirm."""
         if setup.syncs and not self._engine_syncs().waits and not growth.get("binlog_use"):
             setup = replace(setup, syncs=None)
@@ -101,32 +101,37 @@ class Writes:
         settings = {**setup.write_settings, f"Rpl_semi_sync_{role}_no_tx": f"+{alone:.0f}"}
         return replace(setup, copies=0 if with_replica or not setup.copies else 1, write_settings=settings)
 
-    def _engine_syncs(self) -> _Syncs:
+    def _engine_syncs(self) -> _LogSyncPolicy:
         if self.engine != "InnoDB":
-            never_waits = self.engine in _NEVER_SYNCED and not self._is_on("flush")
-            return _Syncs(False if never_waits else None, {"ENGINE": self.engine or "unknown"})
+            never_waits = self.engine in _UNSYNCED_ENGINES and not self._is_on("flush")
+            return _LogSyncPolicy(False if never_waits else None, {"ENGINE": self.engine or "unknown"})
         if self.status.get(_REDO_LOG) == "OFF":
-            return _Syncs(waits=False, settings={_REDO_LOG: "OFF"})
+            return _LogSyncPolicy(waits=False, settings={_REDO_LOG: "OFF"})
         if self.variables.get("innodb_flush_method") == "nosync":
-            return _Syncs(waits=False, settings={"innodb_flush_method": "nosync"})
-        return _Syncs(self.variables.get(_FLUSH) in ("1", "3"), chosen([_FLUSH], self.variables))
+            return _LogSyncPolicy(waits=False, settings={"innodb_flush_method": "nosync"})
+        return _LogSyncPolicy(
+            self.variables.get(_FLUSH_LOG_VARIABLE) in ("1", "3"),
+            select_settings([_FLUSH_LOG_VARIABLE], self.variables),
+        )
 
-    def _binlog_syncs(self) -> _Syncs:
+    def _binlog_syncs(self) -> _LogSyncPolicy:
         if not self._is_on("log_bin"):
-            return _Syncs(waits=False, settings={})
+            return _LogSyncPolicy(waits=False, settings={})
         if not self._is_on("sql_log_bin"):
-            return _Syncs(waits=False, settings={"sql_log_bin": "OFF"})
-        return _Syncs(self.variables.get("sync_binlog") == "1", chosen(["sync_binlog"], self.variables))
+            return _LogSyncPolicy(waits=False, settings={"sql_log_bin": "OFF"})
+        return _LogSyncPolicy(
+            self.variables.get("sync_binlog") == "1", select_settings(["sync_binlog"], self.variables)
+        )
 
-    def _copies(self) -> _Copies:
+    def _replication_policy(self) -> _ReplicationPolicy:
         if self._may_have_other_copies():
-            return _Copies(0, {})
+            return _ReplicationPolicy(0, {})
         if not (role := self._semi_sync_role()):
-            return _Copies(1, {})
+            return _ReplicationPolicy(1, {})
         settings, clients = {f"rpl_semi_sync_{role}_enabled": "ON"}, f"Rpl_semi_sync_{role}_clients"
         if self.status.get(clients) == "0":
-            return _Copies(1, {**settings, clients: "0"})
-        return _Copies(1 + int(self.variables.get(_REPLICAS_TO_WAIT_FOR[role], 1)), settings)
+            return _ReplicationPolicy(1, {**settings, clients: "0"})
+        return _ReplicationPolicy(1 + int(self.variables.get(_REPLICAS_TO_WAIT_FOR[role], 1)), settings)
 
     def _may_have_other_copies(self) -> bool:
         """Return whether writes may be replicated by means other than semi-synchronous replication."""
@@ -134,7 +139,7 @@ class Writes:
         is_group = bool(self.variables.get("group_replication_group_name"))
         is_rds = self.variables.get("basedir", "").startswith("/rdsdbbin/")
         may_mirror_disk = is_rds or any(word in self.variables.get("version", "") for word in _CLOUD_VERSIONS)
-        return is_galera or is_group or may_mirror_disk or self.engine not in _ON_THIS_SERVER
+        return is_galera or is_group or may_mirror_disk or self.engine not in _LOCAL_ENGINES
 
     def _semi_sync_role(self) -> str:
         """Return ``master`` or ``source``, as used in the server's variable names, if semi-synchronous replication is

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MYSQL"]
 
-_VARIABLES = ("tidb_", "tikv_", "tiflash_", "innodb_", "sql_", "optimizer_", "transaction_", "tx_")
+_SESSION_VARIABLE_PREFIXES = ("tidb_", "tikv_", "tiflash_", "innodb_", "sql_", "optimizer_", "transaction_", "tx_")
 """The prefixes of session variables that need no ``session.`` in a URL, because no client option starts with them."""
 
 
@@ -23,7 +23,10 @@ def _read_mysql_url(url: DatabaseUrl) -> dict[str, str]:
     values = read_url(url, addresses)
     if len(addresses) > 1:
         raise UsageError(f"{URL_ORIGIN}: takes only one host; for several, add -p tidb.instances=HOST:PORT,HOST:PORT")
-    return {f"session.{name}" if name.startswith(_VARIABLES) else name: value for name, value in values.items()}
+    return {
+        f"session.{name}" if name.startswith(_SESSION_VARIABLE_PREFIXES) else name: value
+        for name, value in values.items()
+    }
 
 
 MYSQL = ServerEntry(

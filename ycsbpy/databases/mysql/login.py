@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from asyncmy.constants import CLIENT, COMMAND, ER
 
-from ycsbpy.databases.mysql.cancel import SessionName, session_name
-from ycsbpy.databases.mysql.passwords import encrypted_password, native_proof, sha2_proof
-from ycsbpy.databases.mysql.session import set_up
+from ycsbpy.databases.mysql.cancel import SessionIdentity, parse_session_identity
+from ycsbpy.databases.mysql.passwords import encrypted_password, scramble_native_password, scramble_sha2_password
+from ycsbpy.databases.mysql.session import set_up_session
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.server_entry import install_command
 
@@ -18,20 +18,22 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.sql.dialect import Dialect
 
-__all__ = ["log_in", "with_remedy"]
+__all__ = ["explain_login_error", "log_in"]
 
-_NEEDED = CLIENT.PROTOCOL_41 | CLIENT.SECURE_CONNECTION | CLIENT.PLUGIN_AUTH | CLIENT.CONNECT_WITH_DB
-_FOR_PROCEDURES = CLIENT.MULTI_RESULTS | CLIENT.PS_MULTI_RESULTS
-_WANTED = CLIENT.LONG_PASSWORD | CLIENT.LONG_FLAG | CLIENT.TRANSACTIONS | CLIENT.FOUND_ROWS | _FOR_PROCEDURES
+_REQUIRED_CAPABILITIES = CLIENT.PROTOCOL_41 | CLIENT.SECURE_CONNECTION | CLIENT.PLUGIN_AUTH | CLIENT.CONNECT_WITH_DB
+_PROCEDURE_CAPABILITIES = CLIENT.MULTI_RESULTS | CLIENT.PS_MULTI_RESULTS
+_OPTIONAL_CAPABILITIES = (
+    CLIENT.LONG_PASSWORD | CLIENT.LONG_FLAG | CLIENT.TRANSACTIONS | CLIENT.FOUND_ROWS | _PROCEDURE_CAPABILITIES
+)
 """The client capability flags to request. With ``FOUND_ROWS``, an update counts matched rows even if they are
 unchanged."""
 _UTF8MB4, _MAX_PACKET_BYTES = 45, 1 << 30
-_OK, _MORE, _SWITCH, _ERROR = b"\x00", b"\x01", b"\xfe", b"\xff"
-_IS_CACHED, _NOT_CACHED, _REQUEST_PUBLIC_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
+_OK, _AUTH_MORE_DATA, _AUTH_SWITCH, _ERROR = b"\x00", b"\x01", b"\xfe", b"\xff"
+_FAST_AUTH_SUCCESS, _FULL_AUTH_REQUIRED, _REQUEST_PUBLIC_KEY = b"\x01\x03", b"\x01\x04", b"\x02"
 _SECURE_TRANSPORT_REQUIRED = 3159
-_TWO_BYTES_OF_LENGTH = b"\xfc"
-_NATIVE, _SHA2 = b"mysql_native_password", b"caching_sha2_password"
-_SCRAMBLES = {_NATIVE: native_proof, _SHA2: sha2_proof}
+_TWO_BYTE_LENGTH_PREFIX = b"\xfc"
+_NATIVE_PASSWORD_PLUGIN, _SHA2_PASSWORD_PLUGIN = b"mysql_native_password", b"caching_sha2_password"
+_SCRAMBLES = {_NATIVE_PASSWORD_PLUGIN: scramble_native_password, _SHA2_PASSWORD_PLUGIN: scramble_sha2_password}
 
 
 class _ServerError(ConnectionError):
@@ -42,7 +44,7 @@ class _ServerError(ConnectionError):
         self.sqlstate = packet[4:9].decode(errors="replace") if has_sqlstate else ""
 
 
-class _Packets:
+class _PacketStream:
     def __init__(self, wire: Wire) -> None:
         self._wire = wire
         self._sequence = 0
@@ -68,21 +70,21 @@ class _Packets:
         self._sequence = 0
         return await self.exchange(bytes([COMMAND.COM_QUERY]) + sql.encode())
 
-    async def short_text(self, sql: str) -> str:
+    async def query_string(self, sql: str) -> str:
         """Run a query that returns a single string of less than 64 KiB, and return the string."""
         await self.command(sql)
         _column, _end, row, _end = [await self.receive() for _ in range(4)]
-        return row[3 if row.startswith(_TWO_BYTES_OF_LENGTH) else 1 :].decode(errors="replace")
+        return row[3 if row.startswith(_TWO_BYTE_LENGTH_PREFIX) else 1 :].decode(errors="replace")
 
 
-async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> SessionName | None:
+async def log_in(wire: Wire, dialect: Dialect, host: str, *, identity_query: str) -> SessionIdentity | None:
     """Log in and set up the session. Given a session identity query, return the identity needed to cancel
     statements."""
-    login, packets = dialect.login, _Packets(wire)
+    login, packets = dialect.login, _PacketStream(wire)
     number, offered, salt, plugin = _read_greeting(await packets.receive())
-    if offered & _NEEDED != _NEEDED:
+    if offered & _REQUIRED_CAPABILITIES != _REQUIRED_CAPABILITIES:
         raise NeedsPythonError("the server's protocol is older than that of MySQL 5.5")
-    flags = _NEEDED | _WANTED | (0 if dialect.tls is None else CLIENT.SSL)
+    flags = _REQUIRED_CAPABILITIES | _OPTIONAL_CAPABILITIES | (0 if dialect.tls is None else CLIENT.SSL)
     head = struct.pack("<IIB23x", flags, _MAX_PACKET_BYTES, _UTF8MB4)
     if dialect.tls is not None:
         if not offered & CLIENT.SSL:
@@ -92,11 +94,11 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> S
 
     password = login.password.encode()
     if plugin not in _SCRAMBLES:  # it is only the server's default, and the user may have another one
-        plugin = _NATIVE
+        plugin = _NATIVE_PASSWORD_PLUGIN
     proof = _SCRAMBLES[plugin](password, salt)
     user, database = login.user.encode(), login.database.encode()
     reply = await packets.exchange(b"%s%s\0%c%s%s\0%s\0" % (head, user, len(proof), proof, database, plugin))
-    if reply.startswith(_SWITCH):
+    if reply.startswith(_AUTH_SWITCH):
         plugin, _, salt = reply[1:].partition(b"\0")
         if plugin not in _SCRAMBLES:
             raise NeedsPythonError(
@@ -104,49 +106,47 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, who_am_i: str) -> S
                 "use a user with caching_sha2_password or mysql_native_password",
             )
         reply = await packets.exchange(_SCRAMBLES[plugin](password, salt))
-    if plugin == _SHA2 and reply == _IS_CACHED:
+    if plugin == _SHA2_PASSWORD_PLUGIN and reply == _FAST_AUTH_SUCCESS:
         reply = await packets.receive()
-    elif plugin == _SHA2 and reply == _NOT_CACHED:
+    elif plugin == _SHA2_PASSWORD_PLUGIN and reply == _FULL_AUTH_REQUIRED:
         reply = await _send_password(packets, password, salt, is_secure=dialect.tls is not None or bool(dialect.socket))
 
-    _status(reply)  # it must be an OK
-    await set_up(partial(_status_after, packets, dialect), dialect.session_setup)
+    _parse_ok_status(reply)  # it must be an OK
+    await set_up_session(partial(_execute_for_status, packets, dialect), dialect.session_setup)
     if set_variables := dialect.variables_statement():
         await packets.command(set_variables)
-    return session_name(await packets.short_text(who_am_i), number) if who_am_i else None
+    return parse_session_identity(await packets.query_string(identity_query), number) if identity_query else None
 
 
-def with_remedy(error: Exception, dialect: Dialect, server_version: str, *, offers_tls: bool) -> str:
+def explain_login_error(error: Exception, dialect: Dialect, server_version: str, *, offers_tls: bool) -> str:
     """Return a message with advice for a failed asyncmy login, or an empty string if the original message is enough."""
     if "pynacl" in str(error):
         return f"the login ed25519 needs pynacl; install with: {install_command('pynacl')}"
     is_denied = error.args[:1] == (ER.ACCESS_DENIED_ERROR,)
     if is_denied and "-TiDB-" in server_version and dialect.login.password and dialect.tls is None:
         # TiDB has no RSA key. It takes the request for one as a wrong password.
-        return (
-            f"{dialect.message(error)}; a user with caching_sha2_password needs TLS in TiDB: set mysql.sslmode=require"
-        )
+        return f"{dialect.error_message(error)}; a user with caching_sha2_password needs TLS in TiDB: set mysql.sslmode=require"
     if error.args[:1] == (_SECURE_TRANSPORT_REQUIRED,):
-        return f"{dialect.message(error).rstrip('.')}; set mysql.sslmode=require"
+        return f"{dialect.error_message(error).rstrip('.')}; set mysql.sslmode=require"
     if is_denied and offers_tls and dialect.tls is None and not dialect.socket:
         # An account with REQUIRE SSL gets the same error as a wrong password.
-        return f"{dialect.message(error)}; if the server requires TLS for this user, set mysql.sslmode=require"
+        return f"{dialect.error_message(error)}; if the server requires TLS for this user, set mysql.sslmode=require"
     return ""
 
 
-async def _status_after(packets: _Packets, dialect: Dialect, sql: str) -> int:
+async def _execute_for_status(packets: _PacketStream, dialect: Dialect, sql: str) -> int:
     try:
-        return _status(await packets.command(sql))
+        return _parse_ok_status(await packets.command(sql))
     except _ServerError as error:
         if dialect.error_result(error.number, error.sqlstate, str(error)) is None:
             raise
         return 0
 
 
-async def _send_password(packets: _Packets, password: bytes, salt: bytes, *, is_secure: bool) -> bytes:
+async def _send_password(packets: _PacketStream, password: bytes, salt: bytes, *, is_secure: bool) -> bytes:
     if is_secure:
         return await packets.exchange(password + b"\0")
-    key = (await packets.exchange(_REQUEST_PUBLIC_KEY)).removeprefix(_MORE)
+    key = (await packets.exchange(_REQUEST_PUBLIC_KEY)).removeprefix(_AUTH_MORE_DATA)
     return await packets.exchange(encrypted_password(password, salt, key))
 
 
@@ -160,7 +160,7 @@ def _read_greeting(packet: bytes) -> tuple[int, int, bytes, bytes]:
     return number, high << 16 | low, salt + rest[31:43], rest[end:].partition(b"\0")[0]
 
 
-def _status(packet: bytes) -> int:
+def _parse_ok_status(packet: bytes) -> int:
     """Return the status flags of an OK packet with no affected rows."""
     if not packet.startswith(_OK) or len(packet) < 5:
         raise ConnectionError("its response to the login is not understood")

@@ -21,14 +21,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.sql.dialect import NOT_ALLOWED
 from ycsbpy.databases.sql.schema.objects import (
-    SHARED_KINDS,
-    Dependent,
-    Objects,
+    SHARED_OBJECT_KINDS,
+    DependentObject,
+    SchemaObjects,
     SessionState,
-    drop_in_turns,
-    drop_text,
-    key_of,
+    build_drop_sql,
+    drop_in_passes,
     name_parts,
+    object_key,
 )
 from ycsbpy.drivers.own_tables import DatabaseObject
 from ycsbpy.errors import ClusterError
@@ -39,19 +39,19 @@ if TYPE_CHECKING:
 __all__ = ["MysqlObjects"]
 
 _OWNERSHIP_MARKER = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
-_VIEW = "a view"
-_OF_TABLES = "FROM information_schema.tables"
-_NUMBER_QUERIES = (
+_VIEW_MARKER = "a view"
+_FROM_TABLES_SQL = "FROM information_schema.tables"
+_TABLE_ID_QUERIES = (
     "SELECT name, table_id FROM information_schema.innodb_tables WHERE name LIKE CONCAT(?, '/%')",  # MySQL 8
     "SELECT name, table_id FROM information_schema.innodb_sys_tables WHERE name LIKE CONCAT(?, '/%')",  # MariaDB, 5.7
     "SELECT CONCAT(table_schema, '/', table_name), tidb_table_id FROM information_schema.tables WHERE table_schema = ?",
 )
-_CREATED = "CAST(UNIX_TIMESTAMP(created) AS CHAR)"
+_CREATION_TIME_SQL = "CAST(UNIX_TIMESTAMP(created) AS CHAR)"
 """The SQL expression for the creation time. It is cast to text, because the library cannot read fractional numbers."""
-_LISTS = {
-    "function": f"""SELECT routine_type, routine_name, '', {_CREATED}, routine_definition
+_OBJECT_LIST_QUERIES = {
+    "function": f"""SELECT routine_type, routine_name, '', {_CREATION_TIME_SQL}, routine_definition
         FROM information_schema.routines WHERE routine_schema = ?""",
-    "trigger": f"""SELECT 'trigger', trigger_name, event_object_table, {_CREATED}, action_statement
+    "trigger": f"""SELECT 'trigger', trigger_name, event_object_table, {_CREATION_TIME_SQL}, action_statement
         FROM information_schema.triggers WHERE trigger_schema = ?""",
     "event": """SELECT 'event', event_name, '', '', event_definition
         FROM information_schema.events WHERE event_schema = ?""",
@@ -62,20 +62,20 @@ _LISTS = {
         FROM information_schema.placement_policies WHERE ? <> ''""",  # TiDB only; policies belong to no database
 }
 """The query that lists each object family except tables. Columns: kind, name, parent table and two identity parts."""
-_FOREIGN_KEYS = """SELECT DISTINCT table_schema, table_name, constraint_name, referenced_table_schema,
+_FOREIGN_KEYS_QUERY = """SELECT DISTINCT table_schema, table_name, constraint_name, referenced_table_schema,
     referenced_table_name FROM information_schema.key_column_usage WHERE referenced_table_name IS NOT NULL"""
 
 
-class _Signs(NamedTuple):
+class _TableIdentity(NamedTuple):
     """The parts of a table's identity; unknown parts are empty. A view has a hash of its query in place of the table
     id."""
 
     marker: str
-    number: str = ""
+    table_id: str = ""
     created_s: str = ""
 
     @classmethod
-    def parse(cls, identity: str) -> _Signs:
+    def parse(cls, identity: str) -> _TableIdentity:
         return cls(*identity.split("/", 2))
 
 
@@ -86,9 +86,9 @@ class _ForeignKey(NamedTuple):
     """The referenced table. Like ``table``, it is quoted and schema-qualified."""
 
 
-class MysqlObjects(Objects):
-    families = frozenset({"table", *_LISTS})
-    _number_queries: Sequence[str] = _NUMBER_QUERIES
+class MysqlObjects(SchemaObjects):
+    families = frozenset({"table", *_OBJECT_LIST_QUERIES})
+    _table_id_queries: Sequence[str] = _TABLE_ID_QUERIES
     """The table id queries that the server has not rejected so far."""
     _state: SessionState | None = None
 
@@ -106,7 +106,7 @@ class MysqlObjects(Objects):
         return {name: ([database, *each][-2], each[-1]) for name, each in parts.items()}
 
     async def tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
-        resolved, folded = await self.resolve_names(names), self.dialect.folded
+        resolved, folded = await self.resolve_names(names), self.dialect.fold_case
         found: dict[tuple[str, str], DatabaseObject] = {}
         for schema in {schema for schema, _ in resolved.values()}:
             listed = await self._tables_in(schema, {table for there, table in resolved.values() if there == schema})
@@ -120,19 +120,21 @@ class MysqlObjects(Objects):
         found, wanted = [], {name.lower() for name in names}
         for schema in schemas:
             found += await self._tables_in(schema, names) if "table" in families else []
-            for family in sorted(_LISTS.keys() & families & self.families):
-                rows = await self.optional_rows(f"each {family}", _LISTS[family], schema)
+            for family in sorted(_OBJECT_LIST_QUERIES.keys() & families & self.families):
+                rows = await self.optional_rows(f"each {family}", _OBJECT_LIST_QUERIES[family], schema)
                 self.families -= {family} if rows is None else set()
-                found += [self._other_object(schema, *row) for row in rows or ()]
+                found += [self._non_table_object(schema, *row) for row in rows or ()]
         return [each for each in found if "" in wanted or each.name.lower() in wanted]
 
-    def _other_object(self, schema: str, kind: str, name: str, table: str, *signs: str) -> DatabaseObject:
-        parent = self._reference(schema, table) if table else ""
-        if kind in SHARED_KINDS:
+    def _non_table_object(self, schema: str, kind: str, name: str, table: str, *identity_parts: str) -> DatabaseObject:
+        parent = self._qualified_name(schema, table) if table else ""
+        if kind in SHARED_OBJECT_KINDS:
             schema, reference = "", self.dialect.quoted(name)
         else:
-            reference = f"{self.dialect.quoted(name)} ON {parent}" if kind == "index" else self._reference(schema, name)
-        return DatabaseObject(kind.lower(), schema, name, reference, _checksum("/".join(signs)), table, parent)
+            reference = (
+                f"{self.dialect.quoted(name)} ON {parent}" if kind == "index" else self._qualified_name(schema, name)
+            )
+        return DatabaseObject(kind.lower(), schema, name, reference, _checksum("/".join(identity_parts)), table, parent)
 
     async def _tables_in(self, schema: str, names: Collection[str]) -> list[DatabaseObject]:
         """Return the schema's tables, views and sequences with these names, ignoring case."""
@@ -141,35 +143,41 @@ class MysqlObjects(Objects):
             f" AND LOWER(table_name) IN ({self.dialect.placeholders(len(names))})" if names else ""
         )
         columns = "table_schema, table_name, table_type, table_comment, UNIX_TIMESTAMP(create_time)"
-        listed = await self.rows(f"SELECT {columns} {_OF_TABLES} WHERE {chosen}", schema, *names)
+        listed = await self.rows(f"SELECT {columns} {_FROM_TABLES_SQL} WHERE {chosen}", schema, *names)
         kinds, queries = {row[2] for row in listed}, {}
         if "VIEW" in kinds:
             sql = f"SELECT table_name, view_definition FROM information_schema.views WHERE {chosen}"
             queries = {row[0]: row[1] for row in await self.rows(sql, schema, *names)}
-        numbers = await self._numbers(schema) if kinds - {"VIEW"} else {}
+        numbers = await self._fetch_table_ids(schema) if kinds - {"VIEW"} else {}
         found = []
         for found_in, name, table_type, comment, created_s in listed:
             kind = table_type.lower() if table_type in ("VIEW", "SEQUENCE") else "table"
             marker = _OWNERSHIP_MARKER.search(comment)
-            signs = _Signs(marker[0] if marker else "", numbers.get(f"{found_in}/{name}", ""), _whole(created_s))
+            identity_parts = _TableIdentity(
+                marker[0] if marker else "", numbers.get(f"{found_in}/{name}", ""), _whole_seconds(created_s)
+            )
             if kind == "view":
-                signs = _Signs(_VIEW, _checksum(queries.get(name, "")))
-            found.append(DatabaseObject(kind, found_in, name, self._reference(found_in, name), "/".join(signs)))
+                identity_parts = _TableIdentity(_VIEW_MARKER, _checksum(queries.get(name, "")))
+            found.append(
+                DatabaseObject(kind, found_in, name, self._qualified_name(found_in, name), "/".join(identity_parts))
+            )
         return found
 
-    async def _numbers(self, schema: str) -> dict[str, str]:
-        while self._number_queries:
-            if (rows := await self.optional_rows(self._number_queries[0], self._number_queries[0], schema)) is not None:
+    async def _fetch_table_ids(self, schema: str) -> dict[str, str]:
+        while self._table_id_queries:
+            if (
+                rows := await self.optional_rows(self._table_id_queries[0], self._table_id_queries[0], schema)
+            ) is not None:
                 return {row[0]: row[1] for row in rows}
-            self._number_queries = self._number_queries[1:]
+            self._table_id_queries = self._table_id_queries[1:]
         return {}
 
-    def _reference(self, schema: str, name: str) -> str:
+    def _qualified_name(self, schema: str, name: str) -> str:
         return f"{self.dialect.quoted(schema)}.{self.dialect.quoted(name)}"
 
     def is_same_name(self, family: str, first: str, second: str) -> bool:
         if family in ("table", "schema"):
-            return self.dialect.folded(first) == self.dialect.folded(second)
+            return self.dialect.fold_case(first) == self.dialect.fold_case(second)
         return first.lower() == second.lower()
 
     async def serials(self) -> set[str]:
@@ -178,45 +186,49 @@ class MysqlObjects(Objects):
         On TiDB the result is empty, because its query accepts no pattern. That is harmless: TiDB has no stored routines
         that could hide a rename.
         """
-        return set((await self._numbers("%")).values())
+        return set((await self._fetch_table_ids("%")).values())
 
     def serial_of(self, identity: str) -> str:
-        signs = _Signs.parse(identity)
-        return "" if signs.marker == _VIEW else signs.number
+        identity_parts = _TableIdentity.parse(identity)
+        return "" if identity_parts.marker == _VIEW_MARKER else identity_parts.table_id
 
-    def lasting_identity(self, identity: str) -> str:
+    def stable_identity(self, identity: str) -> str:
         """Return the table's comment marker, which survives an ``ALTER``, or the whole identity if there is no
         marker."""
-        marker = _Signs.parse(identity).marker
+        marker = _TableIdentity.parse(identity).marker
         return marker if _OWNERSHIP_MARKER.fullmatch(marker) else identity
 
-    async def body_of(self, routine: DatabaseObject) -> str:
-        rows = await self.rows(_LISTS["function"], routine.schema)
+    async def routine_body(self, routine: DatabaseObject) -> str:
+        rows = await self.rows(_OBJECT_LIST_QUERIES["function"], routine.schema)
         return next((body for kind, name, *_, body in rows if (kind.lower(), name) == (routine.kind, routine.name)), "")
 
-    async def same(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
+    async def matching_identities(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
         same, doubtful = set(), {}
         for key in present.keys() & recorded.keys():
-            then, now = _Signs.parse(recorded[key]), _Signs.parse(present[key])
-            has_only_mark = then == _Signs(then.marker)  # as recorded by version 0.4.0
+            then, now = _TableIdentity.parse(recorded[key]), _TableIdentity.parse(present[key])
+            has_only_mark = then == _TableIdentity(then.marker)  # as recorded by version 0.4.0
             if then.marker != now.marker:
                 continue
-            if (then.number and then.number == now.number) or (now.marker == _VIEW and has_only_mark):
+            if (then.table_id and then.table_id == now.table_id) or (now.marker == _VIEW_MARKER and has_only_mark):
                 same.add(key)
-            elif now.marker != _VIEW and (has_only_mark or then.created_s == now.created_s):
+            elif now.marker != _VIEW_MARKER and (has_only_mark or then.created_s == now.created_s):
                 doubtful[key] = now
         copies = await self._possible_copies(doubtful.values())
         return [key for key in present if key in same or (key in doubtful and doubtful[key] not in copies)]
 
-    async def _possible_copies(self, tables: Iterable[_Signs]) -> set[_Signs]:
+    async def _possible_copies(self, tables: Iterable[_TableIdentity]) -> set[_TableIdentity]:
         """Return the tables that may be copies, because another table has the same marker and is at least as old."""
-        if not (marked := [signs for signs in tables if _OWNERSHIP_MARKER.fullmatch(signs.marker)]):
+        if not (
+            marked := [
+                identity_parts for identity_parts in tables if _OWNERSHIP_MARKER.fullmatch(identity_parts.marker)
+            ]
+        ):
             return set()
         times: dict[str, list[int]] = {}
-        sql = f"SELECT table_comment, UNIX_TIMESTAMP(create_time) {_OF_TABLES} WHERE table_comment LIKE ?"
+        sql = f"SELECT table_comment, UNIX_TIMESTAMP(create_time) {_FROM_TABLES_SQL} WHERE table_comment LIKE ?"
         for comment, created_s in await self.rows(sql, "%(ycsbpy %)"):
             if marker := _OWNERSHIP_MARKER.search(comment):
-                times.setdefault(marker[0], []).append(int(_whole(created_s)))
+                times.setdefault(marker[0], []).append(int(_whole_seconds(created_s)))
         return {each for each in marked if sum(time <= int(each.created_s) for time in times.get(each.marker, ())) > 1}
 
     async def add_ownership_markers(self, objects: Iterable[DatabaseObject]) -> bool:
@@ -227,10 +239,10 @@ class MysqlObjects(Objects):
             names = [each.name for each in tables.values() if each.schema == schema]
             chosen = f"table_schema = ? AND table_name IN ({self.dialect.placeholders(len(names))})"
             for name, comment in await self.rows(
-                f"SELECT table_name, table_comment {_OF_TABLES} WHERE {chosen}", schema, *names
+                f"SELECT table_name, table_comment {_FROM_TABLES_SQL} WHERE {chosen}", schema, *names
             ):
-                if self._reference(schema, name) in tables:
-                    await self._add_marker(self._reference(schema, name), comment)
+                if self._qualified_name(schema, name) in tables:
+                    await self._add_marker(self._qualified_name(schema, name), comment)
         return bool(tables)
 
     async def _add_marker(self, table: str, comment: str) -> None:
@@ -239,22 +251,22 @@ class MysqlObjects(Objects):
         sql = f"ALTER TABLE {table} COMMENT = '{marked}'"
         await self._catalog.run_admin(lambda connection: connection.command(sql), NOT_ALLOWED)
 
-    async def dependents(self, objects: Sequence[DatabaseObject]) -> list[Dependent]:
+    async def dependents(self, objects: Sequence[DatabaseObject]) -> list[DependentObject]:
         """Return the other objects that depend on ``objects``.
 
         Views are not included: on MySQL, a view does not block a drop, and works again once its table is recreated.
         """
         tables = {each.reference for each in objects if each.kind == "table"}
         keys = [key for key in await self._foreign_keys_to(tables) if key.table not in tables]
-        found = [Dependent(f"the foreign key {key.name} of the table {key.table}", True) for key in keys]
-        schemas, ours = [each.name for each in objects if each.kind == "schema"], set(map(key_of, objects))
+        found = [DependentObject(f"the foreign key {key.name} of the table {key.table}", True) for key in keys]
+        schemas, ours = [each.name for each in objects if each.kind == "schema"], set(map(object_key, objects))
         inside = await self.find({"table", "function", "event"}, [""], schemas)
-        return found + [Dependent(str(each), False) for each in inside if key_of(each) not in ours]
+        return found + [DependentObject(str(each), False) for each in inside if object_key(each) not in ours]
 
     async def _foreign_keys_to(self, tables: Collection[str]) -> list[_ForeignKey]:
-        rows = await self.optional_rows("the foreign keys", _FOREIGN_KEYS) if tables else None
+        rows = await self.optional_rows("the foreign keys", _FOREIGN_KEYS_QUERY) if tables else None
         keys = (
-            _ForeignKey(name, self._reference(schema, table), self._reference(*target))
+            _ForeignKey(name, self._qualified_name(schema, table), self._qualified_name(*target))
             for schema, table, name, *target in rows or ()
         )
         return [key for key in keys if key.target in tables]
@@ -269,7 +281,7 @@ class MysqlObjects(Objects):
 
         async def try_to_drop(group: Sequence[DatabaseObject]) -> bool:
             try:
-                await self._catalog.command_on_whole(drop_text(group, if_exists=group[0].kind != "index"))
+                await self._catalog.run_long_statement(build_drop_sql(group, if_exists=group[0].kind != "index"))
             except ClusterError as error:
                 if not isinstance(error.__cause__, Exception) or self.dialect.classify_error(error.__cause__) is None:
                     raise
@@ -277,18 +289,18 @@ class MysqlObjects(Objects):
                 return False
             return True
 
-        rest = await drop_in_turns([each for each in objects if each.kind not in SHARED_KINDS], try_to_drop)
+        rest = await drop_in_passes([each for each in objects if each.kind not in SHARED_OBJECT_KINDS], try_to_drop)
         tables = {each.reference for each in rest}
         keys = await self._foreign_keys_to(tables)
         if keys and all(key.table in tables for key in keys):
             for key in keys:
                 sql = f"ALTER TABLE {key.table} DROP FOREIGN KEY {self.dialect.quoted(key.name)}"
-                await self._catalog.command_on_whole(sql)
-            rest = await drop_in_turns(rest, try_to_drop)
+                await self._catalog.run_long_statement(sql)
+            rest = await drop_in_passes(rest, try_to_drop)
         if rest:
             raise errors[-1]
         for each in sorted(objects, key=lambda each: each.kind != "schema"):  # a database can have a policy
-            if each.kind in SHARED_KINDS and not await self.dependents([each]):  # they would be dropped too
+            if each.kind in SHARED_OBJECT_KINDS and not await self.dependents([each]):  # they would be dropped too
                 await try_to_drop([each])
 
 
@@ -296,5 +308,5 @@ def _checksum(text: str) -> str:
     return hashlib.sha256(text.encode()).hexdigest()[:16]
 
 
-def _whole(seconds: str) -> str:
+def _whole_seconds(seconds: str) -> str:
     return seconds.partition(".")[0] or "0"

@@ -5,13 +5,13 @@ from __future__ import annotations
 from hashlib import sha1, sha256
 from itertools import cycle
 
-__all__ = ["encrypted_password", "native_proof", "sha2_proof"]
+__all__ = ["encrypted_password", "scramble_native_password", "scramble_sha2_password"]
 
 _SALT_BYTES = 20
 """The length of the salt, excluding the zero byte that a server may append."""
 
 
-def native_proof(password: bytes, salt: bytes) -> bytes:
+def scramble_native_password(password: bytes, salt: bytes) -> bytes:
     """Compute the authentication response for ``mysql_native_password``."""
     if not password:
         return b""
@@ -19,7 +19,7 @@ def native_proof(password: bytes, salt: bytes) -> bytes:
     return _xor(hashed, sha1(salt[:_SALT_BYTES] + sha1(hashed).digest()).digest())  # noqa: S324
 
 
-def sha2_proof(password: bytes, salt: bytes) -> bytes:
+def scramble_sha2_password(password: bytes, salt: bytes) -> bytes:
     """Compute the first authentication response for ``caching_sha2_password``."""
     if not password:
         return b""

@@ -36,12 +36,12 @@ class MysqlTables(SqlTables):
                 return f"the table {printable(name)} has the engine {engine}, which has no transactions"
         return ""
 
-    async def are_stored_alike(self, names: Sequence[str]) -> bool:
+    async def have_same_storage(self, names: Sequence[str]) -> bool:
         engines = await self._engines(names)
         return len(engines) == len(names) and len(set(engines.values())) == 1
 
     async def _engines(self, names: Sequence[str]) -> dict[str, str]:
-        resolved, folded = await cast("MysqlObjects", self._objects).resolve_names(names), self._dialect.folded
+        resolved, folded = await cast("MysqlObjects", self._objects).resolve_names(names), self._dialect.fold_case
         engines: dict[str, str] = {}
         for schema in {schema for schema, _ in resolved.values()}:
             wanted = {folded(table): name for name, (there, table) in resolved.items() if there == schema}

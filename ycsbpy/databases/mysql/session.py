@@ -13,32 +13,32 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
 
 __all__ = [
+    "DEFAULT_SESSION_SETUP",
     "IN_TRANSACTION",
     "MODES_THAT_CHANGE_VALUES",
-    "STATE",
+    "SESSION_STATE_QUERY",
     "TAG_SESSION_SQL",
-    "USUAL_SETUP",
-    "corrections",
-    "set_up",
+    "session_fix_statements",
+    "set_up_session",
 ]
 
 IN_TRANSACTION = 1
 """The server status flag for an open transaction."""
 
-USUAL_SETUP: tuple[str, ...] = (
+DEFAULT_SESSION_SETUP: tuple[str, ...] = (
     "SET SESSION sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES')",  # prevents silent truncation of values
     "SET autocommit = 1",
 )
 TAG_SESSION_SQL = "DO GET_LOCK(CONCAT('ycsbpy ', CONNECTION_ID()), 0)"
 """Takes a named lock by which ``waits.py`` recognises the sessions of all workers. The lock is never contended."""
-STATE = "SELECT @@sql_select_limit, @@completion_type, @@sql_mode LIMIT 1"
-"""The query for the session settings that ``corrections`` takes. The LIMIT overrides ``sql_select_limit``."""
+SESSION_STATE_QUERY = "SELECT @@sql_select_limit, @@completion_type, @@sql_mode LIMIT 1"
+"""The query for the session settings that ``session_fix_statements`` takes. The LIMIT overrides ``sql_select_limit``."""
 
 _NO_LIMIT = 2**64 - 1
 MODES_THAT_CHANGE_VALUES = ("PAD_CHAR_TO_FULL_LENGTH", "EMPTY_STRING_IS_NULL")
 
 
-def corrections(select_limit: object, completion_type: object, sql_mode: object) -> list[str]:
+def session_fix_statements(select_limit: object, completion_type: object, sql_mode: object) -> list[str]:
     """Return the SET statements that undo unusual session defaults.
 
     They are sent only if needed, because a proxy may treat a session differently once it has set a variable.
@@ -52,7 +52,7 @@ def corrections(select_limit: object, completion_type: object, sql_mode: object)
     return statements + [f"SET SESSION sql_mode = REPLACE(@@sql_mode, '{mode}', '')" for mode in modes]
 
 
-async def set_up(command: Callable[[str], Awaitable[int]], statements: Iterable[str]) -> None:
+async def set_up_session(command: Callable[[str], Awaitable[int]], statements: Iterable[str]) -> None:
     """Run the session setup statements after login, and commit any transaction left open.
 
     ``command`` returns the response's status flags, or 0 if the server rejects the statement. The session is used even

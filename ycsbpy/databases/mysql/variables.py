@@ -16,7 +16,7 @@ from asyncmy.errors import MySQLError
 
 from ycsbpy.config.masking import masked, safe_text
 from ycsbpy.config.values import printable
-from ycsbpy.databases.mysql.connection import query_texts, whole_number
+from ycsbpy.databases.mysql.connection import int_or_zero, query_text_rows
 from ycsbpy.databases.mysql.session import MODES_THAT_CHANGE_VALUES
 from ycsbpy.databases.sql.settings import split_options
 from ycsbpy.errors import PropertyError
@@ -25,15 +25,17 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["Variable", "session_variables", "try_variable"]
+__all__ = ["SessionVariable", "session_variables", "set_and_verify_variable"]
 
 _PREFIX = "mysql.session."
-_UNQUOTED = re.compile(r"-?[0-9]+(\.[0-9]+)?|true|false|default|null", re.IGNORECASE)
-_TEXT = re.compile(r"""(['"]?)(?P<text>[^'"\\]*)\1""")
+_UNQUOTED_VALUE = re.compile(r"-?[0-9]+(\.[0-9]+)?|true|false|default|null", re.IGNORECASE)
+_STRING_VALUE = re.compile(r"""(['"]?)(?P<text>[^'"\\]*)\1""")
 _GO_OPTION = re.compile(r"[a-z]+[A-Z][A-Za-z]*|charset|collation|compress|loc|strict|timeout|tls")
 """Matches the option names of go-sql-driver: a few fixed words, and camel case names such as ``parseTime``."""
-_IN_TIDB = "SELECT variable_scope, is_noop FROM information_schema.variables_info WHERE variable_name = '{}'"
-_RESTRICTED = (
+_TIDB_VARIABLE_INFO_QUERY = (
+    "SELECT variable_scope, is_noop FROM information_schema.variables_info WHERE variable_name = '{}'"
+)
+_RESTRICTED_VARIABLES = (
     ("autocommit", "1|on|true", "writes would count without being committed"),
     ("completion_type", "0|no_chain", "COMMIT would begin a transaction or close the connection"),
     ("sql_select_limit", str(2**64 - 1), "reads would miss rows"),
@@ -43,7 +45,7 @@ _RESTRICTED = (
     ("tidb_batch_commit", "0|off|false", "a transaction could be committed in part"),
 )
 """Variables that can falsify results: a pattern for the name, a pattern for the allowed values, and the reason."""
-_ONLY_FOR_RUNS = re.compile(
+_RUN_ONLY_VARIABLES = re.compile(
     "tidb_(read_staleness|read_consistency|low_resolution_tso|enable_external_ts_read|isolation_read_engines)"
     "|max_(execution|statement)_time|max_join_size|sql_big_selects|sql_safe_updates"
 )
@@ -54,7 +56,7 @@ _MAX_STALENESS_WAIT_S = 30
 and TiKV advances that timestamp every 20 s."""
 
 
-class Variable(NamedTuple):
+class SessionVariable(NamedTuple):
     """A session variable, with its value as an SQL literal and the origin of the setting."""
 
     name: str
@@ -63,7 +65,7 @@ class Variable(NamedTuple):
 
     @property
     def assignment(self) -> str:
-        if self.name == "sql_mode":  # sessions stay strict, as in ``USUAL_SETUP``
+        if self.name == "sql_mode":  # sessions stay strict, as in ``DEFAULT_SESSION_SETUP``
             modes = self.literal.replace("DEFAULT", "@@sql_mode")
             return f"@@SESSION.sql_mode = CONCAT({modes}, ',STRICT_ALL_TABLES')"
         return f"@@SESSION.{self.name} = {self.literal}"
@@ -71,19 +73,19 @@ class Variable(NamedTuple):
     @property
     def is_only_for_runs(self) -> bool:
         """Whether only the clients of a run get this variable, because it would break loads and metadata."""
-        return _ONLY_FOR_RUNS.fullmatch(self.name) is not None
+        return _RUN_ONLY_VARIABLES.fullmatch(self.name) is not None
 
     @property
     def staleness_s(self) -> int:
         """How long a session with this variable may miss new tables and rows."""
-        seconds = whole_number(self.literal.strip("'-")) if self.name == "tidb_read_staleness" else 0
+        seconds = int_or_zero(self.literal.strip("'-")) if self.name == "tidb_read_staleness" else 0
         return min(seconds, _MAX_STALENESS_WAIT_S)
 
     def error(self, reason: str) -> PropertyError:
         return PropertyError(_PREFIX + printable(self.name), safe_text(reason), self.origin)
 
 
-def session_variables(config: Config) -> list[Variable]:
+def session_variables(config: Config) -> list[SessionVariable]:
     """Return the job's session variables. A property overrides the same name in ``mysql.db``. Raises
     ``PropertyError``."""
     written = {}
@@ -96,32 +98,32 @@ def session_variables(config: Config) -> list[Variable]:
     for name in config.settings:
         if name.startswith(_PREFIX) and config.was_set(name):
             written[name.removeprefix(_PREFIX).lower()] = config.text(name), config.origin(name)
-    return [_checked(Variable(name, value.strip(), where)) for name, (value, where) in written.items()]
+    return [_validate_variable(SessionVariable(name, value.strip(), where)) for name, (value, where) in written.items()]
 
 
-def _checked(written: Variable) -> Variable:
+def _validate_variable(written: SessionVariable) -> SessionVariable:
     """Validate a variable, and convert its value to an SQL literal that is safe to embed in a SET statement."""
     if not re.fullmatch(r"[a-z]\w*", written.name, re.ASCII):
         raise written.error("is not the name of a session variable")
-    value = _TEXT.fullmatch(written.literal)
+    value = _STRING_VALUE.fullmatch(written.literal)
     if value is None or not written.literal.isprintable():
         raise written.error("the value must be a number, or printable text without backslashes and inner quotes")
-    for names, allowed, reason in _RESTRICTED:
+    for names, allowed, reason in _RESTRICTED_VARIABLES:
         if re.fullmatch(names, written.name) and not re.fullmatch(allowed, value["text"], re.IGNORECASE):
             raise written.error(f"cannot be {printable(written.literal) or 'empty'}, because {reason}")
-    if _UNQUOTED.fullmatch(written.literal):
+    if _UNQUOTED_VALUE.fullmatch(written.literal):
         return written._replace(literal=written.literal.upper())
     return written._replace(literal=f"'{value['text']}'")
 
 
-async def try_variable(connection: SqlConnection, variable: Variable, *, is_tidb: bool) -> str:
+async def set_and_verify_variable(connection: SqlConnection, variable: SessionVariable, *, is_tidb: bool) -> str:
     """Set a variable, and return ``name=value`` for reports, with the server's own value and its warnings. Raises
     ``PropertyError`` if the server refuses the variable, or takes another value instead."""
     remarks = await _check_on_tidb(connection, variable) if is_tidb else []
     try:
         await connection.command(f"SET {variable.assignment}")
-        warnings = {code: message for _, code, message in await query_texts(connection, "SHOW WARNINGS")}
-        ((value,),) = await query_texts(connection, f"SELECT @@{variable.name}")
+        warnings = {code: message for _, code, message in await query_text_rows(connection, "SHOW WARNINGS")}
+        ((value,),) = await query_text_rows(connection, f"SELECT @@{variable.name}")
         if variable.is_only_for_runs:
             await connection.command(f"SET @@SESSION.{variable.name} = DEFAULT")
             remarks.append("only in runs")
@@ -137,11 +139,11 @@ async def try_variable(connection: SqlConnection, variable: Variable, *, is_tidb
     return f"{variable.name}={shown}" + "".join(f" ({printable(text, 200)})" for text in (*remarks, *warnings.values()))
 
 
-async def _check_on_tidb(connection: SqlConnection, variable: Variable) -> list[str]:
+async def _check_on_tidb(connection: SqlConnection, variable: SessionVariable) -> list[str]:
     """Raise an error for a TiDB variable that would affect the whole node, and return a remark for a no-op variable.
     TiDB itself accepts both in a session."""
     with suppress(MySQLError):  # old versions lack the table
-        for scope, is_noop in await query_texts(connection, _IN_TIDB.format(variable.name)):
+        for scope, is_noop in await query_text_rows(connection, _TIDB_VARIABLE_INFO_QUERY.format(variable.name)):
             if "INSTANCE" in scope:
                 raise variable.error("is not a session variable: TiDB would change it for all clients of the node")
             if is_noop == "YES":

@@ -15,8 +15,8 @@ import re
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.sampler import ActivitySample, Sampler, Seen, without_values
-from ycsbpy.databases.sql.sample_connection import SampleConnection
+from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup, mask_literals
+from ycsbpy.databases.sql.sample_connection import SamplerConnection
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.waits import LOCKS, Activity
@@ -24,13 +24,13 @@ from ycsbpy.measure.waits import LOCKS, Activity
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.databases.common.calls import Calls
+    from ycsbpy.databases.common.calls import CallRunner
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["SESSIONS", "SESSION_TAG_COLUMN", "mysql_sampler", "parse_activity_sample"]
+__all__ = ["SESSIONS_QUERY", "SESSION_TAG_COLUMN", "mysql_sampler", "parse_activity_sample"]
 
-_PAUSE_S = 0.25
+_SAMPLE_INTERVAL_S = 0.25
 _MIN_PAUSE_S = 0.105
 """The minimum sampling interval. InnoDB caches its transaction and lock tables, and refreshes them only after 0.1 s
 without a read."""
@@ -38,16 +38,16 @@ _MAX_LOCK_WAITERS = 64
 """The maximum number of active sessions at which row locks are sampled. InnoDB blocks locking while it lists all
 waiter-blocker pairs, which would slow down more sessions noticeably."""
 SESSION_TAG_COLUMN = ", IS_USED_LOCK(CONCAT('ycsbpy ', id))"
-SESSIONS = f"""SELECT id, command, state, LEFT(info, 300){SESSION_TAG_COLUMN}
+SESSIONS_QUERY = f"""SELECT id, command, state, LEFT(info, 300){SESSION_TAG_COLUMN}
 FROM information_schema.processlist
 WHERE user = SUBSTRING_INDEX(USER(), '@', 1) AND db <=> DATABASE() AND id <> CONNECTION_ID()"""  # noqa: S608  constants
-_ROW_LOCKS = """SELECT trx_mysql_thread_id, trx_state = 'LOCK WAIT' FROM information_schema.innodb_trx
+_ROW_LOCKS_QUERY = """SELECT trx_mysql_thread_id, trx_state = 'LOCK WAIT' FROM information_schema.innodb_trx
 WHERE trx_state = 'LOCK WAIT' OR trx_id IN ({blocking}) ORDER BY trx_started"""
-_BLOCKING = (
+_BLOCKER_QUERIES = (
     "SELECT blocking_trx_id FROM information_schema.innodb_lock_waits",
     "SELECT blocking_engine_transaction_id FROM performance_schema.data_lock_waits",  # since MySQL 8
 )
-_BY_STATE = {
+_ACTIVITY_BY_STATE = {
     "global read lock|backup lock|commit lock": Activity.GLOBAL_LOCK,
     "metadata lock|table level lock|table flush": Activity.TABLE_LOCK,
     "user lock": Activity.ADVISORY_LOCK,
@@ -56,15 +56,15 @@ _BY_STATE = {
     "commit|updating status": Activity.LOG,
     "sending to client|writing to net": Activity.SENDING,
 }
-_OF_ENGINE = b"table level lock"
+_ENGINE_TABLE_LOCK_STATE = b"table level lock"
 """The process state for the table lock that engines such as MyISAM take for each statement."""
 _ALWAYS_UNPREPARED = re.compile(r"COMMIT|LOCK TABLE", re.IGNORECASE)
 
 
-def mysql_sampler(calls: Calls, spare: Pool[SqlConnection]) -> Sampler:
-    connection = SampleConnection(calls, spare)
+def mysql_sampler(calls: CallRunner, admin_pool: Pool[SqlConnection]) -> ActivitySampler:
+    connection = SamplerConnection(calls, admin_pool)
     benchmark_sessions: set[int] = set()
-    lock_queries = [_ROW_LOCKS.format(blocking=blocking) for blocking in _BLOCKING]
+    lock_queries = [_ROW_LOCKS_QUERY.format(blocking=blocking) for blocking in _BLOCKER_QUERIES]
 
     async def row_locks() -> Sequence[Sequence[Any]]:
         while lock_queries:
@@ -75,7 +75,7 @@ def mysql_sampler(calls: Calls, spare: Pool[SqlConnection]) -> Sampler:
         return ()
 
     async def poll() -> ActivitySample:
-        rows = await connection.rows(SESSIONS)
+        rows = await connection.rows(SESSIONS_QUERY)
         benchmark_sessions.update(number for number, *_, is_marked in rows if is_marked)
         sessions = [row[:-1] for row in rows]
         active = sum(text is not None for *_, text in sessions)
@@ -83,13 +83,13 @@ def mysql_sampler(calls: Calls, spare: Pool[SqlConnection]) -> Sampler:
             sessions, await row_locks() if 0 < active <= _MAX_LOCK_WAITERS else (), benchmark_sessions
         )
 
-    return Sampler(poll, _PAUSE_S, min_pause_s=_MIN_PAUSE_S, close=connection.close)
+    return ActivitySampler(poll, _SAMPLE_INTERVAL_S, min_pause_s=_MIN_PAUSE_S, close=connection.close)
 
 
 def parse_activity_sample(
     sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any]], benchmark_sessions: set[int]
 ) -> ActivitySample:
-    """Build an activity sample from the rows of ``SESSIONS`` and ``_ROW_LOCKS``. Newly recognised benchmark sessions
+    """Build an activity sample from the rows of ``SESSIONS_QUERY`` and ``_ROW_LOCKS_QUERY``. Newly recognised benchmark sessions
     are added to the given set of ids."""
     waiting = {number for number, waits in row_locks if waits}
     activities: dict[int, Activity] = {}
@@ -99,11 +99,13 @@ def parse_activity_sample(
         if command == "Execute":
             benchmark_sessions.add(number)
         if (number in benchmark_sessions or _ALWAYS_UNPREPARED.match(text)) and NOTES not in text:
-            activities[number] = _activity(state.lower(), text, waits_for_row=number in waiting)
-            found[activities[number], without_values(text)] += 1
-    seen = [Seen(activity, text, count) for (activity, text), count in found.items()]
+            activities[number] = _classify_activity(state.lower(), text, waits_for_row=number in waiting)
+            found[activities[number], mask_literals(text)] += 1
+    seen = [SessionGroup(activity, text, count) for (activity, text), count in found.items()]
     holder = next((number for number, waits in row_locks if not waits), None)
-    if Activity.RUNNING in activities.values() and any(_OF_ENGINE in (state or b"") for _, _, state, _ in sessions):
+    if Activity.RUNNING in activities.values() and any(
+        _ENGINE_TABLE_LOCK_STATE in (state or b"") for _, _, state, _ in sessions
+    ):
         return ActivitySample(seen, Activity.RUNNING)
     if holder is None or waiting.isdisjoint(activities):
         return ActivitySample(seen)
@@ -113,10 +115,10 @@ def parse_activity_sample(
     return ActivitySample(seen, None if activity in LOCKS else activity)
 
 
-def _activity(state: str, text: str, *, waits_for_row: bool) -> Activity:
+def _classify_activity(state: str, text: str, *, waits_for_row: bool) -> Activity:
     if not text:
         return Activity.IDLE
-    known = next((activity for pattern, activity in _BY_STATE.items() if re.search(pattern, state)), None)
+    known = next((activity for pattern, activity in _ACTIVITY_BY_STATE.items() if re.search(pattern, state)), None)
     if known and not (known is Activity.LOG and text.upper().startswith("SELECT")):  # queries pass these states too
         return known
     if text.upper() == "COMMIT":

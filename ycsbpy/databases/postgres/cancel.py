@@ -14,20 +14,20 @@ import struct
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.cancellations import CannotCancelError, Leftover
+from ycsbpy.databases.common.cancellations import AbandonedCall, CannotCancelError
 from ycsbpy.databases.postgres.login import Handshake
-from ycsbpy.databases.postgres.stream import Stream
+from ycsbpy.databases.postgres.stream import LoginStream
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.postgres.login import Attempt
+    from ycsbpy.databases.postgres.login import ConnectAttempt
     from ycsbpy.databases.postgres.settings import PostgresSettings
 
-__all__ = ["PostgresLeftover"]
+__all__ = ["PostgresAbandonedCall"]
 
-_CANCEL = 80877102
+_CANCEL_REQUEST_CODE = 80877102
 
 
-class PostgresLeftover(Leftover):
+class PostgresAbandonedCall(AbandonedCall):
     """An abandoned PostgreSQL statement.
 
     ``attempt`` describes how its connection was made, and ``key`` is the session's cancel key. This object owns and
@@ -37,56 +37,58 @@ class PostgresLeftover(Leftover):
     advice = "find them in pg_stat_activity, and end them with pg_terminate_backend(pid)"
 
     def __init__(
-        self, settings: PostgresSettings, attempt: Attempt, key: bytes | None, kept: socket.socket | None
+        self, settings: PostgresSettings, attempt: ConnectAttempt, key: bytes | None, call_socket: socket.socket | None
     ) -> None:
         self.server_label = f"pg at {attempt.server}"
-        self._settings, self._attempt, self._key, self._kept = settings, attempt, key, kept
-        if kept is not None:
-            kept.setblocking(False)
-        if kept is not None and kept.family != socket.AF_UNIX:
+        self._settings, self._attempt, self._key, self._socket = settings, attempt, key, call_socket
+        if call_socket is not None:
+            call_socket.setblocking(False)
+        if call_socket is not None and call_socket.family != socket.AF_UNIX:
             with suppress(OSError):  # the name of the host may stand for several servers
-                self._attempt = attempt._replace(server=attempt.server._replace(ip_address=kept.getpeername()[0]))
+                self._attempt = attempt._replace(
+                    server=attempt.server._replace(ip_address=call_socket.getpeername()[0])
+                )
 
     async def cancel(self) -> bool:
         if self._key is None:
             raise CannotCancelError("this version of asyncpg does not reveal the key for cancelling")
         if not self._key:
             raise CannotCancelError("it has sent no cancellation key")
-        stream = Stream()
+        stream = LoginStream()
         try:
             await Handshake(stream, self._settings, self._attempt).connect()
-            await stream.send(struct.pack(">II", 8 + len(self._key), _CANCEL) + self._key)
+            await stream.send(struct.pack(">II", 8 + len(self._key), _CANCEL_REQUEST_CODE) + self._key)
             with suppress(OSError):
                 await stream.receive(1)  # the server hangs up when it has passed the request on
         except FileNotFoundError:  # the Unix socket
             return True
         finally:
             stream.abort()
-        return self._kept is None
+        return self._socket is None
 
     async def wait_for_end(self) -> None:
-        assert self._kept is not None
+        assert self._socket is not None
         loop, has_ended = asyncio.get_running_loop(), asyncio.Event()
-        loop.add_reader(self._kept.fileno(), _read_to_the_end, self._kept, has_ended)
+        loop.add_reader(self._socket.fileno(), _read_to_the_end, self._socket, has_ended)
         try:
             await has_ended.wait()
         finally:
-            loop.remove_reader(self._kept.fileno())
+            loop.remove_reader(self._socket.fileno())
 
     def close(self) -> None:
-        if self._kept is not None:
-            self._kept.close()
+        if self._socket is not None:
+            self._socket.close()
 
 
-def _read_to_the_end(kept: socket.socket, has_ended: asyncio.Event) -> None:
+def _read_to_the_end(call_socket: socket.socket, has_ended: asyncio.Event) -> None:
     """Drain the socket, and set ``has_ended`` when the server closes it.
 
     Incoming bytes may be encrypted or only a notice, so they do not prove that the statement has ended. After the first
     bytes, the write side is shut down. The server sees that once the statement ends, and closes its side.
     """
     try:
-        if kept.recv(1 << 16):
-            kept.shutdown(socket.SHUT_WR)
+        if call_socket.recv(1 << 16):
+            call_socket.shutdown(socket.SHUT_WR)
         else:
             has_ended.set()
     except BlockingIOError:

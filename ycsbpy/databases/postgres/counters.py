@@ -10,7 +10,14 @@ import json
 import re
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.watcher import EVERYTHING, Reading, Sample, Table, chosen, translated
+from ycsbpy.databases.common.watcher import (
+    ALL_STATS_LABEL,
+    CounterMapping,
+    CounterSample,
+    ServerReading,
+    select_settings,
+    translate_counters,
+)
 from ycsbpy.measure.server_facts import Setup
 
 if TYPE_CHECKING:
@@ -19,12 +26,12 @@ if TYPE_CHECKING:
     Query = Callable[..., Awaitable[Sequence[Sequence[Any]]]]
     """A function that runs a query with parameters and returns its rows, or no rows if the server rejects it."""
 
-__all__ = ["PUBLISH", "read_postgres"]
+__all__ = ["FLUSH_STATS_SQL", "read_postgres_stats"]
 
-PUBLISH = "SELECT pg_stat_force_next_flush()"
+FLUSH_STATS_SQL = "SELECT pg_stat_force_next_flush()"
 """Makes a session flush its statistics. Available since PostgreSQL 15."""
 
-_COUNTERS: Table = {
+_COUNTERS: CounterMapping = {
     "uptime": ("uptime_s", 1),
     "transactions": ("requests", 1),
     "next_xid": ("writes", 1),
@@ -38,64 +45,66 @@ _COUNTERS: Table = {
     "wal_sync": ("syncs", 1),
     "wal_sync_time": ("sync_s", 1e-3),
 }
-_CACHE = "shared_buffers"
-_SETTINGS = (_CACHE, "max_wal_size", "wal_level", "full_page_writes", "autovacuum")
-_OTHERS = (
+_CACHE_SIZE_SETTING = "shared_buffers"
+_SETTINGS = (_CACHE_SIZE_SETTING, "max_wal_size", "wal_level", "full_page_writes", "autovacuum")
+_EXTRA_SETTINGS = (
     *("fsync", "synchronous_commit", "synchronous_standby_names", "max_wal_senders", "server_version_num"),
     *("track_io_timing", "track_wal_io_timing"),
 )
-_OF_SESSION = (
+_SETTINGS_QUERY = (
     "SELECT name, current_setting(name) FROM pg_catalog.pg_settings WHERE name = ANY(string_to_array($1, ' '))"
 )
-_OF_DATABASE = """SELECT extract(epoch FROM now() - pg_postmaster_start_time()) AS uptime,
+_DATABASE_STATS_QUERY = """SELECT extract(epoch FROM now() - pg_postmaster_start_time()) AS uptime,
 concat(inet_server_addr(), ':', inet_server_port()) AS place,
 (SELECT sum(xact_commit + xact_rollback) FROM pg_catalog.pg_stat_database) AS transactions,
 CASE WHEN NOT pg_is_in_recovery() THEN txid_snapshot_xmax(txid_current_snapshot()) END AS next_xid,
 blks_hit + blks_read AS pages, blks_read, blk_read_time, deadlocks, temp_bytes,
 tup_updated + tup_deleted AS changed_rows
 FROM pg_catalog.pg_stat_database WHERE datname = current_database()"""
-_HELPERS = """SELECT array_agg(pid) AS helpers FROM pg_catalog.pg_stat_activity
+_BACKGROUND_PIDS_QUERY = """SELECT array_agg(pid) AS helpers FROM pg_catalog.pg_stat_activity
 WHERE usesysid IS NULL AND datid IS NULL"""
 """The query for the pids of background processes such as the checkpointer, which any user may see. Crash recovery
 replaces them all."""
-_PARTS = """WITH RECURSIVE tree AS (SELECT to_regclass($1)::oid AS oid
+_PARTITIONS_CTE = """WITH RECURSIVE tree AS (SELECT to_regclass($1)::oid AS oid
 UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = tree.oid)"""
 """A CTE that lists a table and its partitions without waiting for locks."""
-_STORAGE = f"""{_PARTS} SELECT array_agg(DISTINCT concat(relkind, relpersistence)) AS storage
+_PERSISTENCE_QUERY = f"""{_PARTITIONS_CTE} SELECT array_agg(DISTINCT concat(relkind, relpersistence)) AS storage
 FROM pg_catalog.pg_class JOIN tree USING (oid) WHERE relkind <> 'p'"""  # noqa: S608  constants
 _LOGGED, _UNLOGGED = "rp", "ru"
 """The ``relkind`` and ``relpersistence`` codes of logged and unlogged ordinary tables. Views and foreign tables store
 their writes elsewhere."""
-_SCANS = """SELECT relname::text, sum(pg_stat_get_numscans(oid))::float8, sum(pg_stat_get_tuples_returned(oid))::float8
+_FULL_SCANS_QUERY = """SELECT relname::text, sum(pg_stat_get_numscans(oid))::float8, sum(pg_stat_get_tuples_returned(oid))::float8
 FROM pg_catalog.pg_class WHERE relkind IN ('r', 'm') AND oid >= 16384
 GROUP BY 1 ORDER BY max(relpages) DESC, 1 LIMIT 2000"""
 """The query for the full scan counts of the largest user tables."""
-_OF_INDEXES = """SELECT sum(pg_stat_get_tuples_returned(indexrelid)) AS indexed_rows FROM pg_catalog.pg_index
+_INDEX_STATS_QUERY = """SELECT sum(pg_stat_get_tuples_returned(indexrelid)) AS indexed_rows FROM pg_catalog.pg_index
 WHERE indexrelid >= 16384"""
-_OF_LOG = "SELECT wal_sync, wal_sync_time FROM pg_catalog.pg_stat_wal"
-_OF_LOG_SINCE_18 = (
+_WAL_STATS_QUERY = "SELECT wal_sync, wal_sync_time FROM pg_catalog.pg_stat_wal"
+_WAL_STATS_QUERY_SINCE_18 = (
     "SELECT sum(fsyncs) AS wal_sync, sum(fsync_time) AS wal_sync_time FROM pg_catalog.pg_stat_io WHERE object = 'wal'"
 )
-_LAG_S = 1.0
+_STATS_LAG_S = 1.0
 
 
-async def read_postgres(query: Query, address: str, table: str, *, is_postgres: bool, has_pooler: bool) -> Reading:
+async def read_postgres_stats(
+    query: Query, address: str, table: str, *, is_postgres: bool, has_pooler: bool
+) -> ServerReading:
     """Read the server's settings and counters. ``table`` is quoted."""
     if not is_postgres:
-        return Reading(gap=f"{EVERYTHING} (only those of PostgreSQL itself are known)")
-    rows = await query(_OF_SESSION, " ".join((*_SETTINGS, *_OTHERS)))
+        return ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} (only those of PostgreSQL itself are known)")
+    rows = await query(_SETTINGS_QUERY, " ".join((*_SETTINGS, *_EXTRA_SETTINGS)))
     settings = {name.decode(): value.decode(errors="replace") for name, value in rows}
     if "fsync" not in settings:
-        return Reading(gap=f"{EVERYTHING} (the user may not read pg_settings)")
+        return ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} (the user may not read pg_settings)")
     version = int(settings["server_version_num"]) // 10_000
-    values = await _row(query, _OF_DATABASE)
+    values = await _fetch_row(query, _DATABASE_STATS_QUERY)
     gap = "" if values else "the server's counters (the user may not read pg_stat_database)"
-    storage = (await _row(query, _STORAGE, table)).get("storage") or ()
-    setup = _setup(settings, set(storage))
+    storage = (await _fetch_row(query, _PERSISTENCE_QUERY, table)).get("storage") or ()
+    setup = _derive_durability(settings, set(storage))
     if "track_wal_io_timing" in settings:  # since 14
-        values |= await _row(query, _OF_LOG if version < 18 else _OF_LOG_SINCE_18)
-    counters = translated(_COUNTERS, values | await _row(query, _OF_INDEXES))
-    for name, scans, rows in await query(_SCANS):
+        values |= await _fetch_row(query, _WAL_STATS_QUERY if version < 18 else _WAL_STATS_QUERY_SINCE_18)
+    counters = translate_counters(_COUNTERS, values | await _fetch_row(query, _INDEX_STATS_QUERY))
+    for name, scans, rows in await query(_FULL_SCANS_QUERY):
         shown = name.decode(errors="replace")
         counters |= {f"full_scans:{shown}": scans, f"scanned_rows:{shown}": rows}
     if settings.get("track_wal_io_timing") != "on":
@@ -104,33 +113,33 @@ async def read_postgres(query: Query, address: str, table: str, *, is_postgres: 
         counters.pop("miss_s", None)
     if has_pooler:  # its sessions can hold counts of any earlier client
         counters.pop("requests", None)
-    helpers = (await _row(query, _HELPERS)).get("helpers") or ()
-    sample = Sample(counters, str(values.get("place")), processes=frozenset(helpers))
-    return Reading({address: sample}, setup, gap, lag_s=_LAG_S, cache_setting=_CACHE)
+    helpers = (await _fetch_row(query, _BACKGROUND_PIDS_QUERY)).get("helpers") or ()
+    sample = CounterSample(counters, str(values.get("place")), processes=frozenset(helpers))
+    return ServerReading({address: sample}, setup, gap, lag_s=_STATS_LAG_S, cache_setting=_CACHE_SIZE_SETTING)
 
 
-async def _row(query: Query, sql: str, *parameters: str) -> dict[str, Any]:
+async def _fetch_row(query: Query, sql: str, *parameters: str) -> dict[str, Any]:
     rows = await query(f"SELECT row_to_json(found)::text FROM ({sql}) AS found", *parameters)  # noqa: S608  constants
     return dict(json.loads(rows[0][0])) if rows else {}
 
 
-def _setup(settings: Mapping[str, str], storage: set[str]) -> Setup:
+def _derive_durability(settings: Mapping[str, str], storage: set[str]) -> Setup:
     """Determine the durability of acknowledged writes.
 
     ``settings`` come from a session configured like the clients', so they include overrides from the role, the database
     and ``pg.options``.
     """
-    others = chosen(_SETTINGS, settings)
+    others = select_settings(_SETTINGS, settings)
     if storage == {_UNLOGGED}:
         return Setup(syncs=False, copies=1, write_settings={"table": "UNLOGGED"}, settings=others)
     if storage != {_LOGGED}:
         return Setup(settings=others)
-    deciding = chosen(["fsync", "synchronous_commit"], settings)
+    deciding = select_settings(["fsync", "synchronous_commit"], settings)
     level = settings["synchronous_commit"]
     syncs = settings["fsync"] == "on" and level != "off"
     if not (standbys := _awaited_standbys(settings)):
         return Setup(syncs, copies=1, write_settings=deciding, settings=others)
-    deciding |= chosen(["synchronous_standby_names"], settings)
+    deciding |= select_settings(["synchronous_standby_names"], settings)
     if level == "remote_write":
         return Setup(syncs, copies=1 + standbys, write_settings=deciding, settings=others, only_leader_syncs=syncs)
     # The standbys may sync although this server does not.

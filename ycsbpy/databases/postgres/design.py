@@ -6,7 +6,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.sql.layout import Design
+from ycsbpy.databases.sql.layout import TableDesign
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["read_design"]
+__all__ = ["read_table_design"]
 
 _TABLE_INFO_QUERY = """SELECT row_to_json(facts)::text FROM (SELECT
 (SELECT partstrat FROM pg_catalog.pg_partitioned_table WHERE partrelid = t.oid) AS partitioning,
@@ -43,22 +43,22 @@ pg_get_userbyid(relowner) <> current_user AS "its owner",
 obj_description(t.oid, 'pg_class') IS NOT NULL AS "comments"
 FROM pg_catalog.pg_class AS t WHERE t.oid = $1::text::regclass) AS facts"""
 """The query for a table's customisations, as JSON. The alias of each boolean column is shown to the user."""
-_BELONGINGS = ("grants", "its owner", "comments")
+_ADMIN_ATTRIBUTES = ("grants", "its owner", "comments")
 _PARTITIONING = {"h": "hash", "l": "list", "r": "range"}
 
 
-async def read_design(connection: SqlConnection, table: str) -> Design:
+async def read_table_design(connection: SqlConnection, table: str) -> TableDesign:
     """Fetch a table's partitions, indexes and other customisations. ``table`` must be quoted."""
     ((text,),) = await connection.rows(_TABLE_INFO_QUERY, [table])
     info = json.loads(text)
-    return Design(
-        traits=tuple(_traits(info)),
-        belongings=tuple(name for name in _BELONGINGS if info[name]),
+    return TableDesign(
+        custom_features=tuple(_describe_features(info)),
+        admin_attributes=tuple(name for name in _ADMIN_ATTRIBUTES if info[name]),
         counts_inserts=bool(info["partitioning"]) or not info["children"],
     )
 
 
-def _traits(info: Mapping[str, Any]) -> Iterator[str]:
+def _describe_features(info: Mapping[str, Any]) -> Iterator[str]:
     if info["partitioning"]:
         yield f"{counted(info['children'], 'partition')} by {_PARTITIONING[info['partitioning']]}"
     elif info["children"]:
@@ -66,4 +66,4 @@ def _traits(info: Mapping[str, Any]) -> Iterator[str]:
     yield from (f"the index {name}" for name in info["indexes"])
     yield from dict.fromkeys(info["options"])
     yield from (f"the {kind} {info[kind]}" for kind in ("tablespace", "access method") if info[kind])
-    yield from (name for name, value in info.items() if value is True and name not in _BELONGINGS)
+    yield from (name for name, value in info.items() if value is True and name not in _ADMIN_ATTRIBUTES)

@@ -16,30 +16,30 @@ import asyncpg
 
 from ycsbpy.config.database_url import without_empty
 from ycsbpy.config.masking import safe_text
-from ycsbpy.databases.common.renewals import Renewals
-from ycsbpy.databases.postgres.cancel import PostgresLeftover
-from ycsbpy.databases.postgres.counters import PUBLISH, read_postgres
-from ycsbpy.databases.postgres.design import read_design
-from ycsbpy.databases.postgres.hosting import SIGNS, as_hosted
-from ycsbpy.databases.postgres.hosts import Hosts
-from ycsbpy.databases.postgres.login import TO_PRIMARY, Handshake
-from ycsbpy.databases.postgres.options import describe_restrictions, without_restrictions
+from ycsbpy.databases.common.renewals import ReconnectTracker
+from ycsbpy.databases.postgres.cancel import PostgresAbandonedCall
+from ycsbpy.databases.postgres.counters import FLUSH_STATS_SQL, read_postgres_stats
+from ycsbpy.databases.postgres.design import read_table_design
+from ycsbpy.databases.postgres.hosting import HOSTED_SERVICE_QUERY, adjust_for_hosted_service
+from ycsbpy.databases.postgres.hosts import HostSelector
+from ycsbpy.databases.postgres.login import ROUTE_TO_PRIMARY_HINT, Handshake
+from ycsbpy.databases.postgres.options import describe_timeouts, disable_timeouts
 from ycsbpy.databases.postgres.properties import PROPERTIES
 from ycsbpy.databases.postgres.settings import PostgresSettings
-from ycsbpy.databases.postgres.stream import Stream, connect_library
+from ycsbpy.databases.postgres.stream import LoginStream, connect_asyncpg
 from ycsbpy.databases.postgres.waits import postgres_sampler
 from ycsbpy.databases.sql.dialect import (
     NO_TABLE,
     NOT_ALLOWED,
-    STATEMENTS,
+    STATEMENT_CACHE_SIZE,
     Dialect,
     SqlConnection,
     proves_failure,
 )
 from ycsbpy.databases.sql.driver import SqlDriver
-from ycsbpy.databases.sql.layout import Column, Design, KeyIndex
+from ycsbpy.databases.sql.layout import Column, KeyIndex, TableDesign
 from ycsbpy.databases.sql.native import SqlAdapter
-from ycsbpy.databases.sql.settings import KEY
+from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.databases.sql.statements.parsing import POSTGRES
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.drivers.own_reads import reading_the_leader, reads_the_leader
@@ -52,40 +52,44 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.config.property_class import Property
     from ycsbpy.databases.common.native_path import CodecArgs
-    from ycsbpy.databases.common.watcher import Reading
+    from ycsbpy.databases.common.watcher import ServerReading
     from ycsbpy.databases.common.wire import Wire
-    from ycsbpy.databases.postgres.login import Attempt
+    from ycsbpy.databases.postgres.login import ConnectAttempt
     from ycsbpy.databases.sql.layout import TableName
 
-__all__ = ["Postgres", "PostgresDriver"]
+__all__ = ["PostgresDialect", "PostgresDriver"]
 
 T = TypeVar("T")
 
 _MAX_VARCHAR_LENGTH = 10 * 2**20
 _MAX_COLUMNS = 1600
 _MAX_NAME_BYTES = 63
-_ROW_BYTES = 8160 - 48
+_MAX_ROW_BYTES = 8160 - 48
 """The bytes in a page that are available for a row's fields, after the header and a typical key."""
-_NEVER_MOVED, _POINTER = 23, 18
+_ALWAYS_INLINE_BYTES, _TOAST_POINTER_BYTES = 23, 18
 """The largest value that is never moved to TOAST storage, and the size of a TOAST pointer."""
 _TEXT_TYPE = re.compile(
     r"(?P<name>text|bytea|character varying|character|bpchar)(?:\((?P<length>[0-9]+)\))?(?: COLLATE .*)?"
 )
-_IDENTITY = "SELECT version(), pg_backend_pid(), current_setting('transaction_read_only')"
-_NAME_IN_LOGIN = "SELECT setting FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client'"
-_COLUMNS = (
+_SERVER_INFO_QUERY = "SELECT version(), pg_backend_pid(), current_setting('transaction_read_only')"
+_LOGIN_APPLICATION_NAME_QUERY = (
+    "SELECT setting FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client'"
+)
+_COLUMNS_QUERY = (
     "SELECT attname::text, format_type(atttypid, atttypmod), attnotnull AND NOT atthasdef AND attidentity::text = '' "
     "FROM pg_catalog.pg_attribute WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped"
 )
-_UNIQUE_KEYS = (
+_UNIQUE_KEYS_QUERY = (
     "SELECT indisprimary FROM pg_catalog.pg_index JOIN pg_catalog.pg_attribute "
     "ON attrelid = indrelid AND attnum = indkey[0] WHERE indrelid = $1::text::regclass AND attname::text = $2 "
     "AND indisunique AND indimmediate AND indisvalid AND indnkeyatts = 1 AND indpred IS NULL"
 )
-_MAY_CREATE = "SELECT has_schema_privilege(coalesce(nullif($1::text, ''), current_schema()::text), 'CREATE')"
-_NAMES_CATALOG = "WITH unused AS (SELECT 1 FROM pg_catalog.pg_attribute) "
+_CREATE_PRIVILEGE_QUERY = (
+    "SELECT has_schema_privilege(coalesce(nullif($1::text, ''), current_schema()::text), 'CREATE')"
+)
+_FORCE_PRIMARY_CTE = "WITH unused AS (SELECT 1 FROM pg_catalog.pg_attribute) "
 _ERROR_NAMES = {"42P01": NO_TABLE, "3F000": NO_TABLE, "42501": NOT_ALLOWED}
-_CLOSING = ("08", "57P")
+_DISCONNECT_SQLSTATES = ("08", "57P")
 """The SQLSTATE prefixes after which the server closes the connection."""
 _LOWER_CASE = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
 
@@ -97,18 +101,20 @@ class _Connection(SqlConnection):
     has a globally unique name.
     """
 
-    def __init__(self, library: Any, stream: Stream, attempt: Attempt, *, names_statements: bool) -> None:
+    def __init__(
+        self, library: Any, stream: LoginStream, attempt: ConnectAttempt, *, prepares_statements: bool
+    ) -> None:
         self._library, self._stream, self._attempt = library, stream, attempt
         self._protocol: Any = getattr(library, "_protocol", None)  # the cancel key has no public accessor
         self._cancel_key: bytes | None = None
         if isinstance(secret := getattr(self._protocol, "backend_secret", None), int):
             self._cancel_key = struct.pack(">ii", library.get_server_pid(), secret)
-        self._names_statements = names_statements
+        self._prepares_statements = prepares_statements
         self._statements: dict[str, Any] = {}
 
     async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
         if reads_the_leader():
-            sql = _for_primary(sql)
+            sql = _route_to_primary(sql)
         statement = self._statements.get(sql) or await self._prepare(sql)
         try:
             rows: Sequence[Sequence[Any]] = await statement.fetch(*parameters)
@@ -118,7 +124,7 @@ class _Connection(SqlConnection):
         self.check_committed()
         return rows
 
-    async def change(self, sql: str, parameters: Sequence[object]) -> int:
+    async def execute_write(self, sql: str, parameters: Sequence[object]) -> int:
         await self.rows(sql, parameters)
         return int(self._statements[sql].get_statusmsg().rpartition(" ")[2])
 
@@ -126,29 +132,29 @@ class _Connection(SqlConnection):
         await self._library.execute(sql)
 
     async def _prepare(self, sql: str) -> Any:
-        if len(self._statements) >= STATEMENTS:
+        if len(self._statements) >= STATEMENT_CACHE_SIZE:
             del self._statements[next(iter(self._statements))]
-        name = f"ycsbpy_{secrets.token_hex(12)}" if self._names_statements else ""
+        name = f"ycsbpy_{secrets.token_hex(12)}" if self._prepares_statements else ""
         statement = self._statements[sql] = await self._library.prepare(sql, name=name)
         return statement
 
     def is_in_transaction(self) -> bool:
         return self._library.is_in_transaction()  # type: ignore[no-any-return]
 
-    def announced_process(self) -> int:
+    def pid_at_login(self) -> int:
         """Return the backend pid reported at login. A proxy may make one up."""
         return self._library.get_server_pid()  # type: ignore[no-any-return]
 
-    def leftover(self, settings: PostgresSettings) -> PostgresLeftover | None:
+    def abandoned_call(self, settings: PostgresSettings) -> PostgresAbandonedCall | None:
         """Return a handle for cancelling the abandoned statement, or ``None`` if its response arrived at the last
         moment."""
         if not self.is_open():
-            return PostgresLeftover(settings, self._attempt, self._cancel_key, None)
+            return PostgresAbandonedCall(settings, self._attempt, self._cancel_key, None)
         if hasattr(self._protocol, "_is_cancelling") and not self._protocol._is_cancelling():  # noqa: SLF001  no public way
             return None
-        return PostgresLeftover(settings, self._attempt, self._cancel_key, self._stream.detach_socket())
+        return PostgresAbandonedCall(settings, self._attempt, self._cancel_key, self._stream.detach_socket())
 
-    async def leave(self) -> None:
+    async def close_gracefully(self) -> None:
         await self._library.close()
 
     def abort(self) -> None:
@@ -158,30 +164,30 @@ class _Connection(SqlConnection):
         return not self._library.is_closed()
 
 
-class Postgres(Dialect):
+class PostgresDialect(Dialect):
     library = "asyncpg"
     syntax = POSTGRES
     max_parameters = 32767
-    analyze = "ANALYZE"
+    analyze_command = "ANALYZE"
     metadata_column_type = "TEXT"
-    find_schema = "SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname::text = $1"
+    schema_exists_query = "SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname::text = $1"
 
     def __init__(self, config: Config) -> None:
         self.settings = PostgresSettings.from_config(config)
         super().__init__("pg", self.settings.login)
-        self.renewals = Renewals(["read_only_sqltransaction"])  # the name that error_result gives 25006
-        self.hosts = Hosts(self.settings, self.why_not)
-        self.seconds = self.hosts.seconds
+        self.reconnects = ReconnectTracker(["read_only_sqltransaction"])  # the name that error_result gives 25006
+        self.hosts = HostSelector(self.settings, self.explain_connect_error)
+        self.seconds = self.hosts.timeout_s
         self.address = ",".join(map(str, self.settings.servers))
         self.server_label = f"pg at {self.address}"
-        self._prepare = config.text("pg.prepare")
+        self._prepare_mode = config.text("pg.prepare")
         self._is_cockroach, self._has_pages = False, True
-        self.names_statements = False
+        self.prepares_statements = False
 
     async def connect(self) -> SqlConnection:
-        return await self.log_in(self._connection)
+        return await self.log_in(self._open_connection)
 
-    async def log_in(self, attempt: Callable[[Attempt], Awaitable[T]]) -> T:
+    async def log_in(self, attempt: Callable[[ConnectAttempt], Awaitable[T]]) -> T:
         """Connect to the first suitable host, for Python or the native engine. Raises ``ClusterError``, or
         ``NeedsPythonError`` if the engine does not support the login."""
         try:
@@ -189,11 +195,11 @@ class Postgres(Dialect):
         except NeedsPythonError:
             raise
         except Exception as error:
-            raise ClusterError(f"cannot connect to {self.server_label}: {self.why_not(error)}") from error
-        assert self.hosts.latest is not None
-        self.tls = self.hosts.latest.tls
-        if not self.settings.spreads_load:
-            self.address = str(self.hosts.latest.server)
+            raise ClusterError(f"cannot connect to {self.server_label}: {self.explain_connect_error(error)}") from error
+        assert self.hosts.last_success is not None
+        self.tls = self.hosts.last_success.tls
+        if not self.settings.balances_load:
+            self.address = str(self.hosts.last_success.server)
         return connection
 
     def session_settings(self) -> PostgresSettings:
@@ -201,20 +207,20 @@ class Postgres(Dialect):
         startup = self.settings.startup
         if "options" not in startup or (self.is_run and not reads_the_leader()):
             return self.settings
-        return replace(self.settings, startup={**startup, "options": without_restrictions(startup["options"])})
+        return replace(self.settings, startup={**startup, "options": disable_timeouts(startup["options"])})
 
-    async def _connection(self, attempt: Attempt) -> SqlConnection:
-        library, stream = await connect_library(self.session_settings(), attempt)
+    async def _open_connection(self, attempt: ConnectAttempt) -> SqlConnection:
+        library, stream = await connect_asyncpg(self.session_settings(), attempt)
         for name in ("text", "varchar", "bpchar", "bytea"):  # this does not wait for the server
             await library.set_type_codec(name, schema="pg_catalog", encoder=str.encode, decoder=bytes, format="binary")
-        connection = _Connection(library, stream, attempt, names_statements=self.names_statements)
+        connection = _Connection(library, stream, attempt, prepares_statements=self.prepares_statements)
         connection.server_label = f"pg at {attempt.server}"
         return connection
 
     def cancel_call(self, connection: SqlConnection) -> None:
         assert isinstance(connection, _Connection)
-        if (leftover := connection.leftover(self.settings)) is not None:
-            self.cancellations.add(leftover)
+        if (abandoned := connection.abandoned_call(self.settings)) is not None:
+            self.cancellations.add(abandoned)
 
     def classify_error(self, error: Exception) -> Result | None:
         sqlstate = getattr(error, "sqlstate", None)
@@ -223,7 +229,7 @@ class Postgres(Dialect):
         return self.error_result(0, sqlstate, str(error))
 
     def error_result(self, number: int, sqlstate: str, message: str) -> Result | None:
-        if sqlstate.startswith(_CLOSING):
+        if sqlstate.startswith(_DISCONNECT_SQLSTATES):
             return None
         kind = asyncpg.PostgresError.get_message_class_for_sqlstate(sqlstate)
         name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", kind.__name__.removesuffix("Error")).lower()
@@ -232,30 +238,32 @@ class Postgres(Dialect):
 
     async def identify(self, connection: SqlConnection) -> str:
         assert isinstance(connection, _Connection)
-        ((version, process, read_only),) = await connection.rows(_IDENTITY, [])
-        self.has_pooler = process != connection.announced_process() and not await self._keeps_session(connection)
-        self.names_statements = self._prepare == "always" or (self._prepare == "auto" and not self.has_pooler)
-        self.only_reads = read_only == b"on"
+        ((version, process, read_only),) = await connection.rows(_SERVER_INFO_QUERY, [])
+        self.has_pooler = process != connection.pid_at_login() and not await self._has_dedicated_session(connection)
+        self.prepares_statements = self._prepare_mode == "always" or (
+            self._prepare_mode == "auto" and not self.has_pooler
+        )
+        self.is_read_only = read_only == b"on"
         self._is_cockroach = version.startswith(b"CockroachDB")
         self._has_pages = not self._is_cockroach and b"-YB-" not in version
         if self._is_cockroach:
-            self.statement_bytes = 16 * 2**20
+            self.max_statement_bytes = 16 * 2**20
         return server_name(safe_text(version.decode(errors="replace")))
 
-    async def _keeps_session(self, connection: SqlConnection) -> bool:
+    async def _has_dedicated_session(self, connection: SqlConnection) -> bool:
         """Return whether the proxy in front of the server gives each client a dedicated session."""
         name = self.settings.startup.get("application_name", "")
-        return await _has_got_our_login(connection, name) or await _is_pgpool(connection)
+        return await _is_login_forwarded(connection, name) or await _is_pgpool(connection)
 
     def begin_statements(self, level: str) -> Sequence[str]:
         return [f"BEGIN ISOLATION LEVEL {level}"]
 
-    def folded(self, table: str) -> str:
+    def fold_case(self, table: str) -> str:
         """Convert a name to lower case, as the server does with go-ycsb's unquoted names."""
         return table.translate(_LOWER_CASE)
 
     def column_name(self, name: str) -> str:
-        return self.folded(name)
+        return self.fold_case(name)
 
     def unpadded(self, column: str) -> str:
         """Return an expression that strips a column's padding. A cast would keep the column's name, and ORDER BY would
@@ -263,7 +271,7 @@ class Postgres(Dialect):
         return f"rtrim({column})"
 
     def quoted(self, name: str) -> str:
-        return '"' + self.folded(name).replace('"', '""') + '"'
+        return '"' + self.fold_case(name).replace('"', '""') + '"'
 
     def placeholder(self, number: int) -> str:
         return f"${number}"
@@ -277,46 +285,49 @@ class Postgres(Dialect):
         return f"ON CONFLICT ({', '.join(keys)}) DO UPDATE SET {changes}"
 
     async def columns(self, connection: SqlConnection, table: TableName) -> dict[str, Column]:
-        rows = await connection.rows(_COLUMNS, [self.qualified(table)])
-        return {name.decode(): _column(kind.decode(), is_required=required) for name, kind, required in rows}
+        rows = await connection.rows(_COLUMNS_QUERY, [self.qualified(table)])
+        return {name.decode(): _parse_column_type(kind.decode(), is_required=required) for name, kind, required in rows}
 
     async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex:
-        rows = await connection.rows(_UNIQUE_KEYS, [self.qualified(table), KEY.lower()])
+        rows = await connection.rows(_UNIQUE_KEYS_QUERY, [self.qualified(table), KEY_COLUMN.lower()])
         return KeyIndex(is_unique=bool(rows), is_primary=any(is_primary for (is_primary,) in rows))
 
-    async def design(self, connection: SqlConnection, table: TableName) -> Design:
-        return await read_design(connection, self.qualified(table))
+    async def fetch_table_design(self, connection: SqlConnection, table: TableName) -> TableDesign:
+        return await read_table_design(connection, self.qualified(table))
 
-    def too_wide(self, count: int, length: int) -> str:
+    def too_wide_reason(self, count: int, length: int) -> str:
         if self._is_cockroach:
             return ""
         if count >= _MAX_COLUMNS:
             return f"a table has at most {_MAX_COLUMNS - 1:,} fields"
-        if self._has_pages and count * (length + 1 if length <= _NEVER_MOVED else _POINTER) > _ROW_BYTES:
+        if (
+            self._has_pages
+            and count * (length + 1 if length <= _ALWAYS_INLINE_BYTES else _TOAST_POINTER_BYTES) > _MAX_ROW_BYTES
+        ):
             return "PostgreSQL keeps a part of each field in the row, which must fit into a page"
         return ""
 
-    def too_large(self, size: int) -> str:
-        if self._is_cockroach or size <= self.statement_bytes:  # CockroachDB's limit can be raised
+    def too_large_reason(self, size: int) -> str:
+        if self._is_cockroach or size <= self.max_statement_bytes:  # CockroachDB's limit can be raised
             return ""
-        return f"the server accepts at most {self.statement_bytes:,} per statement; lower fieldcount or fieldlength"
+        return f"the server accepts at most {self.max_statement_bytes:,} per statement; lower fieldcount or fieldlength"
 
     async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
-        ((response,),) = await connection.rows(_MAY_CREATE, [self.folded(table.schema)])
+        ((response,),) = await connection.rows(_CREATE_PRIVILEGE_QUERY, [self.fold_case(table.schema)])
         return response is not False
 
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
         value_type = f"VARCHAR({length})" if length <= _MAX_VARCHAR_LENGTH else "TEXT"
-        await connection.command(self.definition(table, fields, value_type))
+        await connection.command(self.create_table_sql(table, fields, value_type))
 
 
-async def _has_got_our_login(connection: SqlConnection, name: str) -> bool:
+async def _is_login_forwarded(connection: SqlConnection, name: str) -> bool:
     """Return whether the server session got ``name`` as its ``application_name`` at login.
 
     This is false behind a pooler, which logs in itself and then sets each client's name with ``SET``.
     """
     try:
-        rows = await connection.rows(_NAME_IN_LOGIN, [])
+        rows = await connection.rows(_LOGIN_APPLICATION_NAME_QUERY, [])
     except asyncpg.PostgresError:
         return False
     return any(found == name.encode()[:_MAX_NAME_BYTES] for (found,) in rows)
@@ -335,18 +346,18 @@ async def _is_pgpool(connection: SqlConnection) -> bool:
     return True
 
 
-def _for_primary(sql: str) -> str:
+def _route_to_primary(sql: str) -> str:
     """Rewrite a query so that Pgpool-II sends it to the primary.
 
     With ``allow_sql_comments``, Pgpool-II ignores the leading comment, but it never balances a query that names a
     system catalog. The server does not evaluate the added CTE.
     """
     if sql.startswith("SELECT"):
-        return TO_PRIMARY + _NAMES_CATALOG + sql
-    return TO_PRIMARY + sql if sql.startswith("EXPLAIN") else sql
+        return ROUTE_TO_PRIMARY_HINT + _FORCE_PRIMARY_CTE + sql
+    return ROUTE_TO_PRIMARY_HINT + sql if sql.startswith("EXPLAIN") else sql
 
 
-def _column(kind: str, *, is_required: bool) -> Column:
+def _parse_column_type(kind: str, *, is_required: bool) -> Column:
     text = _TEXT_TYPE.fullmatch(kind)
     if text is None:
         return Column(kind, holds_text=False, length=None, is_padded=False, is_required=is_required)
@@ -361,40 +372,40 @@ def server_name(version: str) -> str:
 
 class PostgresAdapter(SqlAdapter):
     codec = "postgres"
-    _dialect: Postgres
+    _dialect: PostgresDialect
 
     def __init__(self, driver: SqlDriver) -> None:
         super().__init__(driver)
-        self._is_check = reads_the_leader()  # the engine's threads and logins run in other contexts
+        self._must_read_leader = reads_the_leader()  # the engine's threads and logins run in other contexts
 
     def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Handle a request from the native engine.
 
-        Verification reads are routed to the primary as in ``_for_primary``, but in a subquery, because the engine
+        Verification reads are routed to the primary as in ``_route_to_primary``, but in a subquery, because the engine
         requires them to begin with SELECT.
         """
         response = super().handle_query(topic, args)
-        if self._is_check and topic in ("read", "read_many"):
+        if self._must_read_leader and topic in ("read", "read_many"):
             (query,) = response
-            return (f"SELECT * FROM ({_NAMES_CATALOG}{query!s}) AS found",)  # noqa: S608  it is our own statement
+            return (f"SELECT * FROM ({_FORCE_PRIMARY_CTE}{query!s}) AS found",)  # noqa: S608  it is our own statement
         return response
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         settings = self._dialect.settings
 
-        async def log_in_by(attempt: Attempt) -> None:
-            if attempt.tls is not None and settings.beyond_engine:
+        async def log_in_by(attempt: ConnectAttempt) -> None:
+            if attempt.tls is not None and settings.python_only_property:
                 raise NeedsPythonError(
-                    f"the engine's TLS cannot honour {settings.beyond_engine}", "leave that setting out"
+                    f"the engine's TLS cannot honour {settings.python_only_property}", "leave that setting out"
                 )
             handshake = Handshake(wire, self._dialect.session_settings(), attempt)
             request = await handshake.begin()
             await handshake.authenticate(request, wire.native.peer_certificate)
             await handshake.finish()
-            leftover = partial(PostgresLeftover, settings, attempt, handshake.cancel_key)
-            wire.cancel_call = lambda kept: self._dialect.cancellations.add(leftover(kept))
+            abandoned = partial(PostgresAbandonedCall, settings, attempt, handshake.cancel_key)
+            wire.cancel_call = lambda duplicate: self._dialect.cancellations.add(abandoned(duplicate))
 
-        with reading_the_leader() if self._is_check else nullcontext():
+        with reading_the_leader() if self._must_read_leader else nullcontext():
             await self._dialect.log_in(log_in_by)
         return (f"ycsbpy_{secrets.token_hex(12)}_",)
 
@@ -404,11 +415,11 @@ class PostgresDriver(SqlDriver):
     name: ClassVar[str] = "pg"
     scenario_tables_class = "ycsbpy.databases.postgres.scenario_tables:PostgresTables"
     properties: ClassVar[Sequence[Property]] = PROPERTIES
-    dialect: Postgres
+    dialect: PostgresDialect
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
-        return cls(Postgres(config), config)
+        return cls(PostgresDialect(config), config)
 
     async def open(self) -> None:
         """Connect to the server. Behind a pooler, checks use only one connection, because in session mode surplus
@@ -418,36 +429,38 @@ class PostgresDriver(SqlDriver):
             self._pool.size = 1
 
     def describe(self) -> Mapping[str, str]:
-        session = describe_restrictions(self.dialect.settings.startup.get("options", ""))
+        session = describe_timeouts(self.dialect.settings.startup.get("options", ""))
         return {**super().describe(), **without_empty(session=safe_text(session))}
 
-    async def reading(self) -> Reading:
+    async def read_server_stats(self) -> ServerReading:
         def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:
-            return self._rows_if_allowed(self._spare, lambda connection: connection.rows(sql, parameters))
+            return self._rows_if_allowed(self._admin_pool, lambda connection: connection.rows(sql, parameters))
 
         dialect = self.dialect
         is_postgres = self._server.startswith("PostgreSQL") and "-YB-" not in self._server
         if is_postgres and not dialect.has_pooler and re.match(r"PostgreSQL (1[5-9]|[2-9][0-9])", self._server):
-            await self._publish_counts()
+            await self._flush_stats()
         table = dialect.qualified((await self._written_table()).name)
         has_pooler = dialect.has_pooler
-        reading = await read_postgres(query, dialect.address, table, is_postgres=is_postgres, has_pooler=has_pooler)
+        reading = await read_postgres_stats(
+            query, dialect.address, table, is_postgres=is_postgres, has_pooler=has_pooler
+        )
         if not is_postgres:
             return reading
         if reading.setup is not None:
-            signs = [name.decode(errors="replace") for (name,) in await query(SIGNS)]
-            reading = replace(reading, setup=as_hosted(reading.setup, signs))
-        return replace(reading, sampler=postgres_sampler(self._calls, self._spare, has_pooler=has_pooler))
+            markers = [name.decode(errors="replace") for (name,) in await query(HOSTED_SERVICE_QUERY)]
+            reading = replace(reading, setup=adjust_for_hosted_service(reading.setup, markers))
+        return replace(reading, sampler=postgres_sampler(self._calls, self._admin_pool, has_pooler=has_pooler))
 
-    async def _publish_counts(self) -> None:
+    async def _flush_stats(self) -> None:
         """Make the clients' idle sessions flush their pending statistics."""
 
         async def publish(connection: SqlConnection) -> Sequence[Sequence[Any]]:
-            await connection.command(PUBLISH)
+            await connection.command(FLUSH_STATS_SQL)
             return ()
 
         idle = list(iter(self._pool.take_idle, None))
         for connection in idle:
             self._pool.give_back(connection)
         await asyncio.gather(*(self._rows_if_allowed(self._pool, publish) for _ in idle), return_exceptions=True)
-        await self._send_to_idle_sessions(PUBLISH)
+        await self._send_to_idle_sessions(FLUSH_STATS_SQL)

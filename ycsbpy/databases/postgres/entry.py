@@ -26,7 +26,7 @@ def _read_postgresql_url(url: DatabaseUrl) -> dict[str, str]:
     if "requiressl" in values:
         values.setdefault("sslmode", "require" if values["requiressl"].startswith("1") else "prefer")
         del values["requiressl"]
-    return {"host": ""} | libpq.with_ports_in_hosts(values, URL_ORIGIN)
+    return {"host": ""} | libpq.merge_ports_into_hosts(values, URL_ORIGIN)
 
 
 POSTGRESQL = ServerEntry(

@@ -6,7 +6,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, TypeVar
 
-from ycsbpy.databases.postgres.login import Attempt, NotAdmittedError, WrongRoleError
+from ycsbpy.databases.postgres.login import ConnectAttempt, RejectedBeforeAuthError, WrongRoleError
 from ycsbpy.databases.sql.dialect import NoTlsError
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.native_path import NeedsPythonError
@@ -15,46 +15,46 @@ from ycsbpy.drivers.own_reads import reads_the_leader
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.databases.postgres.settings import PostgresSettings, Server
+    from ycsbpy.databases.postgres.settings import PostgresSettings, ServerAddress
 
-__all__ = ["Hosts"]
+__all__ = ["HostSelector"]
 
 T = TypeVar("T")
 
 
-class Hosts:
+class HostSelector:
     """Connects to the first host that responds and has the required role.
 
     Hosts are tried in order. Without load balancing, the last working host comes first, so all connections go to one
     server, and only the first connection waits for an unresponsive host.
     """
 
-    def __init__(self, settings: PostgresSettings, why_not: Callable[[Exception], str]) -> None:
-        self._settings, self._why_not = settings, why_not
+    def __init__(self, settings: PostgresSettings, explain_error: Callable[[Exception], str]) -> None:
+        self._settings, self._explain_error = settings, explain_error
         self._roles = ("standby", "any") if settings.wanted_role == "prefer-standby" else (settings.wanted_role,)
-        self._uses_tls: dict[Server, bool] = {}
+        self._uses_tls: dict[ServerAddress, bool] = {}
         """Whether each server is reached over TLS, as decided by the first connection to it."""
-        self._turn = 0
-        self._wrong_role: set[Server] = set()
+        self._round_robin_index = 0
+        self._wrong_role: set[ServerAddress] = set()
         """The servers with the wrong role. Round-robin skips them, so that the others share the load evenly."""
-        self.latest: Attempt | None = None
+        self.last_success: ConnectAttempt | None = None
         """The most recent successful connection attempt."""
         attempts = len(self._roles) * len(settings.servers)
-        self.seconds = settings.server_seconds if attempts == 1 else attempts * settings.server_seconds + 1
+        self.timeout_s = settings.connect_timeout_s if attempts == 1 else attempts * settings.connect_timeout_s + 1
         """The overall timeout that the caller must apply to ``connect``."""
 
-    async def connect(self, log_in: Callable[[Attempt], Awaitable[T]]) -> T:
+    async def connect(self, log_in: Callable[[ConnectAttempt], Awaitable[T]]) -> T:
         """Call ``log_in`` for each server until it succeeds. If all fail, the error lists the reason for each
         server."""
-        settings, servers = self._settings, self._in_order()
+        settings, servers = self._settings, self._servers_to_try()
         if len(servers) == len(self._roles) == 1:
             return await self._connect_to(servers[0], settings.wanted_role, log_in)
-        reasons: dict[Server, str] = {}
-        down: list[Server] = []
-        for role in self._roles_now():
+        reasons: dict[ServerAddress, str] = {}
+        down: list[ServerAddress] = []
+        for role in self._acceptable_roles():
             for server in [server for server in servers if server not in down]:
                 try:
-                    async with asyncio.timeout(settings.server_seconds):
+                    async with asyncio.timeout(settings.connect_timeout_s):
                         connection = await self._connect_to(server, role, log_in)
                 except NeedsPythonError:
                     raise
@@ -63,53 +63,55 @@ class Hosts:
                     if role in self._roles:
                         self._wrong_role.add(server)
                 except TimeoutError:
-                    reasons[server] = f"no response within {settings.server_seconds:.3g} s"
+                    reasons[server] = f"no response within {settings.connect_timeout_s:.3g} s"
                     down.append(server)
                 except Exception as error:  # noqa: BLE001  the next server may work
-                    reasons[server] = self._why_not(error)
+                    reasons[server] = self._explain_error(error)
                     down.append(server)
                 else:
                     self._wrong_role.discard(server)
-                    for missing in down if settings.spreads_load else ():
+                    for missing in down if settings.balances_load else ():
                         connection_log().left_out(f"pg at {missing}", reasons[missing])
                     return connection
         raise ConnectionError("; ".join(f"{server}: {reason}" for server, reason in reasons.items()))
 
-    def _roles_now(self) -> tuple[str, ...]:
+    def _acceptable_roles(self) -> tuple[str, ...]:
         """Return the acceptable server roles, in order of preference. With load balancing, internal checks prefer the
         primary, because a standby may lag."""
-        if self._settings.spreads_load and self._roles == ("any",) and reads_the_leader():
+        if self._settings.balances_load and self._roles == ("any",) and reads_the_leader():
             return "primary", "any"
         return self._roles
 
-    def _in_order(self) -> list[Server]:
+    def _servers_to_try(self) -> list[ServerAddress]:
         servers = list(self._settings.servers)
-        if self._settings.spreads_load:
+        if self._settings.balances_load:
             fitting = [server for server in servers if server not in self._wrong_role] or servers
-            first, self._turn = self._turn % len(fitting), self._turn + 1
+            first, self._round_robin_index = self._round_robin_index % len(fitting), self._round_robin_index + 1
             return list(dict.fromkeys([*fitting[first:], *fitting[:first], *servers]))
-        if self.latest is not None:
-            servers.remove(self.latest.server)
-            servers.insert(0, self.latest.server)
+        if self.last_success is not None:
+            servers.remove(self.last_success.server)
+            servers.insert(0, self.last_success.server)
         return servers
 
-    async def _connect_to(self, server: Server, role: str, log_in: Callable[[Attempt], Awaitable[T]]) -> T:
+    async def _connect_to(
+        self, server: ServerAddress, role: str, log_in: Callable[[ConnectAttempt], Awaitable[T]]
+    ) -> T:
         """Log in to one server. With ``sslmode`` ``prefer`` or ``allow``, retry a rejected login with TLS toggled."""
         order = (False,) if server.socket else self._settings.tls_order
         if server in self._uses_tls:
             order = (self._uses_tls[server],)
         rejections: dict[str, None] = {}
         for uses_tls in order:
-            attempt = Attempt(server, self._settings.login.tls if uses_tls else None, role)
+            attempt = ConnectAttempt(server, self._settings.login.tls if uses_tls else None, role)
             try:
                 connection = await log_in(attempt)
-            except NotAdmittedError as error:
+            except RejectedBeforeAuthError as error:
                 rejections[str(error)] = None
             except NoTlsError:
                 if len(order) == 1:
                     raise
             else:
-                self._uses_tls[server], self.latest = uses_tls, attempt
+                self._uses_tls[server], self.last_success = uses_tls, attempt
                 return connection
         reason = "; ".join(rejections)
         if not any(order) and not server.socket and "pg_hba.conf" in reason:

@@ -26,11 +26,11 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
 
 __all__ = [
+    "apply_libpq_defaults",
     "is_socket_folder",
     "login_files",
+    "merge_ports_into_hosts",
     "password_file",
-    "with_ports_in_hosts",
-    "with_service_and_variables",
 ]
 
 _TARGET_ENV_VARIABLES = {
@@ -40,7 +40,7 @@ _TARGET_ENV_VARIABLES = {
     "PGDATABASE": "db",
     "PGSERVICE": "service",
 }
-_VARIABLES = _TARGET_ENV_VARIABLES | {
+_OPTION_BY_ENV_VARIABLE = _TARGET_ENV_VARIABLES | {
     "PGUSER": "user",
     "PGOPTIONS": "options",
     "PGAPPNAME": "application_name",
@@ -66,16 +66,16 @@ _VARIABLES = _TARGET_ENV_VARIABLES | {
     "PGMAXPROTOCOLVERSION": "max_protocol_version",
 }
 """The libpq option that each environment variable sets."""
-_WITHOUT_EFFECT = {
+_IGNORED_ENV_VARIABLES = {
     "PGTZ": "records have no times",
     "PGDATESTYLE": "records have no dates",
     "PGGEQO": "workloads have no joins",
 }
-_VARIABLES_OF_FILES = ("PGPASSFILE", "PGSERVICEFILE", "PGSSLROOTCERT", "PGSSLCERT", "PGSSLKEY", "PGSSLCRL")
+_FILE_ENV_VARIABLES = ("PGPASSFILE", "PGSERVICEFILE", "PGSSLROOTCERT", "PGSSLCERT", "PGSSLKEY", "PGSSLCRL")
 _SYSTEM_FOLDER = "/etc/postgresql-common"
 
 
-class _Value(NamedTuple):
+class _OptionValue(NamedTuple):
     text: str
     origin: str
 
@@ -85,24 +85,24 @@ def is_socket_folder(host: str) -> bool:
     return host.startswith(("/", "@"))
 
 
-def with_service_and_variables(config: Config, *, is_url: bool) -> Config:
+def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
     """Fill in unset properties from libpq's service file and environment variables. Raises ``UsageError``."""
     has_host = config.was_set("pg.host") or config.was_set("pg.hostaddr")
-    values: dict[str, _Value] = {}
+    values: dict[str, _OptionValue] = {}
     if os.environ.get("PGREQUIRESSL", "").startswith("1"):
-        values["sslmode"] = _Value("require", "PGREQUIRESSL")
-    for variable, option in _VARIABLES.items():
+        values["sslmode"] = _OptionValue("require", "PGREQUIRESSL")
+    for variable, option in _OPTION_BY_ENV_VARIABLE.items():
         if not (text := os.environ.get(variable)) or config.was_set(f"pg.{option}"):
             continue
         if not (condition := _unmet_condition(variable, is_url=is_url, has_host=has_host)):
-            values[option] = _Value(text, variable)
+            values[option] = _OptionValue(text, variable)
         elif text != format_value(config.value(f"pg.{option}") or ""):
             config = config.with_warning(f"{variable}: has no effect: it applies only to {condition}; set pg.{option}")
     if config.value("pg.service"):
-        values |= _service(config, _Value(config.text("pg.service"), config.origin("pg.service")))
+        values |= _read_service(config, _OptionValue(config.text("pg.service"), config.origin("pg.service")))
     elif "service" in values:
-        values |= _service(config, values["service"])
-    config = _with_values(config, values)
+        values |= _read_service(config, values["service"])
+    config = _fill_unset_properties(config, values)
     for warning in _settings_without_effect(config):
         config = config.with_warning(warning)
     return config
@@ -116,12 +116,12 @@ def _unmet_condition(variable: str, *, is_url: bool, has_host: bool) -> str:
     return "a URL" if variable == "PGUSER" and not is_url else ""
 
 
-def _with_values(config: Config, values: Mapping[str, _Value]) -> Config:
+def _fill_unset_properties(config: Config, values: Mapping[str, _OptionValue]) -> Config:
     """Return the configuration with ``values`` applied to the properties that are still unset."""
     texts = {option: value.text for option, value in values.items() if not config.was_set(f"pg.{option}")}
     if "," in texts.get("port", ""):
         own_hosts = {"host": config.text("pg.host")} if config.was_set("pg.host") else {}
-        texts = with_ports_in_hosts(texts | own_hosts, values["port"].origin)
+        texts = merge_ports_into_hosts(texts | own_hosts, values["port"].origin)
     for option, text in texts.items():
         name, origin = f"pg.{option}", (values.get(option) or values["port"]).origin
         entry = config.properties[name]
@@ -133,7 +133,7 @@ def _with_values(config: Config, values: Mapping[str, _Value]) -> Config:
 
 
 def _settings_without_effect(config: Config) -> Iterator[str]:
-    for variable, reason in _WITHOUT_EFFECT.items():
+    for variable, reason in _IGNORED_ENV_VARIABLES.items():
         if os.environ.get(variable):
             yield f"{variable}: has no effect: {reason}"
     if all(map(is_socket_folder, config.text("pg.host").split(","))):
@@ -145,7 +145,7 @@ def _settings_without_effect(config: Config) -> Iterator[str]:
                 yield f"{variable}: has no effect unless the server demands TLS; set pg.sslmode"
 
 
-def with_ports_in_hosts(options: Mapping[str, str], origin: str) -> dict[str, str]:
+def merge_ports_into_hosts(options: Mapping[str, str], origin: str) -> dict[str, str]:
     """Merge libpq's separate host and port lists into the single ``HOST:PORT`` list of ``pg.host``.
 
     >>> with_ports_in_hosts({"host": "a,::1,c", "port": "1,2,"}, "PGPORT")
@@ -185,11 +185,11 @@ def login_files() -> Iterator[tuple[str, Path | str]]:
     """Yield a label and path for each file that libpq reads without a property naming it."""
     for path in (Path(os.path.expanduser("~/.pgpass")), *_service_files()):  # noqa: PTH111
         yield "a file of PostgreSQL's clients", path
-    for variable in _VARIABLES_OF_FILES:
+    for variable in _FILE_ENV_VARIABLES:
         yield f"the file of {variable}", os.environ.get(variable, "")
 
 
-def _service(config: Config, service: _Value) -> dict[str, _Value]:
+def _read_service(config: Config, service: _OptionValue) -> dict[str, _OptionValue]:
     """Read a service's options from the first service file that defines it."""
     files = _service_files()
     for file in files:
@@ -199,15 +199,15 @@ def _service(config: Config, service: _Value) -> dict[str, _Value]:
             raise PropertyError("pg.service", f"{printable(str(file))}: {error.strerror}", service.origin) from None
         lines = [line.strip() for line in lines]
         if (heading := f"[{service.text}]") in lines:
-            return _section(config, file, lines, lines.index(heading) + 1)
+            return _parse_service_section(config, file, lines, lines.index(heading) + 1)
     paths = " or ".join(printable(str(file)) for file in files)
     raise PropertyError("pg.service", f"there is no [{printable(service.text, 60)}] in {paths}", service.origin)
 
 
-def _section(config: Config, file: Path, lines: list[str], first: int) -> dict[str, _Value]:
+def _parse_service_section(config: Config, file: Path, lines: list[str], first: int) -> dict[str, _OptionValue]:
     """Parse the service file section that starts at line ``first``. Errors never quote a line, because it may contain
     part of a password."""
-    values: dict[str, _Value] = {}
+    values: dict[str, _OptionValue] = {}
     for number, line in enumerate(lines[first:], first + 1):
         if line.startswith("["):
             break
@@ -221,5 +221,5 @@ def _section(config: Config, file: Path, lines: list[str], first: int) -> dict[s
         if not equals or option == "service" or f"pg.{option}" not in config.properties:
             raise PropertyError("pg.service", "write OPTION=VALUE, with an option of libpq", origin)
         if text:
-            values.setdefault(option, _Value(text, origin))
+            values.setdefault(option, _OptionValue(text, origin))
     return values

@@ -18,23 +18,39 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.databases.common.tls import TlsContext
-    from ycsbpy.databases.postgres.settings import PostgresSettings, Server
+    from ycsbpy.databases.postgres.settings import PostgresSettings, ServerAddress
 
-__all__ = ["TO_PRIMARY", "Attempt", "Handshake", "NotAdmittedError", "Request", "WrongRoleError"]
+__all__ = [
+    "ROUTE_TO_PRIMARY_HINT",
+    "AuthRequest",
+    "ConnectAttempt",
+    "Handshake",
+    "RejectedBeforeAuthError",
+    "WrongRoleError",
+]
 
-TO_PRIMARY = "/*NO LOAD BALANCE*/ "
+ROUTE_TO_PRIMARY_HINT = "/*NO LOAD BALANCE*/ "
 """A comment prefix that makes Pgpool-II send the statement to the primary."""
 
-_VERSION_3, _WANTS_TLS = 3 << 16, 80877103
-_OK, _CLEAR, _MD5, _GSS, _SSPI, _SASL, _SASL_MORE, _SASL_END = 0, 3, 5, 7, 9, 10, 11, 12
-_SCRAM, _BOUND_SCRAM = "SCRAM-SHA-256", "SCRAM-SHA-256-PLUS"
-_LOGIN_NAMES = {_OK: "none", _CLEAR: "password", _MD5: "md5", _GSS: "gss", _SSPI: "sspi", _SASL: "scram-sha-256"}
-_NOT_NOW = (b"57P03", b"53300")
+_PROTOCOL_VERSION_3, _SSL_REQUEST_CODE = 3 << 16, 80877103
+_OK, _CLEARTEXT, _MD5, _GSS, _SSPI, _SASL, _SASL_MORE, _SASL_END = 0, 3, 5, 7, 9, 10, 11, 12
+_SCRAM, _SCRAM_PLUS = "SCRAM-SHA-256", "SCRAM-SHA-256-PLUS"
+_AUTH_METHOD_NAMES = {
+    _OK: "none",
+    _CLEARTEXT: "password",
+    _MD5: "md5",
+    _GSS: "gss",
+    _SSPI: "sspi",
+    _SASL: "scram-sha-256",
+}
+_UNAVAILABLE_SQLSTATES = (b"57P03", b"53300")
 """The SQLSTATEs of a server that is starting or full. They are no reason to retry with TLS toggled."""
-_ROLE = f"{TO_PRIMARY}SELECT pg_catalog.pg_is_in_recovery(), current_setting('transaction_read_only')::bool"
+_SERVER_ROLE_QUERY = (
+    f"{ROUTE_TO_PRIMARY_HINT}SELECT pg_catalog.pg_is_in_recovery(), current_setting('transaction_read_only')::bool"
+)
 
 
-class NotAdmittedError(ConnectionError):
+class RejectedBeforeAuthError(ConnectionError):
     """The server rejected the connection before authentication, possibly because it requires or forbids TLS."""
 
 
@@ -45,16 +61,16 @@ class WrongRoleError(ConnectionError):
         super().__init__(f"it is not {role} (pg.target_session_attrs)")
 
 
-class Attempt(NamedTuple):
+class ConnectAttempt(NamedTuple):
     """The server, TLS context and required role of one connection attempt."""
 
-    server: Server
+    server: ServerAddress
     tls: TlsContext | None
     role: str
     """The required server role, as a value of ``target_session_attrs``."""
 
 
-class Request(NamedTuple):
+class AuthRequest(NamedTuple):
     """An authentication request from the server."""
 
     method: int
@@ -62,7 +78,7 @@ class Request(NamedTuple):
 
     @property
     def needs_password(self) -> bool:
-        return self.method in (_CLEAR, _MD5, _SASL)
+        return self.method in (_CLEARTEXT, _MD5, _SASL)
 
     @property
     def message(self) -> bytes:
@@ -71,7 +87,7 @@ class Request(NamedTuple):
 
 
 class _Channel(Protocol):
-    """The byte stream for a login: a ``Wire`` for the native engine, or a ``Stream`` for asyncpg."""
+    """The byte stream for a login: a ``Wire`` for the native engine, or a ``LoginStream`` for asyncpg."""
 
     async def connect(self, address: tuple[str, int] | str) -> None: ...
     async def start_tls(self, context: TlsContext, host: str) -> None: ...
@@ -82,7 +98,7 @@ class _Channel(Protocol):
 class Handshake:
     """Performs the login handshake for one connection attempt. The methods raise ``OSError``, and have no timeout."""
 
-    def __init__(self, channel: _Channel, settings: PostgresSettings, attempt: Attempt) -> None:
+    def __init__(self, channel: _Channel, settings: PostgresSettings, attempt: ConnectAttempt) -> None:
         self._channel, self._settings, self._attempt = channel, settings, attempt
         self.cancel_key = b""
         """The key for cancelling the session's statements. Set by ``finish``."""
@@ -102,43 +118,43 @@ class Handshake:
             await self._request_tls()
             await self._channel.start_tls(tls, server.host)
 
-    async def begin(self) -> Request:
+    async def begin(self) -> AuthRequest:
         """Connect, send the startup message, and return the server's authentication request if the settings allow its
         method.
 
-        Raises ``NoTlsError`` or ``NotAdmittedError`` if a retry with TLS toggled might succeed.
+        Raises ``NoTlsError`` or ``RejectedBeforeAuthError`` if a retry with TLS toggled might succeed.
         """
         await self.connect()
         parameters = "".join(f"{name}\0{text}\0" for name, text in self._settings.startup.items())
-        await self._send(b"", struct.pack(">I", _VERSION_3) + parameters.encode() + b"\0")
-        request = await self._request(error_class=NotAdmittedError)
-        self._check(request)
+        await self._send(b"", struct.pack(">I", _PROTOCOL_VERSION_3) + parameters.encode() + b"\0")
+        request = await self._receive_auth_request(error_class=RejectedBeforeAuthError)
+        self._check_auth_method(request)
         return request
 
     async def _request_tls(self) -> None:
-        await self._channel.send(struct.pack(">II", 8, _WANTS_TLS))
+        await self._channel.send(struct.pack(">II", 8, _SSL_REQUEST_CODE))
         response = await self._channel.receive(1)
         if response == b"N":
             raise NoTlsError
         if response != b"S":  # the text of an error is not shown, because anybody could have sent it
             raise ConnectionError("it responded to the TLS request with an error, or in another protocol")
 
-    def _check(self, request: Request) -> None:
-        name, allowed = _LOGIN_NAMES.get(request.method, "unknown"), self._settings.allowed_logins
+    def _check_auth_method(self, request: AuthRequest) -> None:
+        name, allowed = _AUTH_METHOD_NAMES.get(request.method, "unknown"), self._settings.allowed_auth_methods
         if request.method == _SASL and _SCRAM.encode() not in request.data:
             raise ConnectionError("it asks for an authentication method that ycsbpy does not support, such as OAuth")
         if allowed is not None and name not in allowed:
             raise ConnectionError(
                 f'it asks for the authentication method "{name}", which pg.require_auth does not allow'
             )
-        if self._settings.channel_binding == "require" and not self._can_bind(request):
+        if self._settings.channel_binding == "require" and not self._can_bind_channel(request):
             raise ConnectionError("it offers no SCRAM login over TLS, which pg.channel_binding=require needs")
 
-    def _can_bind(self, request: Request) -> bool:
-        is_offered = request.method == _SASL and _BOUND_SCRAM.encode() in request.data.split(b"\0")
+    def _can_bind_channel(self, request: AuthRequest) -> bool:
+        is_offered = request.method == _SASL and _SCRAM_PLUS.encode() in request.data.split(b"\0")
         return is_offered and self._attempt.tls is not None
 
-    async def authenticate(self, request: Request, certificate: Callable[[], bytes]) -> Request:
+    async def authenticate(self, request: AuthRequest, certificate: Callable[[], bytes]) -> AuthRequest:
         """Authenticate, and return the server's AuthenticationOk message.
 
         ``certificate`` returns the server's certificate in DER. Raises ``NeedsPythonError`` for a method that only
@@ -151,16 +167,16 @@ class Handshake:
                 "the engine knows only PostgreSQL's logins with a password or a certificate", "use such a user"
             )
         password = self._settings.password_for(self._attempt.server)
-        if request.method == _CLEAR:
+        if request.method == _CLEARTEXT:
             await self._send(b"p", password.encode() + b"\0")
         elif request.method == _MD5:
             stored = _md5((password + self._settings.login.user).encode())
             await self._send(b"p", b"md5%s\0" % _md5(stored + request.data))
         else:
             await self._scram(request, password, certificate)
-        return await self._request(_OK)
+        return await self._receive_auth_request(_OK)
 
-    async def _scram(self, request: Request, password: str, certificate: Callable[[], bytes]) -> None:
+    async def _scram(self, request: AuthRequest, password: str, certificate: Callable[[], bytes]) -> None:
         try:
             from scramp import ScramClient, ScramException
         except ImportError:
@@ -168,19 +184,19 @@ class Handshake:
                 f"this login needs the package scramp; install with: {install_command('scramp')}"
             ) from None
         mechanism, binding = _SCRAM, None
-        if self._settings.channel_binding != "disable" and self._can_bind(request):
-            mechanism, binding = _BOUND_SCRAM, ("tls-server-end-point", _end_point(certificate()))
+        if self._settings.channel_binding != "disable" and self._can_bind_channel(request):
+            mechanism, binding = _SCRAM_PLUS, ("tls-server-end-point", _channel_binding_hash(certificate()))
         try:
             client = ScramClient([mechanism], "user", password, binding)  # the server knows the name already
             first = client.get_client_first().encode()
             await self._send(b"p", mechanism.encode() + struct.pack(">xI", len(first)) + first)
-            client.set_server_first((await self._request(_SASL_MORE)).data.decode())
+            client.set_server_first((await self._receive_auth_request(_SASL_MORE)).data.decode())
             await self._send(b"p", client.get_client_final().encode())
         except ScramException:
             raise NeedsPythonError(
                 "scramp does not take this password, or this server's challenge", "try another password"
             ) from None
-        client.set_server_final((await self._request(_SASL_END)).data.decode())
+        client.set_server_final((await self._receive_auth_request(_SASL_END)).data.decode())
 
     async def finish(self) -> None:
         """Wait until the session is ready. Raises ``WrongRoleError``."""
@@ -205,7 +221,7 @@ class Handshake:
     async def _query_role(self) -> tuple[bool, bool]:
         """Query whether the server is a standby, and whether it is read-only. Before version 14, the login does not
         report this."""
-        await self._send(b"Q", _ROLE.encode() + b"\0")
+        await self._send(b"Q", _SERVER_ROLE_QUERY.encode() + b"\0")
         row = b""
         while (message := await self._receive()).kind != b"Z":
             if message.kind == b"D":
@@ -223,15 +239,15 @@ class Handshake:
         if kind == b"E":
             fields = {field[:1]: field[1:] for field in body.split(b"\0")}
             text = fields.get(b"M", b"an error without a message").decode(errors="replace")
-            raise ConnectionError(text) if fields.get(b"C") in _NOT_NOW else error_class(text)
+            raise ConnectionError(text) if fields.get(b"C") in _UNAVAILABLE_SQLSTATES else error_class(text)
         return _Message(kind, body)
 
-    async def _request(
+    async def _receive_auth_request(
         self, expected: int | None = None, error_class: type[ConnectionError] = ConnectionError
-    ) -> Request:
+    ) -> AuthRequest:
         while (message := await self._receive(error_class)).kind == b"N":
             pass
-        request = Request(int.from_bytes(message.body[:4], "big"), message.body[4:])
+        request = AuthRequest(int.from_bytes(message.body[:4], "big"), message.body[4:])
         if message.kind != b"R" or len(message.body) < 4 or expected not in (None, request.method):
             raise ConnectionError("its response to the login is not understood; is this the port of PostgreSQL?")
         return request
@@ -246,7 +262,7 @@ def _md5(data: bytes) -> bytes:
     return hashlib.md5(data, usedforsecurity=False).hexdigest().encode()
 
 
-def _end_point(certificate: bytes) -> bytes:
+def _channel_binding_hash(certificate: bytes) -> bytes:
     """Return the certificate hash for ``tls-server-end-point`` channel binding (RFC 5929, section 4.1)."""
     from asn1crypto.x509 import Certificate
 

@@ -5,7 +5,14 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.sql.schema.objects import SHARED_KINDS, Dependent, Objects, SessionState, drop_in_turns, drop_text
+from ycsbpy.databases.sql.schema.objects import (
+    SHARED_OBJECT_KINDS,
+    DependentObject,
+    SchemaObjects,
+    SessionState,
+    build_drop_sql,
+    drop_in_passes,
+)
 from ycsbpy.drivers.own_tables import DatabaseObject
 from ycsbpy.errors import ClusterError
 
@@ -14,11 +21,11 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["NAMES", "PostgresObjects"]
+__all__ = ["NAME_LIST_SQL", "PostgresObjects"]
 
-NAMES = "json_array_elements_text($1::text::json) AS given (name)"
+NAME_LIST_SQL = "json_array_elements_text($1::text::json) AS given (name)"
 """A FROM item that expands the JSON list in ``$1`` into one row per name."""
-_RELATIONS = """SELECT name, CASE relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view'
+_RELATIONS_QUERY = """SELECT name, CASE relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view'
     WHEN 'S' THEN 'sequence' WHEN 'f' THEN 'foreign table' ELSE 'table' END, nspname::text, relname::text,
     quote_ident(nspname) || '.' || quote_ident(relname), pg_class.oid::text
     FROM {names} JOIN pg_class ON {condition} JOIN pg_namespace ON pg_namespace.oid = relnamespace"""
@@ -40,7 +47,7 @@ _OTHER_CATALOGS = " ".join(
     f"UNION ALL SELECT tableoid, oid, {name}, '' FROM {catalog} WHERE oid >= 16384"  # noqa: S608  constants
     for catalog, name in _CATALOGS.items()
 )
-_FIND = f"""SELECT it.type, coalesce(it.schema, parent.schema), listed.name, it.identity, listed.oid::text || version,
+_FIND_OBJECTS_QUERY = f"""SELECT it.type, coalesce(it.schema, parent.schema), listed.name, it.identity, listed.oid::text || version,
         parent.name, parent.identity
     FROM (SELECT tableoid, oid, proname::text, '/' || hashtext(prosrc) FROM pg_proc WHERE oid >= 16384
         UNION ALL SELECT tableoid, oid, nspname, '' FROM pg_namespace
@@ -51,11 +58,11 @@ _FIND = f"""SELECT it.type, coalesce(it.schema, parent.schema), listed.name, it.
     LEFT JOIN LATERAL (SELECT deptype, (pg_identify_object(refclassid, refobjid, 0)).* FROM pg_depend
         WHERE classid = catalog AND objid = listed.oid AND objsubid = 0 AND deptype IN ('a', 'i', 'e')
         ORDER BY deptype DESC LIMIT 1) AS parent ON true
-    WHERE (listed.name IN (SELECT name FROM {NAMES}) OR '' IN (SELECT name FROM {NAMES}))
+    WHERE (listed.name IN (SELECT name FROM {NAME_LIST_SQL}) OR '' IN (SELECT name FROM {NAME_LIST_SQL}))
         AND it.type IS NOT NULL AND parent.deptype IS DISTINCT FROM 'i'"""  # noqa: S608  constants
 """The query that finds objects by name. It skips internal objects, such as a table's row type, which cannot be dropped
 separately."""
-_DEPENDENTS = f"""WITH RECURSIVE parts (number) AS (SELECT name::oid FROM {NAMES}
+_DEPENDENTS_QUERY = f"""WITH RECURSIVE parts (number) AS (SELECT name::oid FROM {NAME_LIST_SQL}
         UNION SELECT objid FROM pg_depend JOIN parts ON refobjid = number WHERE deptype <> 'n')
     SELECT DISTINCT regexp_replace(pg_describe_object(classid, objid, objsubid), '^rule _RETURN on ', ''),
         classid = 'pg_constraint'::regclass
@@ -63,13 +70,13 @@ _DEPENDENTS = f"""WITH RECURSIVE parts (number) AS (SELECT name::oid FROM {NAMES
         AND objid NOT IN (SELECT number FROM parts)
     UNION SELECT 'partition ' || inhrelid::regclass, true FROM pg_inherits JOIN pg_class ON oid = inhrelid
     WHERE inhparent IN (SELECT number FROM parts) AND relispartition AND relkind IN ('r', 'p') AND inhrelid < inhparent
-        AND inhrelid NOT IN (SELECT name::oid FROM {NAMES}) ORDER BY 1"""  # noqa: S608  constants
+        AND inhrelid NOT IN (SELECT name::oid FROM {NAME_LIST_SQL}) ORDER BY 1"""  # noqa: S608  constants
 """The query for objects that depend on the given OIDs. A partition counts as part of its table, unless it is older,
 which means that it used to be a separate table."""
-_BLOCKED = "dependent_objects_still_exist"
+_HAS_DEPENDENTS_ERROR = "dependent_objects_still_exist"
 
 
-class PostgresObjects(Objects):
+class PostgresObjects(SchemaObjects):
     families = frozenset(
         """table index function type schema extension trigger rule policy collation statistics publication event server
         operator cast text""".split()  # noqa: SIM905  shorter
@@ -84,7 +91,7 @@ class PostgresObjects(Objects):
 
     async def tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
         quoted = {name: self.quoted_name(name) for name in names}
-        sql = _RELATIONS.format(names=NAMES, condition="pg_class.oid = to_regclass(name)")
+        sql = _RELATIONS_QUERY.format(names=NAME_LIST_SQL, condition="pg_class.oid = to_regclass(name)")
         rows = await self.rows(sql, json.dumps(list(quoted.values()))) if names else []
         found = {name: DatabaseObject(*fields) for name, *fields in rows}
         return {name: found[quoted[name]] for name in names if quoted[name] in found}
@@ -93,10 +100,10 @@ class PostgresObjects(Objects):
         self, families: Collection[str], names: Collection[str], schemas: Collection[str]
     ) -> list[DatabaseObject]:
         listed = json.dumps(sorted(names))
-        rows = await self.optional_rows("the objects of the database", _FIND, listed)
+        rows = await self.optional_rows("the objects of the database", _FIND_OBJECTS_QUERY, listed)
         if rows is None:  # the server only speaks PostgreSQL's protocol
             self.families = frozenset({"table"})
-            sql = _RELATIONS.format(names=NAMES, condition="name IN (relname, '') AND relkind <> 'i'")
+            sql = _RELATIONS_QUERY.format(names=NAME_LIST_SQL, condition="name IN (relname, '') AND relkind <> 'i'")
             rows = [fields for _, *fields in await self.rows(sql, listed)]
         return [DatabaseObject(kind.removesuffix(" object"), *fields) for kind, *fields in rows]
 
@@ -106,14 +113,14 @@ class PostgresObjects(Objects):
     def serial_of(self, identity: str) -> str:
         return identity.partition("/")[0]
 
-    async def body_of(self, routine: DatabaseObject) -> str:
+    async def routine_body(self, routine: DatabaseObject) -> str:
         rows = await self.rows("SELECT prosrc FROM pg_proc WHERE oid = $1::text::oid", self.serial_of(routine.identity))
         return rows[0][0] if rows else ""
 
-    async def dependents(self, objects: Sequence[DatabaseObject]) -> list[Dependent]:
+    async def dependents(self, objects: Sequence[DatabaseObject]) -> list[DependentObject]:
         numbers = json.dumps([self.serial_of(each.identity) for each in objects])
-        rows = await self.optional_rows("what depends on the tables", _DEPENDENTS, numbers)
-        return [Dependent(f"the {text}", bool(is_constraint)) for text, is_constraint in rows or ()]
+        rows = await self.optional_rows("what depends on the tables", _DEPENDENTS_QUERY, numbers)
+        return [DependentObject(f"the {text}", bool(is_constraint)) for text, is_constraint in rows or ()]
 
     async def drop(self, objects: Sequence[DatabaseObject], *, at_once: bool) -> None:
         async def in_one_transaction(connection: SqlConnection) -> str:
@@ -122,9 +129,11 @@ class PostgresObjects(Objects):
 
             async def try_to_drop(group: Sequence[DatabaseObject]) -> bool:
                 try:
-                    await connection.command(f"SAVEPOINT attempt; {drop_text(group)}; RELEASE SAVEPOINT attempt")
+                    await connection.command(f"SAVEPOINT attempt; {build_drop_sql(group)}; RELEASE SAVEPOINT attempt")
                 except Exception as error:
-                    if (rejection := self.dialect.classify_error(error)) is None or rejection.error != _BLOCKED:
+                    if (
+                        rejection := self.dialect.classify_error(error)
+                    ) is None or rejection.error != _HAS_DEPENDENTS_ERROR:
                         connection.abort()  # which ends its transaction
                         raise
                     await connection.command("ROLLBACK TO SAVEPOINT attempt; RELEASE SAVEPOINT attempt")
@@ -133,9 +142,9 @@ class PostgresObjects(Objects):
                 return True
 
             await connection.begin()
-            rest = [each for each in await drop_in_turns(objects, try_to_drop) if each.kind not in SHARED_KINDS]
+            rest = [each for each in await drop_in_passes(objects, try_to_drop) if each.kind not in SHARED_OBJECT_KINDS]
             await connection.end("ROLLBACK" if rest and at_once else "COMMIT")
             return reasons[rest[0]] if rest else ""
 
-        if reason := await self._catalog.work_on_whole(in_one_transaction):
+        if reason := await self._catalog.run_long_task(in_one_transaction):
             raise ClusterError(reason)

@@ -2,19 +2,19 @@
 
 import re
 
-__all__ = ["describe_restrictions", "without_restrictions"]
+__all__ = ["describe_timeouts", "disable_timeouts"]
 
-_RESTRICTION = re.compile(
+_TIMEOUT_OPTION = re.compile(
     r"(?<!\S)(?:-c\s*|--)(?P<setting>(?P<timeout>[\w-]*(?:statement|lock|transaction|session)(?<!deadlock).timeout)"
     r"=(?!0(?!\S))(?:\\.|\S)+)",
     re.IGNORECASE,
 )
 
 
-def without_restrictions(options: str) -> str:
+def disable_timeouts(options: str) -> str:
     """Set each timeout to 0, for loads and metadata. Omitting a timeout would restore the role's default."""
-    return _RESTRICTION.sub(r"-c \g<timeout>=0", options)
+    return _TIMEOUT_OPTION.sub(r"-c \g<timeout>=0", options)
 
 
-def describe_restrictions(options: str) -> str:
-    return "; ".join(f"{found['setting']} (only in runs)" for found in _RESTRICTION.finditer(options))
+def describe_timeouts(options: str) -> str:
+    return "; ".join(f"{found['setting']} (only in runs)" for found in _TIMEOUT_OPTION.finditer(options))

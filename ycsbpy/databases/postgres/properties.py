@@ -13,7 +13,7 @@ from ycsbpy.databases.sql.settings import login_properties
 __all__ = ["PROPERTIES"]
 
 _TLS_VERSIONS = ("TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3")
-_HOST = (
+_HOST_HELP = (
     "The server's name or address, perhaps with :PORT; or the folder of its Unix socket. Several, with commas between "
     "them, are tried in this order."
 )
@@ -21,7 +21,7 @@ _HOST = (
 
 class _PostgresHost(ServerHostProperty):
     def apply_client_defaults(self, config: Config, *, is_url: bool) -> Config:
-        return libpq.with_service_and_variables(config, is_url=is_url)
+        return libpq.apply_libpq_defaults(config, is_url=is_url)
 
 
 def _login_property(shared: Property) -> Property:
@@ -39,7 +39,7 @@ def _login_property(shared: Property) -> Property:
     return shared
 
 
-def _choice(option: str, meaning: str, *choices: str) -> Property:
+def _choice_property(option: str, meaning: str, *choices: str) -> Property:
     """Define a ``pg.*`` choice property whose default is the first choice."""
     return Property(f"pg.{option}", Kind.CHOICE, choices[0], meaning, choices=choices)
 
@@ -48,13 +48,13 @@ def _with_unsupported_values(entry: Property, reason: str, *values: str) -> Prop
     return replace(entry, refused=(Refusal(reason, values),))
 
 
-def _without_effect(reason: str, *options: str, default: str | None = None) -> list[Property]:
+def _ignored_properties(reason: str, *options: str, default: str | None = None) -> list[Property]:
     return [Property(f"pg.{option}", Kind.TEXT, default, "An option of libpq.", ignored=reason) for option in options]
 
 
 PROPERTIES = (
-    *map(_login_property, login_properties("pg", 5432, go_has_tls=True, host=_HOST)),
-    _choice(
+    *map(_login_property, login_properties("pg", 5432, go_has_tls=True, host=_HOST_HELP)),
+    _choice_property(
         "prepare",
         "Whether to use prepared statements, which each connection prepares once. Otherwise, the SQL is sent with "
         "each execution, which works with any connection pooler. auto prepares unless there is a pooler.",
@@ -77,12 +77,12 @@ PROPERTIES = (
         None,
         "The IP address of each host. The host name is then used only for authentication.",
     ),
-    _choice(
+    _choice_property(
         "target_session_attrs",
         "Which of the hosts is acceptable.",
         *("any", "read-write", "read-only", "primary", "standby", "prefer-standby"),
     ),
-    _choice(
+    _choice_property(
         "load_balance_hosts", "With random, the acceptable hosts get connections round-robin.", "disable", "random"
     ),
     Property("pg.connect_timeout", Kind.INT, "0", "Connection timeout in seconds for each host; 0 means 10."),
@@ -94,27 +94,27 @@ PROPERTIES = (
         None,
         "The authentication methods that the server may ask for; with !, those it may not.",
     ),
-    _choice(
+    _choice_property(
         "channel_binding",
         "Whether SCRAM authentication uses TLS channel binding, which protects against a man in the middle.",
         *("disable", "prefer", "require"),
     ),
     Property("pg.krbsrvname", Kind.TEXT, "postgres", "The server's name for Kerberos."),
     _with_unsupported_values(
-        _choice("gssencmode", "Whether Kerberos encrypts the connection.", "prefer", "disable", "require"),
+        _choice_property("gssencmode", "Whether Kerberos encrypts the connection.", "prefer", "disable", "require"),
         "only TLS can encrypt connections; set pg.sslmode",
         "require",
     ),
     Property("pg.requirepeer", Kind.TEXT, None, "The user who must run the server. With it, Unix sockets are refused."),
     # -- TLS
     _with_unsupported_values(
-        _choice("sslcertmode", "Whether the client's certificate is sent.", "allow", "disable", "require"),
+        _choice_property("sslcertmode", "Whether the client's certificate is sent.", "allow", "disable", "require"),
         "ycsbpy cannot tell whether the server has asked for the certificate; write allow",
         "require",
     ),
     Property("pg.sslcrl", Kind.PATH, None, "Certificate revocation list (CRL) file. It needs the Python path."),
     Property("pg.sslcrldir", Kind.PATH, None, "Folder with certificate revocation lists."),
-    _choice(
+    _choice_property(
         "sslnegotiation",
         "direct begins TLS without negotiating it first. It needs the Python path.",
         "postgres",
@@ -127,23 +127,27 @@ PROPERTIES = (
         "Minimum TLS version; none before 1.2 is used. TLSv1.3 needs the Python path.",
         choices=_TLS_VERSIONS,
     ),
-    _choice("ssl_max_protocol_version", "Maximum TLS version. TLSv1.2 needs the Python path.", "TLSv1.3", "TLSv1.2"),
-    *_without_effect(
+    _choice_property(
+        "ssl_max_protocol_version", "Maximum TLS version. TLSv1.2 needs the Python path.", "TLSv1.3", "TLSv1.2"
+    ),
+    *_ignored_properties(
         "pg.timeout ends a call on a dead connection",
         *("keepalives", "keepalives_idle", "keepalives_interval", "keepalives_count", "tcp_user_timeout"),
     ),
-    *_without_effect("text is always sent as UTF8", "client_encoding", default="UTF8"),
-    *_without_effect("the host's name is always sent", "sslsni", default="1"),
-    *_without_effect("TLS never compresses", "sslcompression", default="0"),
-    *_without_effect("the key must not be encrypted", "sslpassword"),
-    *_without_effect("the keys of TLS are not logged", "sslkeylogfile"),
-    *_without_effect("it is for Windows", "gsslib", default="gssapi"),
-    *_without_effect("credentials are never delegated", "gssdelegation", default="0"),
-    *_without_effect("workloads use ordinary sessions", "replication", default="false"),
-    *_without_effect("version 3.0 is used", "min_protocol_version", "max_protocol_version", default="3.0"),
+    *_ignored_properties("text is always sent as UTF8", "client_encoding", default="UTF8"),
+    *_ignored_properties("the host's name is always sent", "sslsni", default="1"),
+    *_ignored_properties("TLS never compresses", "sslcompression", default="0"),
+    *_ignored_properties("the key must not be encrypted", "sslpassword"),
+    *_ignored_properties("the keys of TLS are not logged", "sslkeylogfile"),
+    *_ignored_properties("it is for Windows", "gsslib", default="gssapi"),
+    *_ignored_properties("credentials are never delegated", "gssdelegation", default="0"),
+    *_ignored_properties("workloads use ordinary sessions", "replication", default="false"),
+    *_ignored_properties("version 3.0 is used", "min_protocol_version", "max_protocol_version", default="3.0"),
     *(
         replace(entry, secret=True)
-        for entry in _without_effect("set pg.password", "scram_client_key", "scram_server_key")
+        for entry in _ignored_properties("set pg.password", "scram_client_key", "scram_server_key")
     ),
-    *_without_effect("OAuth is not supported", "oauth_issuer", "oauth_client_id", "oauth_client_secret", "oauth_scope"),
+    *_ignored_properties(
+        "OAuth is not supported", "oauth_issuer", "oauth_client_id", "oauth_client_secret", "oauth_scope"
+    ),
 )

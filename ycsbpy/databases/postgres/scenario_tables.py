@@ -7,7 +7,7 @@ import json
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.postgres.objects import NAMES, PostgresObjects
+from ycsbpy.databases.postgres.objects import NAME_LIST_SQL, PostgresObjects
 from ycsbpy.databases.sql.schema.scenario_tables import SqlTables, query_as_client
 
 if TYPE_CHECKING:
@@ -21,21 +21,21 @@ __all__ = ["PostgresTables"]
 class PostgresTables(SqlTables):
     _objects_class = PostgresObjects
 
-    def _listed(self, names: Sequence[str]) -> str:
-        """Encode the quoted table names as the JSON list that ``NAMES`` expects."""
+    def _names_as_json(self, names: Sequence[str]) -> str:
+        """Encode the quoted table names as the JSON list that ``NAME_LIST_SQL`` expects."""
         return json.dumps(list(map(self._objects.quoted_name, names)))
 
     async def why_not_durable(self, names: Sequence[str]) -> str:
-        sql = f"""WITH RECURSIVE parts (oid) AS (SELECT to_regclass(name)::oid FROM {NAMES}
+        sql = f"""WITH RECURSIVE parts (oid) AS (SELECT to_regclass(name)::oid FROM {NAME_LIST_SQL}
             UNION ALL SELECT inhrelid FROM pg_inherits JOIN parts ON inhparent = parts.oid)
             SELECT relname::text FROM pg_class JOIN parts USING (oid) WHERE relpersistence = 'u' OR relkind = 'f'"""
-        for (part,) in await self._rows(sql, self._listed(names)):
+        for (part,) in await self._rows(sql, self._names_as_json(names)):
             return f"the table {printable(part)} is unlogged or foreign"
         return ""
 
-    async def are_stored_alike(self, names: Sequence[str]) -> bool:
-        sql = f"SELECT relpersistence::text FROM {NAMES} JOIN pg_class ON oid = to_regclass(name)"
-        kinds = [kind for (kind,) in await self._rows(sql, self._listed(names))]
+    async def have_same_storage(self, names: Sequence[str]) -> bool:
+        sql = f"SELECT relpersistence::text FROM {NAME_LIST_SQL} JOIN pg_class ON oid = to_regclass(name)"
+        kinds = [kind for (kind,) in await self._rows(sql, self._names_as_json(names))]
         return len(kinds) == len(names) and len(set(kinds)) == 1
 
     async def are_empty(self, names: Sequence[str]) -> bool:
@@ -44,15 +44,15 @@ class PostgresTables(SqlTables):
         A table with row security may hide its rows. An unpopulated materialized view, as created by a dump, cannot be
         read and counts as empty.
         """
-        named = f"FROM {NAMES} JOIN pg_class ON oid = to_regclass(name)"
+        named = f"FROM {NAME_LIST_SQL} JOIN pg_class ON oid = to_regclass(name)"
         hiding = f"SELECT 1 {named} WHERE row_security_active(oid) AND (relhassubclass OR pg_relation_size(oid) > 0)"
-        if await self._objects.optional_rows("row security", hiding, self._listed(names)):
+        if await self._objects.optional_rows("row security", hiding, self._names_as_json(names)):
             return False
-        readable = await self._rows(f"SELECT name {named} WHERE relispopulated", self._listed(names))
-        return await self._show_no_rows([name for (name,) in readable])
+        readable = await self._rows(f"SELECT name {named} WHERE relispopulated", self._names_as_json(names))
+        return await self._have_no_visible_rows([name for (name,) in readable])
 
     async def names_with_other_meaning(self, names: Sequence[str], clients: Sessions) -> list[str]:
-        sql = f"SELECT name, to_regclass(name)::oid::text FROM {NAMES}"
-        theirs = {row[0]: row[1] for row in await query_as_client(clients, sql, self._listed(names))}
+        sql = f"SELECT name, to_regclass(name)::oid::text FROM {NAME_LIST_SQL}"
+        theirs = {row[0]: row[1] for row in await query_as_client(clients, sql, self._names_as_json(names))}
         ours = await self.identities(names)
         return [name for name in names if theirs[self._objects.quoted_name(name)] not in (None, ours.get(name))]

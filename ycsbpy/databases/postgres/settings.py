@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.masking import register_secrets
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.sampler import name_of_sessions
-from ycsbpy.databases.common.settings import address_text, host_and_port
+from ycsbpy.databases.common.sampler import session_application_name
+from ycsbpy.databases.common.settings import format_address, host_and_port
 from ycsbpy.databases.common.tls import tls_context
 from ycsbpy.databases.postgres.libpq import is_socket_folder, password_file
-from ycsbpy.databases.sql.settings import Login, database_name, one_address, sslmode_check
+from ycsbpy.databases.sql.settings import Login, database_name, parse_single_address, sslmode_verification_level
 from ycsbpy.errors import PropertyError
 
 if TYPE_CHECKING:
@@ -24,23 +24,23 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.common.tls import TlsContext
 
-__all__ = ["PostgresSettings", "Server"]
+__all__ = ["PostgresSettings", "ServerAddress"]
 
-_LOGINS = frozenset({"none", "password", "md5", "scram-sha-256", "gss", "sspi", "oauth"})
+_AUTH_METHODS = frozenset({"none", "password", "md5", "scram-sha-256", "gss", "sspi", "oauth"})
 _TLS_ORDER = {"disable": (False,), "allow": (False, True), "prefer": (True, False)}
-_USUAL_FILES = {
+_DEFAULT_TLS_FILES = {
     "pg.sslrootcert": "root.crt",
     "pg.sslcert": "postgresql.crt",
     "pg.sslkey": "postgresql.key",
     "pg.sslcrl": "root.crl",
     "pg.sslcrldir": "",
 }
-_ONLY_IN_PYTHON = ("pg.sslcrl", "pg.sslcrldir", "pg.sslnegotiation", "pg.ssl_max_protocol_version")
+_PYTHON_ONLY_PROPERTIES = ("pg.sslcrl", "pg.sslcrldir", "pg.sslnegotiation", "pg.ssl_max_protocol_version")
 _PGPASS_LINE = re.compile(r"((?:\\.|[^:\\])*):" * 4 + r"((?:\\.|[^:\\])*)")
-_CONNECT_S = 10.0
+_CONNECT_TIMEOUT_S = 10.0
 
 
-class Server(NamedTuple):
+class ServerAddress(NamedTuple):
     host: str
     """A host name, an IP address, or a Unix socket directory."""
     port: int
@@ -60,28 +60,28 @@ class Server(NamedTuple):
         return re.sub("^@", "\0", self.socket) or (self.ip_address or self.host, self.port)
 
     def __str__(self) -> str:
-        return self.socket or address_text(self.ip_address or self.host, self.port)
+        return self.socket or format_address(self.ip_address or self.host, self.port)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PostgresSettings:
     login: Login
     """The credentials, with the address of the first server."""
-    servers: tuple[Server, ...]
+    servers: tuple[ServerAddress, ...]
     wanted_role: str
     """The required server role, as a value of ``target_session_attrs``."""
-    spreads_load: bool
-    server_seconds: float
+    balances_load: bool
+    connect_timeout_s: float
     """The connect timeout for each server."""
     tls_order: tuple[bool, ...]
     """Whether to use TLS, for each successive connection attempt."""
     starts_with_tls: bool
     """Whether to start TLS without negotiation (``sslnegotiation=direct``)."""
-    beyond_engine: str
+    python_only_property: str
     """The name of a TLS property in use that the native engine does not support, or an empty string."""
     startup: Mapping[str, str]
     """The parameters of the startup message."""
-    allowed_logins: frozenset[str] | None
+    allowed_auth_methods: frozenset[str] | None
     """The allowed authentication methods, or ``None`` to allow all."""
     channel_binding: str
     password_file: Path
@@ -90,14 +90,14 @@ class PostgresSettings:
     @classmethod
     def from_config(cls, config: Config) -> PostgresSettings:
         """Build the settings from the ``pg.*`` properties. Raises ``PropertyError``."""
-        servers, seconds = _servers(config), config.number("pg.timeout")
+        servers, seconds = _parse_servers(config), config.number("pg.timeout")
         if config.value("pg.requirepeer") and any(server.socket for server in servers):
             raise config.error("pg.requirepeer", "ycsbpy does not check who runs the server; leave it out")
         mode = "disable" if all(server.socket for server in servers) else _sslmode(config)
-        tls, beyond_engine = None, ""
+        tls, python_only = None, ""
         if mode != "disable":
             try:
-                tls, beyond_engine = _tls(config, mode)
+                tls, python_only = _build_tls_context(config, mode)
             except PropertyError:
                 if mode != "allow" or config.was_set("pg.sslmode"):
                     raise
@@ -114,31 +114,32 @@ class PostgresSettings:
             database=database_name(config, "pg"),
             tls=tls,
             needs_tls=mode not in _TLS_ORDER,
-            seconds=seconds,
+            timeout_s=seconds,
         )
         name = config.value("pg.application_name") or config.value("pg.fallback_application_name")
         options = str(config.value("pg.options") or "")
         if not name and "application_name" not in options.replace("-", "_"):
-            name = name_of_sessions(config)
+            name = session_application_name(config)
         startup = {"user": login.user, "database": login.database, "client_encoding": "UTF8"}
         startup |= {"options": options, "application_name": str(name or "")}
         return cls(
             login=login,
             servers=servers,
             wanted_role=config.text("pg.target_session_attrs"),
-            spreads_load=config.text("pg.load_balance_hosts") == "random",
-            server_seconds=max(0, config.integer("pg.connect_timeout")) or min(_CONNECT_S, seconds / len(servers)),
+            balances_load=config.text("pg.load_balance_hosts") == "random",
+            connect_timeout_s=max(0, config.integer("pg.connect_timeout"))
+            or min(_CONNECT_TIMEOUT_S, seconds / len(servers)),
             tls_order=_TLS_ORDER.get(mode, (True,)),
             starts_with_tls=config.text("pg.sslnegotiation") == "direct",
-            beyond_engine=beyond_engine,
+            python_only_property=python_only,
             startup={parameter: text for parameter, text in startup.items() if text},
-            allowed_logins=_allowed_logins(config),
+            allowed_auth_methods=_parse_require_auth(config),
             channel_binding=config.text("pg.channel_binding"),
             password_file=password_file(config),
             kerberos_name=config.text("pg.krbsrvname"),
         )
 
-    def password_for(self, server: Server) -> str:
+    def password_for(self, server: ServerAddress) -> str:
         """Return the configured password, or else look it up in the password file. Raises ``ConnectionError`` if there
         is none."""
         login, file = self.login, self.password_file
@@ -157,7 +158,7 @@ class PostgresSettings:
         raise ConnectionError(f"it wants a password, and no line of {file} fits; set pg.password")
 
 
-def _servers(config: Config) -> tuple[Server, ...]:
+def _parse_servers(config: Config) -> tuple[ServerAddress, ...]:
     ip_addresses = str(config.value("pg.hostaddr") or "").split(",")
     name = "pg.hostaddr" if any(ip_addresses) and not config.was_set("pg.host") else "pg.host"
     hosts = config.text(name).split(",")
@@ -166,14 +167,14 @@ def _servers(config: Config) -> tuple[Server, ...]:
     if len(ip_addresses) != len(hosts):
         raise config.error("pg.hostaddr", "needs one address for each host")
     if len(hosts) == 1 and not is_socket_folder(hosts[0]):
-        return (Server(*one_address(config, "pg", name), ip_addresses[0].strip()),)
+        return (ServerAddress(*parse_single_address(config, "pg", name), ip_addresses[0].strip()),)
     return tuple(
-        Server(*_listed_host(config, name, host.strip()), ip_address.strip())
+        ServerAddress(*_parse_host_entry(config, name, host.strip()), ip_address.strip())
         for host, ip_address in zip(hosts, ip_addresses, strict=True)
     )
 
 
-def _listed_host(config: Config, name: str, text: str) -> tuple[str, int]:
+def _parse_host_entry(config: Config, name: str, text: str) -> tuple[str, int]:
     """Parse one host list entry or socket directory into host and port. The port defaults to ``pg.port``."""
     usual_port = config.integer("pg.port")
     if is_socket_folder(text):
@@ -184,36 +185,38 @@ def _listed_host(config: Config, name: str, text: str) -> tuple[str, int]:
     return host_and_port(config, name, text or "127.0.0.1", usual_port)
 
 
-def _allowed_logins(config: Config) -> frozenset[str] | None:
+def _parse_require_auth(config: Config) -> frozenset[str] | None:
     if not (written := config.items("pg.require_auth")):
         return None
     names = frozenset(name.removeprefix("!") for name in written)
-    if unknown := sorted(names - _LOGINS):
-        raise config.error("pg.require_auth", f'"{printable(unknown[0], 40)}" is none of {", ".join(sorted(_LOGINS))}')
+    if unknown := sorted(names - _AUTH_METHODS):
+        raise config.error(
+            "pg.require_auth", f'"{printable(unknown[0], 40)}" is none of {", ".join(sorted(_AUTH_METHODS))}'
+        )
     if len({name.startswith("!") for name in written}) > 1:
         raise config.error("pg.require_auth", "write ! before all authentication methods, or before none")
-    return _LOGINS - names if written[0].startswith("!") else names
+    return _AUTH_METHODS - names if written[0].startswith("!") else names
 
 
 # -- TLS
 
 
-def _trusts_system(config: Config) -> bool:
+def _trusts_system_cas(config: Config) -> bool:
     return (config.value("pg.sslrootcert") or os.environ.get("PGSSLROOTCERT")) == "system"
 
 
 def _sslmode(config: Config) -> str:
     """Return the configured ``sslmode``, or else the weakest mode that is compatible with the other settings."""
-    files = [name for name in _USUAL_FILES if config.value(name)]
+    files = [name for name in _DEFAULT_TLS_FILES if config.value(name)]
     is_direct = config.text("pg.sslnegotiation") == "direct"
     if not config.was_set("pg.sslmode"):
-        if _trusts_system(config):
+        if _trusts_system_cas(config):
             return "verify-full"
         return "require" if files or is_direct or config.text("pg.channel_binding") == "require" else "allow"
     mode = config.text("pg.sslmode")
     if mode == "disable" and files:
         raise config.error(files[0], "needs TLS; add -p pg.sslmode=verify-full")
-    if mode not in ("disable", "verify-full") and _trusts_system(config):
+    if mode not in ("disable", "verify-full") and _trusts_system_cas(config):
         raise config.error(
             "pg.sslmode", "anybody can get a certificate that sslrootcert=system trusts; write verify-full"
         )
@@ -222,28 +225,28 @@ def _sslmode(config: Config) -> str:
     return mode
 
 
-def _tls(config: Config, mode: str) -> tuple[TlsContext, str]:
+def _build_tls_context(config: Config, mode: str) -> tuple[TlsContext, str]:
     """Build the TLS context. Also return the first TLS property in use that the native engine does not support."""
-    trusts_system = _trusts_system(config)
-    config = _with_usual_files(config)
+    trusts_system = _trusts_system_cas(config)
+    config = _with_default_tls_files(config)
     if trusts_system:
         config = config.without("pg.sslrootcert")
     if config.text("pg.sslcertmode") == "disable":
         config = config.without("pg.sslcert", "pg.sslkey")
-    check = sslmode_check(mode, has_ca=bool(config.value("pg.sslrootcert")))
+    check = sslmode_verification_level(mode, has_ca=bool(config.value("pg.sslrootcert")))
     if check == "nothing":
         config = config.without("pg.sslcrl", "pg.sslcrldir")
     context = tls_context(config, ca="pg.sslrootcert", cert="pg.sslcert", key="pg.sslkey", check=check)
-    beyond_engine = [name for name in _ONLY_IN_PYTHON if not config.is_default(name)]
+    python_only = [name for name in _PYTHON_ONLY_PROPERTIES if not config.is_default(name)]
     if config.text("pg.ssl_min_protocol_version") == "TLSv1.3":
         context.minimum_version = ssl.TLSVersion.TLSv1_3
-        beyond_engine.append("pg.ssl_min_protocol_version")
+        python_only.append("pg.ssl_min_protocol_version")
     if config.text("pg.ssl_max_protocol_version") == "TLSv1.2":
         context.maximum_version = ssl.TLSVersion.TLSv1_2
     if config.text("pg.sslnegotiation") == "direct":
         context.set_alpn_protocols(["postgresql"])
     _add_revocations(context, config)
-    return context, next(iter(beyond_engine), "")
+    return context, next(iter(python_only), "")
 
 
 def _add_revocations(context: TlsContext, config: Config) -> None:
@@ -258,12 +261,12 @@ def _add_revocations(context: TlsContext, config: Config) -> None:
             context.verify_flags |= ssl.VERIFY_CRL_CHECK_CHAIN
 
 
-def _with_usual_files(config: Config) -> Config:
+def _with_default_tls_files(config: Config) -> Config:
     """Fill in unset TLS file properties from environment variables or ``~/.postgresql``.
 
     go-ycsb has no properties for these files, and its library finds them in this way, like libpq.
     """
-    for name, file in _USUAL_FILES.items():
+    for name, file in _DEFAULT_TLS_FILES.items():
         variable, usual = name.replace(".", "").upper(), Path(os.environ.get("HOME", "/"), ".postgresql", file)
         if config.value(name):
             continue

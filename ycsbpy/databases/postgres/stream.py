@@ -22,22 +22,24 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.databases.common.tls import TlsContext
-    from ycsbpy.databases.postgres.login import Attempt
+    from ycsbpy.databases.postgres.login import ConnectAttempt
     from ycsbpy.databases.postgres.settings import PostgresSettings
 
-__all__ = ["Stream", "connect_library"]
+__all__ = ["LoginStream", "connect_asyncpg"]
 
 _MAX_MESSAGE_BYTES = 1 << 20
 
 
-async def connect_library(settings: PostgresSettings, attempt: Attempt) -> tuple[Any, Stream]:
+async def connect_asyncpg(settings: PostgresSettings, attempt: ConnectAttempt) -> tuple[Any, LoginStream]:
     """Log in, and return the asyncpg connection and its underlying stream. Raises the errors of ``Handshake`` and
     asyncpg."""
-    stream = Stream()
+    stream = LoginStream()
     try:
         handshake = Handshake(stream, settings, attempt)
         request = await handshake.begin()
-        if request.needs_password and (settings.channel_binding != "disable" or settings.allowed_logins is not None):
+        if request.needs_password and (
+            settings.channel_binding != "disable" or settings.allowed_auth_methods is not None
+        ):
             request = await handshake.authenticate(request, stream.peer_certificate)
         library = await asyncpg.connect(  # omitted arguments would come from the environment
             loop=_LoopWithConnection(stream, request.message),
@@ -68,7 +70,7 @@ async def connect_library(settings: PostgresSettings, attempt: Attempt) -> tuple
     return library, stream
 
 
-class Stream(asyncio.Protocol):
+class LoginStream(asyncio.Protocol):
     """The byte stream of a connection until asyncpg takes it over. The native engine's equivalent is ``Wire``."""
 
     def __init__(self) -> None:
@@ -76,8 +78,8 @@ class Stream(asyncio.Protocol):
         self._transport: Any = None
         self.handed_over: _TransportAfterStartup | None = None
         self._unread = b""
-        self._has_news = asyncio.Event()
-        self._end: Exception | None = None
+        self._readable = asyncio.Event()
+        self._close_error: Exception | None = None
 
     async def connect(self, address: tuple[str, int] | str) -> None:
         if isinstance(address, str):
@@ -98,17 +100,17 @@ class Stream(asyncio.Protocol):
         return bytes(self._transport.get_extra_info("ssl_object").getpeercert(binary_form=True))
 
     async def send(self, data: bytes) -> None:
-        if self._end is None:  # otherwise ``receive`` reports the last message or the disconnect
+        if self._close_error is None:  # otherwise ``receive`` reports the last message or the disconnect
             self._transport.write(data)
 
     async def receive(self, count: int) -> bytes:
         if not 0 <= count <= _MAX_MESSAGE_BYTES:
             raise ConnectionError("it speaks another protocol")
         while len(self._unread) < count:
-            if self._end is not None:
-                raise self._end
-            self._has_news.clear()
-            await self._has_news.wait()
+            if self._close_error is not None:
+                raise self._close_error
+            self._readable.clear()
+            await self._readable.wait()
         data, self._unread = self._unread[:count], self._unread[count:]
         return data
 
@@ -118,22 +120,22 @@ class Stream(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         self._unread += data
-        self._has_news.set()
+        self._readable.set()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        self._end = exc or ConnectionError("it has closed the connection")
-        self._has_news.set()
+        self._close_error = exc or ConnectionError("it has closed the connection")
+        self._readable.set()
 
     def hand_over(self, protocol: asyncio.Protocol, replayed_message: bytes) -> Any:
         """Transfer the connection to ``protocol``, as if that had sent the startup message. Return its transport."""
         transport: Any = _TransportAfterStartup(self._transport)
         self.handed_over = transport
         protocol.connection_made(transport)
-        if self._end is None:
+        if self._close_error is None:
             self._transport.set_protocol(protocol)
         protocol.data_received(replayed_message + self._unread)
-        if self._end is not None:
-            protocol.connection_lost(self._end)
+        if self._close_error is not None:
+            protocol.connection_lost(self._close_error)
         return transport
 
     def detach_socket(self) -> socket.socket | None:
@@ -171,9 +173,9 @@ class _TransportAfterStartup:
 class _LoopWithConnection:
     """An event loop proxy whose ``create_connection`` returns an already connected stream."""
 
-    def __init__(self, stream: Stream, replayed_message: bytes) -> None:
+    def __init__(self, stream: LoginStream, replayed_message: bytes) -> None:
         self._loop = asyncio.get_running_loop()
-        self._stream: Stream | None = stream
+        self._stream: LoginStream | None = stream
         self._replayed_message = replayed_message
 
     async def create_connection(self, new_protocol: Callable[[], asyncio.Protocol], *_address: object) -> Any:

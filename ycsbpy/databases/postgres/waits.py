@@ -4,23 +4,23 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.sampler import ActivitySample, Sampler, Seen
-from ycsbpy.databases.sql.sample_connection import SampleConnection
+from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup
+from ycsbpy.databases.sql.sample_connection import SamplerConnection
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.waits import LOCKS, Activity
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.databases.common.calls import Calls
+    from ycsbpy.databases.common.calls import CallRunner
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["SAMPLE", "postgres_sampler"]
+__all__ = ["ACTIVITY_QUERY", "postgres_sampler"]
 
-_PAUSE_S = 0.25
+_SAMPLE_INTERVAL_S = 0.25
 
-SAMPLE = f"""WITH RECURSIVE ours AS (
+ACTIVITY_QUERY = f"""WITH RECURSIVE ours AS (
 SELECT pid, state, wait_event_type, wait_event, query, query_start FROM pg_catalog.pg_stat_get_activity(NULL)
 WHERE application_name = current_setting('application_name') AND pg_get_userbyid(usesysid) = session_user
 AND datid = (SELECT datid FROM pg_catalog.pg_stat_get_activity(pg_backend_pid()))
@@ -40,7 +40,7 @@ the lock manager once per waiting session. The view ``pg_stat_activity`` is avoi
 plan.
 """
 
-_BY_EVENT = {
+_ACTIVITY_BY_WAIT_EVENT = {
     "lock:transactionid": Activity.ROW_LOCK,
     "lock:tuple": Activity.ROW_LOCK,
     "lock:spectoken": Activity.ROW_LOCK,
@@ -71,26 +71,31 @@ _BY_EVENT = {
     "ipc:bgworkershutdown": Activity.RUNNING,
 }
 """The activity for each wait event. The keys are in lower case, because the case varies between versions."""
-_BY_TYPE = {"": Activity.RUNNING, "lwlock": Activity.LATCH, "bufferpin": Activity.LATCH, "lock": Activity.LATCH}
+_ACTIVITY_BY_WAIT_TYPE = {
+    "": Activity.RUNNING,
+    "lwlock": Activity.LATCH,
+    "bufferpin": Activity.LATCH,
+    "lock": Activity.LATCH,
+}
 
 
-def postgres_sampler(calls: Calls, spare: Pool[SqlConnection], *, has_pooler: bool) -> Sampler:
-    connection = SampleConnection(calls, spare, has_pooler=has_pooler)
+def postgres_sampler(calls: CallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool) -> ActivitySampler:
+    connection = SamplerConnection(calls, admin_pool, has_pooler=has_pooler)
 
     async def poll() -> ActivitySample:
-        return _parse_activity_sample(await connection.rows(SAMPLE))
+        return _parse_activity_sample(await connection.rows(ACTIVITY_QUERY))
 
-    return Sampler(poll, _PAUSE_S, has_pooler=has_pooler, close=connection.close)
+    return ActivitySampler(poll, _SAMPLE_INTERVAL_S, has_pooler=has_pooler, close=connection.close)
 
 
 def _parse_activity_sample(rows: Sequence[Sequence[Any]]) -> ActivitySample:
-    """Build an activity sample from the rows of ``SAMPLE``."""
+    """Build an activity sample from the rows of ``ACTIVITY_QUERY``."""
     seen, holder = [], None
     for *texts, sessions in rows:
         state, kind, event, query = ((text or b"").decode(errors="replace") for text in texts)
-        activity = _activity(state, kind.lower(), event.lower())
+        activity = _classify_activity(state, kind.lower(), event.lower())
         if sessions:
-            seen.append(Seen(activity, query, sessions))
+            seen.append(SessionGroup(activity, query, sessions))
         elif not state:
             return ActivitySample(seen, Activity.FOREIGN, f"pid {query} in pg_stat_activity")
         elif activity not in LOCKS:  # else it has got the lock during this sample
@@ -98,9 +103,9 @@ def _parse_activity_sample(rows: Sequence[Sequence[Any]]) -> ActivitySample:
     return ActivitySample(seen, holder)
 
 
-def _activity(state: str, kind: str, event: str) -> Activity:
+def _classify_activity(state: str, kind: str, event: str) -> Activity:
     if state.startswith("idle in transaction"):
         return Activity.IN_TRANSACTION
     if state != "active":
         return Activity.IDLE
-    return _BY_EVENT.get(f"{kind}:{event}") or _BY_TYPE.get(kind, Activity.OTHER)
+    return _ACTIVITY_BY_WAIT_EVENT.get(f"{kind}:{event}") or _ACTIVITY_BY_WAIT_TYPE.get(kind, Activity.OTHER)

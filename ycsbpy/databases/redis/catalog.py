@@ -15,8 +15,8 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.common.calls import READS, WRITES
 from ycsbpy.databases.common.records import from_json
 from ycsbpy.databases.redis.checks import check_can_drop, check_can_list
-from ycsbpy.databases.redis.connection import packed
-from ycsbpy.databases.redis.hashes import from_pairs
+from ycsbpy.databases.redis.connection import encode_command
+from ycsbpy.databases.redis.hashes import parse_hash_reply
 from ycsbpy.databases.redis.layouts import metadata_key, record_key
 from ycsbpy.databases.redis.scenario_commands import CommandTable
 from ycsbpy.drivers.catalog import Catalog
@@ -30,10 +30,10 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Outcome, Row
 
-__all__ = ["PROGRESS_S", "RedisCatalog"]
+__all__ = ["PROGRESS_INTERVAL_S", "RedisCatalog"]
 
-PROGRESS_S = 2.0
-_PAGE = 2000
+PROGRESS_INTERVAL_S = 2.0
+_SCAN_COUNT = 2000
 """The number of keys that one ``SCAN`` visits. This blocks the server for about a millisecond."""
 
 
@@ -57,21 +57,21 @@ class RedisCatalog(Catalog):
 
     async def notes(self, table: str) -> dict[str, str]:
         key = metadata_key(table)
-        reply = await self._router.send(READS, key, packed(("HGETALL", key)))
+        reply = await self._router.send(READS, key, encode_command(("HGETALL", key)))
         if isinstance(reply, Result):
             if reply.error == "noperm":  # the job's checks warn about this
                 return {}
             raise ClusterError(f"redis: {reply.detail}")
-        return {name: text.decode(errors="replace") for name, text in (from_pairs(reply) or {}).items()}
+        return {name: text.decode(errors="replace") for name, text in (parse_hash_reply(reply) or {}).items()}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        await self._for_each(WRITES, "HSET", [metadata_key(table)], name, text)
+        await self._send_for_each_key(WRITES, "HSET", [metadata_key(table)], name, text)
 
     async def delete_note(self, table: str, name: str) -> None:
-        await self._for_each(WRITES, "HDEL", [metadata_key(table)], name)
+        await self._send_for_each_key(WRITES, "HDEL", [metadata_key(table)], name)
 
     async def is_empty(self, table: str) -> bool:
-        return await self.has_no_keys(self.pages(record_key(table, b"")), f"the table {printable(table)}")
+        return await self.has_no_keys(self.key_pages(record_key(table, b"")), f"the table {printable(table)}")
 
     async def has_no_keys(self, pages: AsyncGenerator[list[bytes]], subject: str) -> bool:
         """Return whether a key scan finds nothing. Reports progress, because scanning a large database is slow."""
@@ -81,8 +81,8 @@ class RedisCatalog(Catalog):
             async for page in pages:
                 if page:
                     return False
-                visited += _PAGE
-                if monotonic() - notified_s >= PROGRESS_S:
+                visited += _SCAN_COUNT
+                if monotonic() - notified_s >= PROGRESS_INTERVAL_S:
                     notified_s = monotonic()
                     self._notify(f"looking for keys of {subject} (none among about {visited:,} so far) …")
         return True
@@ -90,16 +90,16 @@ class RedisCatalog(Catalog):
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         await check_can_drop(self._router, table, self._keyprefix)
         prefix = record_key(table, b"")
-        async for page in self.pages(prefix + selection.start):
-            chosen = await selection.choose([key[len(prefix) :] for key in page], partial(self._rows, prefix))
-            await self._for_each(WRITES, "DEL", [prefix + key for key in chosen])
+        async for page in self.key_pages(prefix + selection.start):
+            chosen = await selection.choose([key[len(prefix) :] for key in page], partial(self._read_rows, prefix))
+            await self._send_for_each_key(WRITES, "DEL", [prefix + key for key in chosen])
         return ()
 
     async def unlink(self, keys: Sequence[bytes]) -> None:
         """Delete keys that may be large. The server frees their memory in the background."""
-        await self._for_each(WRITES, "UNLINK", keys)
+        await self._send_for_each_key(WRITES, "UNLINK", keys)
 
-    async def pages(self, prefix: bytes) -> AsyncGenerator[list[bytes]]:
+    async def key_pages(self, prefix: bytes) -> AsyncGenerator[list[bytes]]:
         """Yield the keys with a prefix, page by page.
 
         Redis has no prefix index, so this scans all keys of all masters. Many pages may be empty.
@@ -108,28 +108,34 @@ class RedisCatalog(Catalog):
         for master in self._router.masters():
             cursor = None
             while cursor != b"0":
-                cursor, keys = await self._router.demand(master, "SCAN", cursor or 0, "MATCH", pattern, "COUNT", _PAGE)
+                cursor, keys = await self._router.execute(
+                    master, "SCAN", cursor or 0, "MATCH", pattern, "COUNT", _SCAN_COUNT
+                )
                 yield list(dict.fromkeys(keys))
 
-    async def _rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
+    async def _read_rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
         """Read records stored as hashes or strings. A key with a further slash belongs to another table, such as
         ``a/b``."""
         rows: dict[bytes, Row | None] = {}
         keyprefix = self._keyprefix.encode(errors="surrogateescape")
-        kinds = dict(zip(keys, await self._for_each(READS, "TYPE", [prefix + key for key in keys]), strict=True))
+        kinds = dict(
+            zip(keys, await self._send_for_each_key(READS, "TYPE", [prefix + key for key in keys]), strict=True)
+        )
         rows.update((key, None) for key, kind in kinds.items() if kind != b"none")
-        for kind, command, decode in ((b"hash", "HGETALL", from_pairs), (b"string", "GET", from_json)):
+        for kind, command, decode in ((b"hash", "HGETALL", parse_hash_reply), (b"string", "GET", from_json)):
             some = [key for key in keys if kinds[key] == kind and b"/" not in key.removeprefix(keyprefix)]
             for key, reply in zip(
-                some, await self._for_each(READS, command, [prefix + key for key in some]), strict=True
+                some, await self._send_for_each_key(READS, command, [prefix + key for key in some]), strict=True
             ):
                 rows[key] = decode(reply) if reply else None
         return rows
 
-    async def _for_each(self, if_lost: Outcome, command: str, keys: Sequence[bytes], *arguments: str) -> list[Any]:
-        router, commands = self._router, [(key, packed((command, key, *arguments))) for key in keys]
+    async def _send_for_each_key(
+        self, if_lost: Outcome, command: str, keys: Sequence[bytes], *arguments: str
+    ) -> list[Any]:
+        router, commands = self._router, [(key, encode_command((command, key, *arguments))) for key in keys]
         replies = await router.send_all(if_lost, commands)
-        if any(isinstance(reply, Result) and router.renewals.is_sign(reply) for reply in replies):
+        if any(isinstance(reply, Result) and router.renewals.is_failover_error(reply) for reply in replies):
             router.retire_connections()
             replies = await router.send_all(if_lost, commands)
         for reply in replies:

@@ -9,7 +9,7 @@ from hiredis import ReplyError
 
 from ycsbpy._native.channels import RedisChannel
 from ycsbpy.config.masking import safe_text
-from ycsbpy.databases.common.connections import Connector, SharedConnection, one_line
+from ycsbpy.databases.common.connections import Connector, SharedConnection, one_line_message
 from ycsbpy.databases.common.wire import Wire
 from ycsbpy.databases.redis.connection import RedisConnector
 from ycsbpy.databases.redis.native import log_in
@@ -21,20 +21,20 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.router import Router, Server
     from ycsbpy.databases.redis.scenario_commands import CommandInfo
 
-__all__ = ["Lane", "failure_of"]
+__all__ = ["ConnectionSet", "to_statement_error"]
 
 
 _SCRIPT_ERROR_CODES = ("err", "wrongtype", "noscript", "crossslot", "noperm", "nogroup", "busygroup", "busykey")
 _BAD_ARGUMENTS_PATTERN = re.compile(r"ERR (unknown (sub)?command|wrong number of arguments|syntax error|value is not)")
-_OF_PROXY = re.compile(r"connection|timed? ?out|upstream|backend", re.IGNORECASE)
+_PROXY_ERROR_PATTERN = re.compile(r"connection|timed? ?out|upstream|backend", re.IGNORECASE)
 """Matches the ``ERR`` replies with which a proxy reports that it lost the server's response."""
-_BEFORE_ANY_WRITE = re.compile(
+_SCRIPT_NOT_APPLIED_PATTERN = re.compile(
     r"(NOSCRIPT|MOVED|ASK|CROSSSLOT|TRYAGAIN|CLUSTERDOWN|MASTERDOWN|LOADING|BUSY|EXECABORT|READONLY|OOM) "
     r"|NOPERM .*'(eval|evalsha|fcall)' command"
     r"|ERR (Error compiling|Function not found|Number of keys|wrong number of arguments for '(eval|fcall))"
 )
 """Matches the errors which prove that a script wrote nothing. Redis returns ``OOM`` only at a script's first write."""
-_HINTS = {
+_HINT_BY_ERROR = {
     "moved": "for a cluster, set redis.mode=cluster, or a higher redis.max_redirects",
     "crossslot": "give its keys the same tag in braces, as in {user7}:name",
     "tryagain": "its slot is moving, and only some of its keys have arrived",
@@ -42,7 +42,7 @@ _HINTS = {
 }
 
 
-class Lane(dict["Server", SharedConnection[RedisChannel]]):
+class ConnectionSet(dict["Server", SharedConnection[RedisChannel]]):
     """A set of connections, one for each server, created on first use. ``seconds`` is the timeout of a call."""
 
     def __init__(self, router: Router, seconds: float) -> None:
@@ -51,7 +51,7 @@ class Lane(dict["Server", SharedConnection[RedisChannel]]):
 
     def __missing__(self, server: Server) -> SharedConnection[RedisChannel]:
         assert isinstance(server.connector, RedisConnector)
-        self[server] = SharedConnection(_Channels(server.connector, self._router, self._seconds))
+        self[server] = SharedConnection(_ChannelConnector(server.connector, self._router, self._seconds))
         return self[server]
 
     def close(self) -> None:
@@ -59,10 +59,14 @@ class Lane(dict["Server", SharedConnection[RedisChannel]]):
             connection.close()
 
 
-class _Channels(Connector[RedisChannel]):
+class _ChannelConnector(Connector[RedisChannel]):
     def __init__(self, connector: RedisConnector, router: Router, call_seconds: float) -> None:
         self._connector, self._router, self._call_seconds = connector, router, call_seconds
-        self.server_label, self.seconds, self.renewals = connector.server_label, connector.seconds, connector.renewals
+        self.server_label, self.seconds, self.reconnects = (
+            connector.server_label,
+            connector.seconds,
+            connector.reconnects,
+        )
 
     async def connect(self) -> RedisChannel:
         wire = Wire()
@@ -100,7 +104,7 @@ class _Channels(Connector[RedisChannel]):
         return StatementError(outcome, error, safe_text(detail), is_script_error=error == "result_too_large")
 
 
-def failure_of(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> StatementError:
+def to_statement_error(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> StatementError:
     """Convert an error reply, or the exception of a lost call, to the ``StatementError`` of one command.
 
     ``is_from_redis`` means that no proxy is known to be in front of the server.
@@ -108,15 +112,17 @@ def failure_of(info: CommandInfo, error: Exception, *, is_from_redis: bool) -> S
     if isinstance(error, StatementError):
         outcome = Outcome.FAILED if info.only_reads else error.result.outcome
         return StatementError(outcome, error.result.error, error.result.detail, is_script_error=error.is_script_error)
-    result, text = classify_error(error), one_line(error)
+    result, text = classify_error(error), one_line_message(error)
     assert result is not None
     outcome, is_script_error = result.outcome, result.error in _SCRIPT_ERROR_CODES
     if info.is_script:
-        outcome = Outcome.FAILED if _BEFORE_ANY_WRITE.match(text) else Outcome.UNKNOWN
+        outcome = Outcome.FAILED if _SCRIPT_NOT_APPLIED_PATTERN.match(text) else Outcome.UNKNOWN
     elif outcome is Outcome.UNKNOWN:
-        is_script_error = bool(_BAD_ARGUMENTS_PATTERN.match(text)) or (is_from_redis and not _OF_PROXY.search(text))
+        is_script_error = bool(_BAD_ARGUMENTS_PATTERN.match(text)) or (
+            is_from_redis and not _PROXY_ERROR_PATTERN.search(text)
+        )
         outcome = Outcome.FAILED if is_script_error else Outcome.UNKNOWN
-    hint = f" ({_HINTS[result.error]})" if result.error in _HINTS else ""
+    hint = f" ({_HINT_BY_ERROR[result.error]})" if result.error in _HINT_BY_ERROR else ""
     detail = f"{info.name}: {text}{hint}"
     return StatementError(
         Outcome.FAILED if info.only_reads else outcome, result.error, detail, is_script_error=is_script_error

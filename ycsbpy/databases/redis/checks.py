@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 from hiredis import ReplyError
 
 from ycsbpy.databases.common.calls import READS
-from ycsbpy.databases.redis.connection import packed
-from ycsbpy.databases.redis.counters import info_of
+from ycsbpy.databases.redis.connection import encode_command
+from ycsbpy.databases.redis.counters import fetch_info
 from ycsbpy.databases.redis.layouts import metadata_key, record_key
 from ycsbpy.databases.redis.roles import master_of
 from ycsbpy.errors import ClusterError, NotSupportedError
@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.router import Router
     from ycsbpy.drivers.capabilities import Intent
 
-__all__ = ["check_can_drop", "check_can_list", "check_intent"]
+__all__ = ["check_can_drop", "check_can_list", "check_job_allowed"]
 
-_HARMLESS = {
+_PROBE_ARGUMENTS = {
     "HGETALL": (),
     "HMGET": ("field",),
     "HSET": ("field", "value", "field without a value"),
@@ -35,11 +35,11 @@ _HARMLESS = {
 """Arguments for probing whether a command is permitted. With these arguments and a missing key, the command changes
 nothing, but Redis still checks the ACL."""
 _MIN_BULK_LIMIT_BYTES = 2**20
-_JSON_OF_FIELD = 10
+_JSON_FIELD_OVERHEAD_BYTES = 10
 """The JSON overhead of one field: quotes, colon, comma and base64 padding."""
 
 
-async def check_intent(router: Router, intent: Intent, info: Mapping[str, str]) -> None:
+async def check_job_allowed(router: Router, intent: Intent, info: Mapping[str, str]) -> None:
     """Raise ``NotSupportedError`` if the job cannot work on this server, and warn about doubtful setups.
 
     ``info`` has the fields of the server's ``INFO``.
@@ -54,7 +54,7 @@ async def check_intent(router: Router, intent: Intent, info: Mapping[str, str]) 
         )
     if not config.boolean("ignoremanifest"):
         key = metadata_key(intent.table)
-        reply = await router.send(READS, key, packed(("HGETALL", key)))
+        reply = await router.send(READS, key, encode_command(("HGETALL", key)))
         if isinstance(reply, Result) and reply.error == "noperm":
             intent.warn(
                 "the user may not read the keys ycsbpy.tables/*, so the table has no manifest, and commands do not "
@@ -85,7 +85,7 @@ async def check_can_list(router: Router) -> None:
     master = router.masters()[0]
     for _ in range(2):
         try:
-            await router.demand(master, "SCAN", 0, "COUNT", 1)
+            await router.execute(master, "SCAN", 0, "COUNT", 1)
         except ClusterError as error:
             cause = error.__cause__
             if isinstance(cause, ReplyError) and str(cause).startswith("NOPERM"):
@@ -121,7 +121,7 @@ def _needed_commands(intent: Intent) -> list[str]:
 
 async def _check_allowed(router: Router, command: str, table: str, keyprefix: str) -> None:
     key = record_key(table, f"{keyprefix}-{uuid.uuid4().hex}".encode(errors="surrogateescape"))
-    reply = await router.send(READS, key, packed((command, key, *_HARMLESS[command])))
+    reply = await router.send(READS, key, encode_command((command, key, *_PROBE_ARGUMENTS[command])))
     if not isinstance(reply, Result):
         return
     server = router.owner(key)
@@ -131,7 +131,7 @@ async def _check_allowed(router: Router, command: str, table: str, keyprefix: st
             f"{address}: the user needs +{command.lower()} on the keys of the table ({reply.detail})"
         )
     if reply.error == "readonly":
-        master = master_of(await info_of(router, server))
+        master = master_of(await fetch_info(router, server))
         advice = f"set redis.addr to its master, {master}" if master else "set redis.addr to its master"
         raise NotSupportedError(f"{address} is a replica, and accepts no writes; {advice}")
 
@@ -142,14 +142,14 @@ async def _check_size(router: Router, intent: Intent) -> None:
     count = config.integer("fieldcount")
     size = -(-record // count)
     if config.text("redis.datatype") == "string":
-        size = record * 4 // 3 + count * (len(f"{config.text('fieldnameprefix')}{count}") + _JSON_OF_FIELD)
+        size = record * 4 // 3 + count * (len(f"{config.text('fieldnameprefix')}{count}") + _JSON_FIELD_OVERHEAD_BYTES)
     if not intent.writes or size < _MIN_BULK_LIMIT_BYTES:
         return
     master = router.masters()[0]
     for setting, default in (("proto-max-bulk-len", 2**29), ("client-query-buffer-limit", 2**30)):
         limit = default
         with suppress(ClusterError, ValueError, TypeError):  # proxies and services hide their settings
-            _, text = await router.demand(master, "CONFIG", "GET", setting)
+            _, text = await router.execute(master, "CONFIG", "GET", setting)
             limit = int(text)
         if size > limit:
             raise NotSupportedError(

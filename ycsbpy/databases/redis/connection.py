@@ -8,20 +8,20 @@ from typing import TYPE_CHECKING, Any, cast
 
 import hiredis
 
-from ycsbpy.databases.common.connections import Connector, one_line
-from ycsbpy.databases.common.settings import address_text
-from ycsbpy.databases.common.tls import tls_problem
+from ycsbpy.databases.common.connections import Connector, one_line_message
+from ycsbpy.databases.common.settings import format_address
+from ycsbpy.databases.common.tls import describe_tls_failure
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ycsbpy.databases.common.renewals import Renewals
+    from ycsbpy.databases.common.renewals import ReconnectTracker
     from ycsbpy.databases.redis.properties import Address, RedisSettings
 
-__all__ = ["Connection", "RedisConnector", "check_login", "packed"]
+__all__ = ["Connection", "RedisConnector", "check_login", "encode_command"]
 
-packed = cast("Callable[[tuple[object, ...]], bytes]", hiredis.pack_command)
-_PING = packed(("PING",))
+encode_command = cast("Callable[[tuple[object, ...]], bytes]", hiredis.pack_command)
+_PING = encode_command(("PING",))
 
 
 def check_login(command: bytes, reply: object) -> None:
@@ -42,24 +42,24 @@ class Connection(asyncio.Protocol):
         self._loop = asyncio.get_running_loop()
         self._reader = hiredis.Reader()
         self._unsent: list[bytes] = []
-        self._waiting: deque[asyncio.Future[Any]] = deque()
+        self._pending_replies: deque[asyncio.Future[Any]] = deque()
 
     def request(self, command: bytes) -> asyncio.Future[Any]:
         if not self.is_open:
             raise ConnectionError("the server has closed the connection")
         if not self._unsent:
-            self._loop.call_soon(self._send)
+            self._loop.call_soon(self._flush)
         self._unsent.append(command)
         reply = self._loop.create_future()
-        self._waiting.append(reply)
+        self._pending_replies.append(reply)
         return reply
 
     def request_all(self, commands: Sequence[bytes]) -> asyncio.Future[list[Any]]:
         return asyncio.gather(*map(self.request, commands))
 
-    async def demand(self, *args: bytes | str | int) -> Any:
+    async def execute(self, *args: bytes | str | int) -> Any:
         """Send one command and return the reply. An error reply is raised."""
-        reply = await self.request(packed(args))
+        reply = await self.request(encode_command(args))
         if isinstance(reply, hiredis.ReplyError):
             raise reply
         return reply
@@ -67,14 +67,14 @@ class Connection(asyncio.Protocol):
     def abort(self, reason: str = "the connection was closed, because another call on it got no response") -> None:
         self.is_open = False
         self._transport.abort()
-        while self._waiting:
-            if not (reply := self._waiting.popleft()).done():
+        while self._pending_replies:
+            if not (reply := self._pending_replies.popleft()).done():
                 reply.set_exception(ConnectionError(reason))
 
     def close_when_idle(self) -> None:
-        asyncio.gather(*self._waiting, return_exceptions=True).add_done_callback(lambda _: self.abort())
+        asyncio.gather(*self._pending_replies, return_exceptions=True).add_done_callback(lambda _: self.abort())
 
-    def _send(self) -> None:
+    def _flush(self) -> None:
         if self.is_open:
             self._transport.write(b"".join(self._unsent))
         self._unsent.clear()
@@ -84,7 +84,7 @@ class Connection(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         self._reader.feed(data)
-        next_reply, waiting = self._reader.gets, self._waiting
+        next_reply, waiting = self._reader.gets, self._pending_replies
         try:
             while (reply := next_reply()) is not False:
                 if not waiting:  # for example, it has too many clients
@@ -97,16 +97,18 @@ class Connection(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         if self.is_open:
-            self.abort((tls_problem(exc) or one_line(exc)) if exc else "the server has closed the connection")
+            self.abort(
+                (describe_tls_failure(exc) or one_line_message(exc)) if exc else "the server has closed the connection"
+            )
 
 
 class RedisConnector(Connector[Connection]):
-    def __init__(self, settings: RedisSettings, address: Address, renewals: Renewals) -> None:
+    def __init__(self, settings: RedisSettings, address: Address, renewals: ReconnectTracker) -> None:
         self._settings = settings
-        self.renewals = renewals
+        self.reconnects = renewals
         self.node, self.tls = address, settings.tls
         self.host, self._port = address
-        self.address = address_text(*address) if self._port else self.host
+        self.address = format_address(*address) if self._port else self.host
         self.server_label = f"redis at {self.address}"
         self.seconds = settings.dial_seconds
 
@@ -122,23 +124,23 @@ class RedisConnector(Connector[Connection]):
     async def connect(self) -> Connection:
         connection = await self.dial()
         try:
-            for command in self.login():
+            for command in self.login_commands():
                 check_login(command, await connection.request(command))
         except BaseException:
             connection.abort()
             raise
         return connection
 
-    def login(self) -> list[bytes]:
+    def login_commands(self) -> list[bytes]:
         """Return the commands that initialise a connection.
 
         The final ``PING`` fails if a login is missing, or while the server is loading its data.
         """
         settings, commands = self._settings, []
         if settings.password:
-            commands.append(packed(("AUTH", *filter(None, [settings.username]), settings.password)))
+            commands.append(encode_command(("AUTH", *filter(None, [settings.username]), settings.password)))
         if settings.db:
-            commands.append(packed(("SELECT", settings.db)))
+            commands.append(encode_command(("SELECT", settings.db)))
         return [*commands, _PING]
 
     def abort(self, connection: Connection) -> None:
@@ -150,8 +152,8 @@ class RedisConnector(Connector[Connection]):
     def is_open(self, connection: Connection) -> bool:
         return connection.is_open
 
-    def why_not(self, error: Exception) -> str:
-        reason = tls_problem(error) or one_line(error)
+    def explain_connect_error(self, error: Exception) -> str:
+        reason = describe_tls_failure(error) or one_line_message(error)
         if reason.startswith("NOAUTH"):
             return "it needs a password (redis.password)"
         if "max number of clients" in reason:

@@ -6,7 +6,15 @@ import asyncio
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.common.watcher import EVERYTHING, Reading, Sample, Table, chosen, size_text, translated
+from ycsbpy.databases.common.watcher import (
+    ALL_STATS_LABEL,
+    CounterMapping,
+    CounterSample,
+    ServerReading,
+    format_byte_size,
+    select_settings,
+    translate_counters,
+)
 from ycsbpy.databases.redis.roles import info_fields, master_of
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_facts import Setup
@@ -16,31 +24,31 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.redis.router import Router, Server
 
-__all__ = ["info_of", "read_redis"]
+__all__ = ["fetch_info", "read_redis_stats"]
 
-_COUNTERS: Table = {
+_COUNTERS: CounterMapping = {
     "uptime_in_seconds": ("uptime_s", 1),
     "evicted_keys": ("evictions", 1),
     # Since Redis 7.2. Each pass of the event loop writes the log at most once.
     "eventloop_duration_aof_sum": ("sync_s", 1e-6),
     "eventloop_cycles": ("most_syncs", 1),
 }
-_NOT_COUNTED = ("hlen", "hkeys", "hdel", "exists", "asking", "ping", "info", "replconf", "cluster", "config")
+_UNCOUNTED_COMMANDS = ("hlen", "hkeys", "hdel", "exists", "asking", "ping", "info", "replconf", "cluster", "config")
 """Commands excluded from the request count: administrative ones, and those whose number per operation varies."""
-_NOT_TIMED = ("ping", "info", "config", "command", "cluster")
+_UNTIMED_COMMANDS = ("ping", "info", "config", "command", "cluster")
 """Commands excluded from the timings, because ycsbpy itself sends them before and after a phase."""
-_ONE_OF_SEVERAL_S = 2.0
-_SETTINGS = ("maxmemory", "maxmemory-policy", "io-threads", "save")
-_PAUSES_SYNCS = "no-appendfsync-on-rewrite"
+_MASTER_TIMEOUT_S = 2.0
+_REPORTED_SETTINGS = ("maxmemory", "maxmemory-policy", "io-threads", "save")
+_NO_FSYNC_ON_REWRITE = "no-appendfsync-on-rewrite"
 
 
-class _Syncs(NamedTuple):
-    """Whether writes wait for an fsync, and the settings that decide this. If ``waits`` is ``None``, ``gap`` gives the
+class _FsyncPolicy(NamedTuple):
+    """Whether writes wait for an fsync, and the settings that decide this. If ``waits_for_sync`` is ``None``, ``unknown_reason`` gives the
     reason."""
 
-    waits: bool | None
+    waits_for_sync: bool | None
     settings: Mapping[str, str]
-    gap: str = ""
+    unknown_reason: str = ""
 
 
 class _MasterReplies(NamedTuple):
@@ -50,60 +58,62 @@ class _MasterReplies(NamedTuple):
     settings: Mapping[str, str]
 
 
-async def info_of(router: Router, server: Server, *sections: str) -> dict[str, str]:
+async def fetch_info(router: Router, server: Server, *sections: str) -> dict[str, str]:
     """Fetch the fields of ``INFO``. The result is empty if the server fails, or a proxy or ACL rejects the command."""
     try:
-        return info_fields(await router.demand(server, "INFO", *sections))
+        return info_fields(await router.execute(server, "INFO", *sections))
     except ClusterError:
         return {}
 
 
-async def read_redis(router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool = False) -> Reading:
+async def read_redis_stats(
+    router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool = False
+) -> ServerReading:
     if not has_info:  # twemproxy would close the metadata connection
-        return Reading(gap=f"{EVERYTHING} (a proxy or an ACL rejects INFO)")
+        return ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} (a proxy or an ACL rejects INFO)")
     masters = router.masters()
-    replies = await asyncio.gather(*(_read_in_time(router, master) for master in masters))
+    replies = await asyncio.gather(*(_read_with_timeout(router, master) for master in masters))
     samples, silent = {}, ""
     for master, (info, _) in zip(masters, replies, strict=True):
         address = master.connector.server_label.removeprefix("redis at ")
         if info:
-            samples[address] = Sample(_counters(info), identity=info.get("run_id", ""))
+            samples[address] = CounterSample(_parse_counters(info), identity=info.get("run_id", ""))
         else:
             silent = address
     requests = {"UPDATE": 1 if has_hashes else 2}
     if silent:  # the settings of the other masters say nothing about this one
         gap = f"the counters of {silent} (no response to INFO)"
-        return Reading(samples, gap=gap, requests_per_record=requests, unresponsive_server=silent)
-    syncs = _syncs_of_all([_syncs(*reply) for reply in replies])
+        return ServerReading(samples, missing_data_reason=gap, requests_per_record=requests, unresponsive_server=silent)
+    syncs = _merge_fsync_policies([_fsync_policy(*reply) for reply in replies])
     setup = Setup(
-        syncs.waits,
+        syncs.waits_for_sync,
         copies=1,  # Redis waits for replicas only after WAIT, which we do not send; min-replicas-to-write only refuses
         write_settings=syncs.settings,
-        settings=_merge_settings(_other_settings(*reply) for reply in replies),
-        layout=_layout(router, replies[0].info, has_hashes=has_hashes, is_scenario=is_scenario),
+        settings=_merge_settings(_reported_settings(*reply) for reply in replies),
+        layout=_describe_layout(router, replies[0].info, has_hashes=has_hashes, is_scenario=is_scenario),
     )
     if "MemoryDB" in replies[0].info.get("os", ""):  # it acknowledges a write when a log in several zones has it
         setup = Setup(settings=setup.settings, layout=setup.layout)
-    return Reading(samples, setup, syncs.gap, requests_per_record=requests)
+    return ServerReading(samples, setup, syncs.unknown_reason, requests_per_record=requests)
 
 
-async def _read_in_time(router: Router, server: Server) -> _MasterReplies:
+async def _read_with_timeout(router: Router, server: Server) -> _MasterReplies:
     """Read one master's info and settings. With several masters, a timeout keeps a hung one from blocking the rest."""
     try:
-        async with asyncio.timeout(_ONE_OF_SEVERAL_S if len(router.masters()) > 1 else None):
-            return await _read_one(router, server)
+        async with asyncio.timeout(_MASTER_TIMEOUT_S if len(router.masters()) > 1 else None):
+            return await _read_master(router, server)
     except TimeoutError:
         return _MasterReplies({}, {})
 
 
-async def _read_one(router: Router, server: Server) -> _MasterReplies:
-    info, settings = await info_of(router, server, "all"), {}
+async def _read_master(router: Router, server: Server) -> _MasterReplies:
+    info, settings = await fetch_info(router, server, "all"), {}
     if not info:
         return _MasterReplies({}, {})
-    info |= await info_of(router, server, "debug")
-    for name in ("appendfsync", _PAUSES_SYNCS, "io-threads", "save"):  # before Redis 7, one name per call
+    info |= await fetch_info(router, server, "debug")
+    for name in ("appendfsync", _NO_FSYNC_ON_REWRITE, "io-threads", "save"):  # before Redis 7, one name per call
         try:
-            reply = await router.demand(server, "CONFIG", "GET", name)
+            reply = await router.execute(server, "CONFIG", "GET", name)
         except ClusterError:
             break
         if reply:
@@ -111,44 +121,54 @@ async def _read_one(router: Router, server: Server) -> _MasterReplies:
     return _MasterReplies(info, settings)
 
 
-def _counters(info: Mapping[str, str]) -> dict[str, float]:
-    counters = translated(_COUNTERS, info)
+def _parse_counters(info: Mapping[str, str]) -> dict[str, float]:
+    counters = translate_counters(_COUNTERS, info)
     for name, text in info.items():
         command = name.removeprefix("cmdstat_").partition("|")[0]
         stats = re.match(r"calls=(\d+)(?:,usec=(\d+))?", text)
         if stats is None:
             continue
-        if command not in _NOT_COUNTED:
+        if command not in _UNCOUNTED_COMMANDS:
             counters["requests"] = counters.get("requests", 0.0) + int(stats[1])
-        if stats[2] and command not in _NOT_TIMED:
+        if stats[2] and command not in _UNTIMED_COMMANDS:
             shown = name.removeprefix("cmdstat_").replace("|", " ").upper()
             counters |= {f"commands:{shown}": int(stats[1]), f"command_s:{shown}": int(stats[2]) / 1e6}
     return counters
 
 
-def _syncs(info: Mapping[str, str], settings: Mapping[str, str]) -> _Syncs:
+def _fsync_policy(info: Mapping[str, str], settings: Mapping[str, str]) -> _FsyncPolicy:
     if info.get("aof_enabled") == "0":
-        return _Syncs(waits=False, settings={"appendonly": "no"})
+        return _FsyncPolicy(waits_for_sync=False, settings={"appendonly": "no"})
     if "aof_enabled" not in info or "appendfsync" not in settings:
-        return _Syncs(waits=None, settings={}, gap="whether Redis syncs its writes (it rejects CONFIG GET)")
-    if settings["appendfsync"] == "always" and settings.get(_PAUSES_SYNCS) == "yes":
+        return _FsyncPolicy(
+            waits_for_sync=None, settings={}, unknown_reason="whether Redis syncs its writes (it rejects CONFIG GET)"
+        )
+    if settings["appendfsync"] == "always" and settings.get(_NO_FSYNC_ON_REWRITE) == "yes":
         gap = "which writes Redis syncs (none while it saves, or rewrites its log)"
-        return _Syncs(waits=None, settings=chosen(["appendfsync", _PAUSES_SYNCS], settings), gap=gap)
-    return _Syncs(waits=settings["appendfsync"] == "always", settings=chosen(["appendfsync"], settings))
+        return _FsyncPolicy(
+            waits_for_sync=None,
+            settings=select_settings(["appendfsync", _NO_FSYNC_ON_REWRITE], settings),
+            unknown_reason=gap,
+        )
+    return _FsyncPolicy(
+        waits_for_sync=settings["appendfsync"] == "always", settings=select_settings(["appendfsync"], settings)
+    )
 
 
-def _syncs_of_all(masters: Sequence[_Syncs]) -> _Syncs:
+def _merge_fsync_policies(masters: Sequence[_FsyncPolicy]) -> _FsyncPolicy:
     settings = _merge_settings(master.settings for master in masters)
-    if len({master.waits for master in masters} - {None}) > 1:
-        return _Syncs(waits=None, settings=settings, gap="which writes Redis syncs (its masters differ)")
-    if unknown := [master for master in masters if master.waits is None]:
+    if len({master.waits_for_sync for master in masters} - {None}) > 1:
+        return _FsyncPolicy(
+            waits_for_sync=None, settings=settings, unknown_reason="which writes Redis syncs (its masters differ)"
+        )
+    if unknown := [master for master in masters if master.waits_for_sync is None]:
         return unknown[0]._replace(settings=settings)
     return masters[0]._replace(settings=settings)
 
 
-def _other_settings(info: Mapping[str, str], settings: Mapping[str, str]) -> dict[str, str]:
-    memory = {"maxmemory": size_text(info.get("maxmemory")), "maxmemory-policy": info.get("maxmemory_policy")}
-    return chosen(_SETTINGS, {**settings, **memory})
+def _reported_settings(info: Mapping[str, str], settings: Mapping[str, str]) -> dict[str, str]:
+    memory = {"maxmemory": format_byte_size(info.get("maxmemory")), "maxmemory-policy": info.get("maxmemory_policy")}
+    return select_settings(_REPORTED_SETTINGS, {**settings, **memory})
 
 
 def _merge_settings(masters: Iterable[Mapping[str, str]]) -> dict[str, str]:
@@ -160,7 +180,7 @@ def _merge_settings(masters: Iterable[Mapping[str, str]]) -> dict[str, str]:
     return {name: " or ".join(sorted(found)) for name, found in values.items()}
 
 
-def _layout(router: Router, info: Mapping[str, str], *, has_hashes: bool, is_scenario: bool) -> str:
+def _describe_layout(router: Router, info: Mapping[str, str], *, has_hashes: bool, is_scenario: bool) -> str:
     records = "hashes" if has_hashes else "strings with JSON"
     if is_scenario:
         records = "keys"

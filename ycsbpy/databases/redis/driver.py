@@ -8,22 +8,22 @@ from typing import TYPE_CHECKING, Any, Self
 import hiredis
 
 from ycsbpy.databases.common.calls import READS, WRITES
-from ycsbpy.databases.common.records import DONE, MISSING, Fields
-from ycsbpy.databases.common.renewals import Renewals
+from ycsbpy.databases.common.records import NOT_FOUND_RESULT, OK_RESULT, FieldOrder
+from ycsbpy.databases.common.renewals import ReconnectTracker
 from ycsbpy.databases.redis.catalog import RedisCatalog
-from ycsbpy.databases.redis.checks import check_intent
-from ycsbpy.databases.redis.connection import RedisConnector, packed
-from ycsbpy.databases.redis.counters import info_of
-from ycsbpy.databases.redis.hashes import Hashes
+from ycsbpy.databases.redis.checks import check_job_allowed
+from ycsbpy.databases.redis.connection import RedisConnector, encode_command
+from ycsbpy.databases.redis.counters import fetch_info
+from ycsbpy.databases.redis.hashes import HashLayout
 from ycsbpy.databases.redis.layouts import count_or_failure, record_key
 from ycsbpy.databases.redis.native import RedisAdapter
 from ycsbpy.databases.redis.properties import PROPERTIES, RedisSettings, settings_without_effect
 from ycsbpy.databases.redis.roles import info_without_login, master_of, refuse_sentinel
-from ycsbpy.databases.redis.router import WRONG_SERVER, Router
+from ycsbpy.databases.redis.router import REPLICA_ERRORS, Router
 from ycsbpy.databases.redis.scenario_commands import check_call
 from ycsbpy.databases.redis.scenario_tables import RedisPrefixes
 from ycsbpy.databases.redis.sessions import NO_TRANSACTIONS, RedisSessions
-from ycsbpy.databases.redis.strings import Strings
+from ycsbpy.databases.redis.strings import JsonStringLayout
 from ycsbpy.databases.redis.watcher import RedisWatcher
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.redis.layouts import Write
+    from ycsbpy.databases.redis.layouts import RecordWrite
     from ycsbpy.drivers.capabilities import Intent
     from ycsbpy.ops import Operation
 
@@ -52,13 +52,13 @@ class RedisDriver(Driver):
     def __init__(self, config: Config) -> None:
         self._config = config
         self._settings = RedisSettings.from_config(config)
-        renewals = Renewals(WRONG_SERVER)
+        renewals = ReconnectTracker(REPLICA_ERRORS)
         self._router = Router(self._settings, renewals)
         # The catalog has separate connections: an abandoned call closes its connection, which must not fail operations.
-        self._for_catalog = Router(replace(self._settings, pool_size=0), renewals)
-        fields = Fields(config)
-        self._catalog = RedisCatalog(self._for_catalog, config.text("keyprefix"))
-        layout = Hashes if config.text("redis.datatype") == "hash" else Strings
+        self._catalog_router = Router(replace(self._settings, pool_size=0), renewals)
+        fields = FieldOrder(config)
+        self._catalog = RedisCatalog(self._catalog_router, config.text("keyprefix"))
+        layout = HashLayout if config.text("redis.datatype") == "hash" else JsonStringLayout
         self._layout = layout(self._router, fields, field_names(config))
         self._server = "unknown"
         self._info: Mapping[str, str] = {}
@@ -76,9 +76,9 @@ class RedisDriver(Driver):
             if isinstance(error.__cause__, hiredis.ReplyError):
                 await self._explain_refused_login(error)
             raise
-        await self._for_catalog.open()
-        master = self._for_catalog.masters()[0]
-        info = await info_of(self._for_catalog, master)
+        await self._catalog_router.open()
+        master = self._catalog_router.masters()[0]
+        info = await fetch_info(self._catalog_router, master)
         refuse_sentinel(master.connector.server_label, info)
         self._info = info
         for product in ("redis", "valkey", "dragonfly"):  # the others also claim a version of Redis
@@ -100,7 +100,7 @@ class RedisDriver(Driver):
         if self._sessions is not None:
             self._sessions.close()
         await self._router.close()
-        await self._for_catalog.close()
+        await self._catalog_router.close()
 
     def describe(self) -> Mapping[str, str]:
         size = self._settings.pool_size
@@ -132,10 +132,10 @@ class RedisDriver(Driver):
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         key = record_key(table, key)
-        reply = await self._router.send(READS, key, self._layout.read(key, fields))
+        reply = await self._router.send(READS, key, self._layout.read_command(key, fields))
         if type(reply) is Result:
             return reply
-        return self._layout.result(reply, fields) or await self._without_fields(key)
+        return self._layout.parse_read_reply(reply, fields) or await self._empty_row_or_missing(key)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         return _NO_SCANS
@@ -146,40 +146,40 @@ class RedisDriver(Driver):
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         key = record_key(table, key)
         if not values:
-            return (await self._without_fields(key))._replace(row=None)
+            return (await self._empty_row_or_missing(key))._replace(row=None)
         return (await self._layout.update([(key, values)]))[0]
 
     async def delete(self, table: str, key: bytes) -> Result:
         key = record_key(table, key)
-        return _result_of_delete(await self._router.send(WRITES, key, packed((b"DEL", key))))
+        return _delete_result(await self._router.send(WRITES, key, encode_command((b"DEL", key))))
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         keys = [record_key(table, row.key) for row in rows]
-        commands = [(key, self._layout.read(key, row.fields)) for key, row in zip(keys, rows, strict=True)]
+        commands = [(key, self._layout.read_command(key, row.fields)) for key, row in zip(keys, rows, strict=True)]
         results = []
         for key, row, reply in zip(keys, rows, await self._router.send_all(READS, commands), strict=True):
-            result = reply if type(reply) is Result else self._layout.result(reply, row.fields)
-            results.append(result or await self._without_fields(key))
+            result = reply if type(reply) is Result else self._layout.parse_read_reply(reply, row.fields)
+            results.append(result or await self._empty_row_or_missing(key))
         return results
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await self._layout.insert(_writes(table, rows))
+        return await self._layout.insert(_to_writes(table, rows))
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         if not all(row.values for row in rows):
             return [await self.update(table, row.key, row.values or {}) for row in rows]
-        return await self._layout.update(_writes(table, rows))
+        return await self._layout.update(_to_writes(table, rows))
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        commands = [(key, packed((b"DEL", key))) for key, _ in _writes(table, rows)]
-        return [_result_of_delete(reply) for reply in await self._router.send_all(WRITES, commands)]
+        commands = [(key, encode_command((b"DEL", key))) for key, _ in _to_writes(table, rows)]
+        return [_delete_result(reply) for reply in await self._router.send_all(WRITES, commands)]
 
-    async def _without_fields(self, key: bytes) -> Result:
-        """Return an empty row if the key exists, otherwise ``MISSING``. Used when a read finds none of its fields."""
-        reply = await self._router.send(READS, key, packed((b"EXISTS", key)))
+    async def _empty_row_or_missing(self, key: bytes) -> Result:
+        """Return an empty row if the key exists, otherwise ``NOT_FOUND_RESULT``. Used when a read finds none of its fields."""
+        reply = await self._router.send(READS, key, encode_command((b"EXISTS", key)))
         if type(reply) is Result:
             return reply
-        return Result(Outcome.OK, {}) if reply else MISSING
+        return Result(Outcome.OK, {}) if reply else NOT_FOUND_RESULT
 
     def _address(self) -> str:
         return ",".join(master.connector.server_label.removeprefix("redis at ") for master in self._router.masters())
@@ -192,13 +192,13 @@ class RedisDriver(Driver):
             intent.warn(warning)
 
     async def _check_server(self, intent: Intent) -> None:
-        await check_intent(self._for_catalog, intent, self._info)
+        await check_job_allowed(self._catalog_router, intent, self._info)
 
     def _watcher(self) -> RedisWatcher:
-        has_hashes = isinstance(self._layout, Hashes)
+        has_hashes = isinstance(self._layout, HashLayout)
         has_info = self._server != "unknown"
         return RedisWatcher(
-            self._for_catalog, has_info=has_info, has_hashes=has_hashes, is_scenario=self._runs_scenario
+            self._catalog_router, has_info=has_info, has_hashes=has_hashes, is_scenario=self._runs_scenario
         )
 
     def _engine_adapter(self) -> RedisAdapter:
@@ -220,12 +220,12 @@ class RedisDriver(Driver):
     )
 
 
-def _result_of_delete(reply: object) -> Result:
+def _delete_result(reply: object) -> Result:
     count = count_or_failure(reply)
     if isinstance(count, Result):
         return count
-    return DONE if count else MISSING
+    return OK_RESULT if count else NOT_FOUND_RESULT
 
 
-def _writes(table: str, rows: Sequence[Operation]) -> list[Write]:
+def _to_writes(table: str, rows: Sequence[Operation]) -> list[RecordWrite]:
     return [(record_key(table, row.key), row.values or {}) for row in rows]

@@ -12,34 +12,34 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.calls import READS, WRITES
-from ycsbpy.databases.common.records import DONE, MISSING
-from ycsbpy.databases.redis.connection import packed
-from ycsbpy.databases.redis.layouts import Layout, count_or_failure
+from ycsbpy.databases.common.records import NOT_FOUND_RESULT, OK_RESULT
+from ycsbpy.databases.redis.connection import encode_command
+from ycsbpy.databases.redis.layouts import RecordLayout, count_or_failure
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.databases.common.records import Fields
-    from ycsbpy.databases.redis.layouts import Write
-    from ycsbpy.databases.redis.router import Command, Router
+    from ycsbpy.databases.common.records import FieldOrder
+    from ycsbpy.databases.redis.layouts import RecordWrite
+    from ycsbpy.databases.redis.router import KeyedCommand, Router
 
-__all__ = ["Hashes", "from_pairs"]
+__all__ = ["HashLayout", "parse_hash_reply"]
 
-_CAREFUL_UPDATES = 1000
+_CHECKED_UPDATES_AFTER_MISS = 1000
 """The number of updates after a miss that first check whether their record exists.
 
 Without the check, readers could see an accidentally created record before it is deleted again.
 """
-_UNDO_S = 0.2
+_UNDO_WINDOW_S = 0.2
 """The time that another client may need to delete a record which its update created by accident."""
 _MAX_UNDO_ATTEMPTS = 3
 _MAX_UNDO_DEADLINES = 10_000
-_PAUSE_S = 0.002
+_POLL_INTERVAL_S = 0.002
 _NO_FIELDS = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be empty")
 
 
-def from_pairs(reply: list[bytes]) -> dict[str, bytes] | None:
+def parse_hash_reply(reply: list[bytes]) -> dict[str, bytes] | None:
     """Convert an ``HGETALL`` reply to a dict. Return ``None`` if a field name is not UTF-8."""
     try:
         return dict(zip(map(bytes.decode, reply[::2]), reply[1::2], strict=True))
@@ -47,73 +47,79 @@ def from_pairs(reply: list[bytes]) -> dict[str, bytes] | None:
         return None
 
 
-class Hashes(Layout):
-    def __init__(self, router: Router, fields: Fields, names: Sequence[str]) -> None:
+class HashLayout(RecordLayout):
+    def __init__(self, router: Router, fields: FieldOrder, names: Sequence[str]) -> None:
         super().__init__(router, fields, names)
-        self._expects_old = True
+        self._expects_existing_record = True
         """Whether the last insert replaced a record. If so, the next inserts send ``HKEYS`` in the same round trip."""
-        self._careful_updates = 0
+        self._checked_updates_left = 0
         self._has_partial_records = False
-        self._doubted_until: dict[bytes, float] = {}
+        self._undo_deadlines: dict[bytes, float] = {}
         """The keys whose update was undone, with the time until which other clients may still be undoing theirs."""
 
-    def read(self, key: bytes, fields: Sequence[str] | None) -> bytes:
-        return packed((b"HMGET", key, *fields) if fields else (b"HGETALL", key))
+    def read_command(self, key: bytes, fields: Sequence[str] | None) -> bytes:
+        return encode_command((b"HMGET", key, *fields) if fields else (b"HGETALL", key))
 
-    def result(self, reply: Any, fields: Sequence[str] | None) -> Result | None:
+    def parse_read_reply(self, reply: Any, fields: Sequence[str] | None) -> Result | None:
         if not fields:
-            return self._fields.result(from_pairs(reply), fields) if reply else MISSING
+            return self._fields.result(parse_hash_reply(reply), fields) if reply else NOT_FOUND_RESULT
         found = {name: value for name, value in zip(fields, reply, strict=True) if value is not None}
         return self._fields.result(found, fields) if found else None
 
-    async def insert(self, writes: Sequence[Write]) -> list[Result]:
+    async def insert(self, writes: Sequence[RecordWrite]) -> list[Result]:
         if not all(values for _, values in writes):
             return [(await self.insert([(key, values)]))[0] if values else _NO_FIELDS for key, values in writes]
         last, last_values = {key: index for index, (key, _) in enumerate(writes)}, dict(writes)
-        listed_keys = [key for key, values in last_values.items() if self._expects_old or not self._is_whole(values)]
-        commands = [*map(_hset, writes), *((key, packed((b"HKEYS", key))) for key in listed_keys)]
+        listed_keys = [
+            key
+            for key, values in last_values.items()
+            if self._expects_existing_record or not self._has_all_fields(values)
+        ]
+        commands = [*map(_hset, writes), *((key, encode_command((b"HKEYS", key))) for key in listed_keys)]
         replies = await self._router.send_all(WRITES, commands)
         stored_names = dict(zip(listed_keys, replies[len(writes) :], strict=True))
-        results = [count if type(count) is Result else DONE for count in map(count_or_failure, replies[: len(writes)])]
+        results = [
+            count if type(count) is Result else OK_RESULT for count in map(count_or_failure, replies[: len(writes)])
+        ]
         for key, index in last.items():
-            if results[index] is not DONE:
+            if results[index] is not OK_RESULT:
                 continue
             values, names = last_values[key], stored_names.get(key)
             is_old = replies[index] < len(values) or (isinstance(names, list) and len(names) > len(values))
-            self._doubted_until.pop(key, None)
-            self._expects_old = is_old or not self._is_whole(values)
+            self._undo_deadlines.pop(key, None)
+            self._expects_existing_record = is_old or not self._has_all_fields(values)
             if is_old:
                 results[index] = await self._delete_other_fields(key, values, names)
         return results
 
     async def _delete_other_fields(self, key: bytes, values: Mapping[str, bytes], names: Any) -> Result:
         if names is None:
-            names = await self._router.send(READS, key, packed((b"HKEYS", key)))
+            names = await self._router.send(READS, key, encode_command((b"HKEYS", key)))
         if type(names) is Result:
             return _as_unknown(names)
         if others := [name for name in names if name.decode(errors="replace") not in values]:
-            (reply,) = await self._write([(key, packed((b"HDEL", key, *others)))])
+            (reply,) = await self._write([(key, encode_command((b"HDEL", key, *others)))])
             if type(reply) is Result:
                 return _as_unknown(reply)
-        return DONE
+        return OK_RESULT
 
-    async def update(self, writes: Sequence[Write]) -> list[Result]:
-        ended: dict[bytes, Result] = {}
-        if self._careful_updates > 0:
-            self._careful_updates -= len(writes)
-            ended = await self._find_absent(list({key: None for key, _ in writes}))
-        sent = [(key, values) for key, values in writes if key not in ended]
+    async def update(self, writes: Sequence[RecordWrite]) -> list[Result]:
+        unsuccessful: dict[bytes, Result] = {}
+        if self._checked_updates_left > 0:
+            self._checked_updates_left -= len(writes)
+            unsuccessful = await self._find_absent(list({key: None for key, _ in writes}))
+        sent = [(key, values) for key, values in writes if key not in unsuccessful]
         replies = await self._write(list(map(_hset, sent)))
-        if not ended and not any(replies):
-            return [DONE] * len(writes)
+        if not unsuccessful and not any(replies):
+            return [OK_RESULT] * len(writes)
         left = iter(replies)
-        results = [ended.get(key) or next(left) for key, _ in writes]
+        results = [unsuccessful.get(key) or next(left) for key, _ in writes]
         if added := _added_fields(sent, replies):
-            ended |= await self._undo_if_missing(added)
+            unsuccessful |= await self._undo_if_missing(added)
         pairs = zip(writes, results, strict=True)
-        return [result if type(result) is Result else ended.get(key, DONE) for (key, _), result in pairs]
+        return [result if type(result) is Result else unsuccessful.get(key, OK_RESULT) for (key, _), result in pairs]
 
-    async def _write(self, commands: Sequence[Command]) -> list[int | Result]:
+    async def _write(self, commands: Sequence[KeyedCommand]) -> list[int | Result]:
         return list(map(count_or_failure, await self._router.send_all(WRITES, commands)))
 
     async def _undo_if_missing(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
@@ -122,58 +128,60 @@ class Hashes(Layout):
         Each client deletes only the fields that it added, so nothing is left after the last client. If the record still
         exists, the fields are written again.
         """
-        ended: dict[bytes, Result] = {}
+        unsuccessful: dict[bytes, Result] = {}
         for _ in range(_MAX_UNDO_ATTEMPTS):
-            self._careful_updates = _CAREFUL_UPDATES
-            if len(self._doubted_until) > _MAX_UNDO_DEADLINES:
-                self._doubted_until.clear()
-            self._doubted_until |= dict.fromkeys(added, monotonic() + _UNDO_S)
-            commands = [(key, packed((b"HDEL", key, *values))) for key, values in added.items()]
+            self._checked_updates_left = _CHECKED_UPDATES_AFTER_MISS
+            if len(self._undo_deadlines) > _MAX_UNDO_DEADLINES:
+                self._undo_deadlines.clear()
+            self._undo_deadlines |= dict.fromkeys(added, monotonic() + _UNDO_WINDOW_S)
+            commands = [(key, encode_command((b"HDEL", key, *values))) for key, values in added.items()]
             for key, reply in zip(added, await self._write(commands), strict=True):
                 if type(reply) is Result:
-                    ended[key] = _as_unknown(reply)
-            ended |= await self._find_absent([key for key in added if key not in ended])
-            again = [(key, values) for key, values in added.items() if key not in ended]
+                    unsuccessful[key] = _as_unknown(reply)
+            unsuccessful |= await self._find_absent([key for key in added if key not in unsuccessful])
+            again = [(key, values) for key, values in added.items() if key not in unsuccessful]
             replies = await self._write(list(map(_hset, again)))
-            ended |= {key: reply for (key, _), reply in zip(again, replies, strict=True) if type(reply) is Result}
+            unsuccessful |= {
+                key: reply for (key, _), reply in zip(again, replies, strict=True) if type(reply) is Result
+            }
             added = _added_fields(again, replies)
             if not added or self._has_partial_records:
                 break
-        return ended
+        return unsuccessful
 
     async def _find_absent(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
-        """Check which records exist. Return ``MISSING`` or a failure for each key that is not known to exist.
+        """Check which records exist. Return ``NOT_FOUND_RESULT`` or a failure for each key that is not known to exist.
 
         An incomplete or recently missing record may consist of updates that other clients are about to undo, so it is
         polled. If it stays incomplete, the table really has partial records, and later calls do not wait.
         """
-        ended: dict[bytes, Result] = {}
-        deadline = monotonic() + _UNDO_S
+        unsuccessful: dict[bytes, Result] = {}
+        deadline = monotonic() + _UNDO_WINDOW_S
         while True:
-            lengths = await self._router.send_all(READS, [(key, packed((b"HLEN", key))) for key in keys])
-            doubted, now = [], monotonic()
+            lengths = await self._router.send_all(READS, [(key, encode_command((b"HLEN", key))) for key in keys])
+            uncertain, now = [], monotonic()
             for key, length in zip(keys, lengths, strict=True):
                 if type(length) is Result:
-                    ended[key] = length
+                    unsuccessful[key] = length
                 elif not length:
-                    ended[key] = MISSING
-                    self._careful_updates = _CAREFUL_UPDATES
+                    unsuccessful[key] = NOT_FOUND_RESULT
+                    self._checked_updates_left = _CHECKED_UPDATES_AFTER_MISS
                 elif length < len(self._names) and now > deadline:
                     self._has_partial_records = True
-                elif length < len(self._names) or now < self._doubted_until.get(key, 0):
-                    doubted.append(key)
-            if not doubted or self._has_partial_records:
-                return ended
-            keys = doubted
-            await asyncio.sleep(_PAUSE_S)
+                elif length < len(self._names) or now < self._undo_deadlines.get(key, 0):
+                    uncertain.append(key)
+            if not uncertain or self._has_partial_records:
+                return unsuccessful
+            keys = uncertain
+            await asyncio.sleep(_POLL_INTERVAL_S)
 
 
-def _hset(write: Write) -> tuple[bytes, bytes]:
+def _hset(write: RecordWrite) -> tuple[bytes, bytes]:
     key, values = write
-    return key, packed((b"HSET", key, *chain.from_iterable(values.items())))
+    return key, encode_command((b"HSET", key, *chain.from_iterable(values.items())))
 
 
-def _added_fields(writes: Sequence[Write], replies: Sequence[Any]) -> dict[bytes, dict[str, bytes]]:
+def _added_fields(writes: Sequence[RecordWrite], replies: Sequence[Any]) -> dict[bytes, dict[str, bytes]]:
     """Return the fields that the writes definitely created, with their last values. A batch can repeat a key."""
     by_key: dict[bytes, list[tuple[Mapping[str, bytes], int]]] = {}
     for (key, values), reply in zip(writes, replies, strict=True):

@@ -10,15 +10,15 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.databases.common.records import Fields
+    from ycsbpy.databases.common.records import FieldOrder
     from ycsbpy.databases.redis.router import Router
 
-__all__ = ["UNCONFIRMED", "Layout", "Write", "count_or_failure", "metadata_key", "record_key"]
+__all__ = ["UNCONFIRMED_WRITE", "RecordLayout", "RecordWrite", "count_or_failure", "metadata_key", "record_key"]
 
-Write = tuple[bytes, "Mapping[str, bytes]"]
+RecordWrite = tuple[bytes, "Mapping[str, bytes]"]
 """A Redis key and the field values to write to it."""
 
-UNCONFIRMED = Result(Outcome.UNKNOWN, error="bad_reply", detail="the reply does not confirm the write")
+UNCONFIRMED_WRITE = Result(Outcome.UNKNOWN, error="bad_reply", detail="the reply does not confirm the write")
 
 
 def record_key(table: str, key: bytes) -> bytes:
@@ -31,34 +31,34 @@ def metadata_key(table: str) -> bytes:
 
 def count_or_failure(reply: Any) -> int | Result:
     """Validate a write's integer reply. Failures pass through; other replies, such as ``QUEUED``, become unknown."""
-    return reply if type(reply) in (int, Result) else UNCONFIRMED
+    return reply if type(reply) in (int, Result) else UNCONFIRMED_WRITE
 
 
-class Layout(ABC):
+class RecordLayout(ABC):
     """A way to store records in Redis. Subclasses build the commands and parse their replies.
 
     ``names`` are the configured field names. A record that has all of them is complete.
     """
 
-    def __init__(self, router: Router, fields: Fields, names: Sequence[str]) -> None:
+    def __init__(self, router: Router, fields: FieldOrder, names: Sequence[str]) -> None:
         self._router = router
         self._fields = fields
         self._names = frozenset(names)
 
     @abstractmethod
-    def read(self, key: bytes, fields: Sequence[str] | None) -> bytes: ...
+    def read_command(self, key: bytes, fields: Sequence[str] | None) -> bytes: ...
 
     @abstractmethod
-    def result(self, reply: Any, fields: Sequence[str] | None) -> Result | None:
+    def parse_read_reply(self, reply: Any, fields: Sequence[str] | None) -> Result | None:
         """Parse the reply to a read. Return ``None`` if the reply cannot distinguish missing fields from a missing
         record."""
 
     @abstractmethod
-    async def insert(self, writes: Sequence[Write]) -> list[Result]: ...
+    async def insert(self, writes: Sequence[RecordWrite]) -> list[Result]: ...
 
     @abstractmethod
-    async def update(self, writes: Sequence[Write]) -> list[Result]:
+    async def update(self, writes: Sequence[RecordWrite]) -> list[Result]:
         """Update existing records. Each write must have at least one value."""
 
-    def _is_whole(self, values: Mapping[str, bytes]) -> bool:
+    def _has_all_fields(self, values: Mapping[str, bytes]) -> bool:
         return values.keys() >= self._names

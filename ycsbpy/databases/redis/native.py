@@ -13,7 +13,7 @@ from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_escapes
 from ycsbpy.databases.redis.connection import RedisConnector, check_login
 from ycsbpy.databases.redis.layouts import record_key
-from ycsbpy.databases.redis.router import classify_error, named_address
+from ycsbpy.databases.redis.router import classify_error, parse_node_address
 from ycsbpy.drivers.native_path import RecordForm
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError
@@ -41,16 +41,16 @@ class RedisAdapter(ServerAdapter):
     def __init__(self, config: Config, settings: RedisSettings, router: Router) -> None:
         self.server_label = router.masters()[0].connector.server_label
         self.renewals = router.renewals
-        self.seconds, self.connect_seconds = settings.call_seconds, settings.dial_seconds
+        self.call_timeout_s, self.connect_timeout_s = settings.call_seconds, settings.dial_seconds
         self._config, self._settings, self._router = config, settings, router
         self._is_hash = config.text("redis.datatype") == "hash"
         self._lock = threading.Lock()
         self._addresses: list[Address] = []
         """The node address of each pool."""
-        self._used: set[int] = set()
+        self._active_pools: set[int] = set()
         """The pools of the masters, and of the nodes to which they have redirected calls."""
         self._ranges: list[int] = []
-        self._take_slots()
+        self._update_slot_ranges()
 
     def unsupported_reason(self, work: NativeWork) -> str:
         if self._settings.is_cluster and work.batch > 1:
@@ -83,21 +83,21 @@ class RedisAdapter(ServerAdapter):
         return ""
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
-        size = self._settings.connections_for(clients, len(self._router.masters()))
+        size = self._settings.connections_per_master(clients, len(self._router.masters()))
         with self._lock:
-            return dict.fromkeys(self._used, size)
+            return dict.fromkeys(self._active_pools, size)
 
     async def prepare(self) -> None:
         self._loop, self._context = asyncio.get_running_loop(), copy_context()
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         connector = RedisConnector(self._settings, self._addresses[pool], self.renewals)
-        if pool not in self._used:
+        if pool not in self._active_pools:
             raise ClusterError(f"{connector.server_label} is no longer a master")
         await log_in(wire, connector)
         return [pool]
 
-    def meaning(self, code: str, message: str) -> Result | None:
+    def classify_error(self, code: str, message: str) -> Result | None:
         return classify_error(ReplyError(message))
 
     def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
@@ -106,39 +106,39 @@ class RedisAdapter(ServerAdapter):
             flags = (self._is_hash, settings.pool_size == 0, settings.is_cluster)
             return [record_key(self.table, b""), *map(int, flags), settings.redirects, *self._ranges]
         redirecting_pool, node = args
-        address = named_address(node.decode(errors="replace"), self._addresses[int(redirecting_pool)])
+        address = parse_node_address(node.decode(errors="replace"), self._addresses[int(redirecting_pool)])
         if address is None:
             return []
         with self._lock:
             pool = self._pool_of(address)
-            self._used.add(pool)
-        self._loop.call_soon_threadsafe(self._was_redirected, context=self._context)
+            self._active_pools.add(pool)
+        self._loop.call_soon_threadsafe(self._on_redirect, context=self._context)
         return [pool]
 
-    def lost(self, pool: int) -> None:
+    def on_connection_lost(self, pool: int) -> None:
         if self._settings.is_cluster:
-            self._router.refresh_soon(self._slots_were_read)  # a replica may have taken over
+            self._router.refresh_soon(self._on_slots_refreshed)  # a replica may have taken over
 
-    def _was_redirected(self) -> None:
+    def _on_redirect(self) -> None:
         self._resize()
-        self._router.refresh_soon(self._slots_were_read)
+        self._router.refresh_soon(self._on_slots_refreshed)
 
-    def _slots_were_read(self) -> None:
-        if self._take_slots():
+    def _on_slots_refreshed(self) -> None:
+        if self._update_slot_ranges():
             self._resize()
             self.connections.broadcast(self._ranges)
 
     def _resize(self) -> None:
         self.connections.resize(self.pool_sizes(self.connections.clients, self.connections.threads))
 
-    def _take_slots(self) -> bool:
+    def _update_slot_ranges(self) -> bool:
         """Copy the router's slot ranges, and return whether they have changed."""
         with self._lock:
-            ranges = [(first, end, self._pool_of(address)) for first, end, address in self._router.ranges()]
+            ranges = [(first, end, self._pool_of(address)) for first, end, address in self._router.slot_ranges()]
             words = [number for each in ranges for number in each]
             if words == self._ranges:
                 return False
-            self._ranges, self._used = words, {pool for _, _, pool in ranges}
+            self._ranges, self._active_pools = words, {pool for _, _, pool in ranges}
         return True
 
     def _pool_of(self, address: Address) -> int:
@@ -154,11 +154,13 @@ async def log_in(wire: Wire, connector: RedisConnector) -> None:
         await wire.connect((host, port) if port else host)
         if connector.tls is not None:
             await wire.start_tls(connector.tls, host)
-        for command in connector.login():
+        for command in connector.login_commands():
             await wire.send(command)
             check_login(command, await _read_status(wire))
     except (OSError, ReplyError) as error:
-        raise ClusterError(f"cannot connect to {connector.server_label}: {connector.why_not(error)}") from None
+        raise ClusterError(
+            f"cannot connect to {connector.server_label}: {connector.explain_connect_error(error)}"
+        ) from None
 
 
 async def _read_status(wire: Wire) -> bytes | ReplyError:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Self
 from ycsbpy.config.no_effect import no_effect_warning
 from ycsbpy.config.property_class import Property, Refusal
 from ycsbpy.config.values import Kind
-from ycsbpy.databases.common.settings import go_seconds, go_time_property, host_and_port, of_go_ycsb
+from ycsbpy.databases.common.settings import go_duration_property, host_and_port, read_go_duration_s, tag_as_go_ycsb
 from ycsbpy.databases.common.tls import tls_context
 
 if TYPE_CHECKING:
@@ -26,18 +26,18 @@ Address = tuple[str, int]
 
 _TLS_FILES = {"ca": "redis.tls_ca", "cert": "redis.tls_cert", "key": "redis.tls_key"}
 _SKIP_VERIFY = "redis.tls_insecure_skip_verify"
-_LIMITS = ("redis.read_timeout", "redis.write_timeout", "redis.pool_timeout")
+_TIMEOUT_PROPERTIES = ("redis.read_timeout", "redis.write_timeout", "redis.pool_timeout")
 _SPARE_CONNECTIONS = 8
-_ONCE = "no command is sent twice, because a retry would hide a lost response"
-_MASTERS = "all commands go to the masters"
-_STAY_OPEN = "connections stay open until the end"
+_NO_RETRY_REASON = "no command is sent twice, because a retry would hide a lost response"
+_MASTERS_ONLY_REASON = "all commands go to the masters"
+_STAY_OPEN_REASON = "connections stay open until the end"
 
 
 def _unsupported_property(name: str, kind: Kind, default: str | None, why: str) -> Property:
     return Property(f"redis.{name}", kind, default, f"Not supported: {why}.", refused=(Refusal(why),))
 
 
-_OF_GO_YCSB = of_go_ycsb(
+_GO_YCSB_PROPERTIES = tag_as_go_ycsb(
     Property("redis.mode", Kind.CHOICE, "single", "One server, or a Redis Cluster.", choices=("single", "cluster")),
     Property(
         "redis.addr",
@@ -76,15 +76,15 @@ _OF_GO_YCSB = of_go_ycsb(
         minimum=-1,
         maximum=100,
     ),
-    go_time_property("redis.dial_timeout", "5s", "Connection timeout."),
-    go_time_property(
+    go_duration_property("redis.dial_timeout", "5s", "Connection timeout."),
+    go_duration_property(
         "redis.read_timeout",
         "3s",
         "Timeout of one request, including the wait for a connection. A write that was sent and exceeds it counts as "
         "unknown.",
     ),
-    go_time_property("redis.write_timeout", None, "Replaces redis.read_timeout if it is longer."),
-    go_time_property("redis.pool_timeout", None, "Replaces redis.read_timeout if it is longer."),
+    go_duration_property("redis.write_timeout", None, "Replaces redis.read_timeout if it is longer."),
+    go_duration_property("redis.pool_timeout", None, "Replaces redis.read_timeout if it is longer."),
     Property("redis.tls_ca", Kind.PATH, "", "The CA certificate file. Any redis.tls_ property turns on TLS."),
     Property("redis.tls_cert", Kind.PATH, "", "The client certificate file."),
     Property("redis.tls_key", Kind.PATH, "", "The private key file of the client certificate."),
@@ -93,20 +93,23 @@ _OF_GO_YCSB = of_go_ycsb(
         "redis.max_retries",
         Kind.INT,
         "0",
-        f"Only 0 and -1 are supported: {_ONCE}.",
+        f"Only 0 and -1 are supported: {_NO_RETRY_REASON}.",
         aliases=(("-1", "0"),),
-        refused=(Refusal(_ONCE),),
+        refused=(Refusal(_NO_RETRY_REASON),),
     ),
-    *(_unsupported_property(name, Kind.TEXT, None, _ONCE) for name in ("min_retry_backoff", "max_retry_backoff")),
     *(
-        _unsupported_property(name, Kind.BOOL, "false", _MASTERS)
+        _unsupported_property(name, Kind.TEXT, None, _NO_RETRY_REASON)
+        for name in ("min_retry_backoff", "max_retry_backoff")
+    ),
+    *(
+        _unsupported_property(name, Kind.BOOL, "false", _MASTERS_ONLY_REASON)
         for name in ("read_only", "route_by_latency", "route_randomly")
     ),
-    *(_unsupported_property(name, Kind.TEXT, "-1", _STAY_OPEN) for name in ("max_conn_age", "idle_timeout")),
-    *(_unsupported_property(name, Kind.INT, None, _STAY_OPEN) for name in ("min_idle_conns", "max_idle_conns")),
+    *(_unsupported_property(name, Kind.TEXT, "-1", _STAY_OPEN_REASON) for name in ("max_conn_age", "idle_timeout")),
+    *(_unsupported_property(name, Kind.INT, None, _STAY_OPEN_REASON) for name in ("min_idle_conns", "max_idle_conns")),
 )
 PROPERTIES = (
-    *_OF_GO_YCSB,
+    *_GO_YCSB_PROPERTIES,
     Property("redis.tls", Kind.BOOL, "false", "Use TLS. Without redis.tls_ca, the system's CAs are trusted."),
 )
 
@@ -153,11 +156,11 @@ class RedisSettings:
             tls=tls,
             pool_size=None if config.value("redis.pool_size") is None else config.integer("redis.pool_size"),
             redirects=max(0, config.integer("redis.max_redirects") or 3),
-            dial_seconds=go_seconds(config, "redis.dial_timeout"),
-            call_seconds=max(go_seconds(config, name) for name in _LIMITS),
+            dial_seconds=read_go_duration_s(config, "redis.dial_timeout"),
+            call_seconds=max(read_go_duration_s(config, name) for name in _TIMEOUT_PROPERTIES),
         )
 
-    def connections_for(self, clients: int, masters: int) -> int:
+    def connections_per_master(self, clients: int, masters: int) -> int:
         """Return how many connections to open to each master before a phase.
 
         In a large cluster, fewer than ``clients`` suffice, because the clients are spread over the masters.
@@ -169,10 +172,10 @@ class RedisSettings:
 
 def settings_without_effect(config: Config) -> Iterator[str]:
     """Yield a warning for each property that the user has set but another property overrides."""
-    longest = max(_LIMITS, key=lambda name: go_seconds(config, name))
-    limit_s = go_seconds(config, longest)
-    for name in _LIMITS:
-        if config.was_set(name) and 0 < go_seconds(config, name) < limit_s:
+    longest = max(_TIMEOUT_PROPERTIES, key=lambda name: read_go_duration_s(config, name))
+    limit_s = read_go_duration_s(config, longest)
+    for name in _TIMEOUT_PROPERTIES:
+        if config.was_set(name) and 0 < read_go_duration_s(config, name) < limit_s:
             reason = f"a request has a single timeout, which is the {limit_s:g} s of {longest}"
             yield no_effect_warning(name, reason, f"{name} has no effect: {reason}")
     if config.integer("redis.max_redirects") > 0 and config.text("redis.mode") != "cluster":

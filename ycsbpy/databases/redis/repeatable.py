@@ -9,7 +9,7 @@ from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandTable, 
 
 __all__ = ["is_idempotent"]
 
-_SETTING = frozenset(
+_IDEMPOTENT_WRITES = frozenset(
     """SET SETEX PSETEX SETNX MSET MSETNX SETBIT SETRANGE HSET HMSET HSETNX SADD ZADD GEOADD PFADD JSON.SET BF.ADD
     DEL UNLINK HDEL SREM ZREM EXPIRE PEXPIRE EXPIREAT PEXPIREAT HEXPIRE PERSIST MULTI EXEC""".split()  # noqa: SIM905  shorter
 )
@@ -26,4 +26,4 @@ def _is_idempotent_command(commands: CommandTable, args: CommandArgs) -> bool:
     info = commands.find(args)
     if info.name == "ZADD":
         return all(encode_argument(arg).upper() != b"INCR" for arg in args[2:-2])
-    return info.only_reads or info.name in _SETTING
+    return info.only_reads or info.name in _IDEMPOTENT_WRITES

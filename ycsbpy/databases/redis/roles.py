@@ -7,8 +7,8 @@ import re
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.settings import address_text
-from ycsbpy.databases.redis.connection import packed
+from ycsbpy.databases.common.settings import format_address
+from ycsbpy.databases.redis.connection import encode_command
 from ycsbpy.errors import NotSupportedError
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["info_fields", "info_without_login", "master_of", "refuse_sentinel"]
 
-_WATCHED = re.compile(r"name=(?P<name>[^,]*),.*address=(?P<host>[^,]*):(?P<port>[0-9]+)")
+_SENTINEL_MASTER_PATTERN = re.compile(r"name=(?P<name>[^,]*),.*address=(?P<host>[^,]*):(?P<port>[0-9]+)")
 _MAX_LISTED_MASTERS = 3
 
 
@@ -38,7 +38,7 @@ async def info_without_login(connector: RedisConnector) -> dict[str, str]:
         async with asyncio.timeout(connector.seconds):
             connection = await connector.dial()
             try:
-                replies = await connection.request_all([*connector.login(), packed(("INFO",))])
+                replies = await connection.request_all([*connector.login_commands(), encode_command(("INFO",))])
             finally:
                 connection.abort()
     except OSError:
@@ -50,7 +50,7 @@ def master_of(info: Mapping[str, str]) -> str:
     """Return the address of a replica's master, or an empty string if the server is not a replica."""
     if info.get("role") != "slave" or not info.get("master_port", "").isdecimal():
         return ""
-    return printable(address_text(info.get("master_host", ""), int(info["master_port"])))
+    return printable(format_address(info.get("master_host", ""), int(info["master_port"])))
 
 
 def refuse_sentinel(address: str, info: Mapping[str, str]) -> None:
@@ -58,8 +58,8 @@ def refuse_sentinel(address: str, info: Mapping[str, str]) -> None:
     if "sentinel_masters" not in info:
         return
     masters = [
-        f"{printable(address_text(watched['host'], int(watched['port'])))} ({printable(watched['name'])})"
-        for watched in map(_WATCHED.match, info.values())
+        f"{printable(format_address(watched['host'], int(watched['port'])))} ({printable(watched['name'])})"
+        for watched in map(_SENTINEL_MASTER_PATTERN.match, info.values())
         if watched
     ]
     advice = "it watches no master"

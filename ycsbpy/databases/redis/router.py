@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from hiredis import ReplyError
 
-from ycsbpy.databases.common.calls import Calls
-from ycsbpy.databases.common.connections import Connections, Pool, SharedConnection, one_line
-from ycsbpy.databases.redis.connection import Connection, RedisConnector, packed
+from ycsbpy.databases.common.calls import CallRunner
+from ycsbpy.databases.common.connections import ConnectionSource, Pool, SharedConnection, one_line_message
+from ycsbpy.databases.redis.connection import Connection, RedisConnector, encode_command
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
@@ -21,31 +21,31 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from ycsbpy.databases.common.renewals import Renewals
+    from ycsbpy.databases.common.renewals import ReconnectTracker
     from ycsbpy.databases.redis.properties import Address, RedisSettings
 
-__all__ = ["WRONG_SERVER", "Command", "Router", "Server", "classify_error", "named_address", "slot_of"]
+__all__ = ["REPLICA_ERRORS", "KeyedCommand", "Router", "Server", "classify_error", "parse_node_address", "slot_of"]
 
-Server = Connections[Connection]
+Server = ConnectionSource[Connection]
 
-Command = tuple[bytes, bytes]
+KeyedCommand = tuple[bytes, bytes]
 """A routing key and a RESP-encoded command."""
 
-WRONG_SERVER = ("readonly", "masterdown")
+REPLICA_ERRORS = ("readonly", "masterdown")
 """The error codes which show that the server is a replica."""
 
 _SLOTS = 16384
 _REFRESH_PAUSE_S = 0.5
 _MIN_CLIENTS = 8
 """The number of clients assumed outside a phase, for example in ``verify data``."""
-_ASKING = packed(("ASKING",))
-_FAILURES = (ReplyError, Result)
+_ASKING = encode_command(("ASKING",))
+_FAILURE_TYPES = (ReplyError, Result)
 _REDIRECT = re.compile(r"(?P<kind>MOVED|ASK) (?P<slot>[0-9]{1,5}) (?P<node>\S+)")
-_NODE = re.compile(r"\[?(?P<host>\S*?)\]?:(?P<port>[1-9][0-9]{0,4})")
-_NOT_DONE = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|Protocol error)")
+_NODE_ADDRESS_PATTERN = re.compile(r"\[?(?P<host>\S*?)\]?:(?P<port>[1-9][0-9]{0,4})")
+_NOT_APPLIED_PATTERN = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|Protocol error)")
 """Matches errors from Redis itself, after which nothing was written. Others may come from a proxy that lost the
 reply."""
-_HINTS = {
+_HINT_BY_ERROR = {
     "MOVED": "for a cluster, set redis.mode=cluster, or a higher redis.max_redirects",
     "WRONGTYPE": "was the table loaded with another redis.datatype?",
 }
@@ -58,23 +58,23 @@ def slot_of(key: bytes) -> int:
     return crc_hqx(key, 0) % _SLOTS
 
 
-def named_address(text: str, by: Address) -> Address | None:
+def parse_node_address(text: str, reported_by: Address) -> Address | None:
     """Parse a ``HOST:PORT`` from a node's reply, or return ``None``. An empty host means the replying node's host."""
-    node = _NODE.fullmatch(text)
+    node = _NODE_ADDRESS_PATTERN.fullmatch(text)
     if node is None or int(node["port"]) >= 2**16:
         return None
-    default_host, _ = by
+    default_host, _ = reported_by
     return node["host"] or default_host, int(node["port"])
 
 
 def classify_error(error: Exception) -> Result | None:
     if not isinstance(error, ReplyError):
         return None
-    text = one_line(error)
+    text = one_line_message(error)
     code = text.partition(" ")[0]
-    outcome = Outcome.FAILED if _NOT_DONE.match(text) else Outcome.UNKNOWN
+    outcome = Outcome.FAILED if _NOT_APPLIED_PATTERN.match(text) else Outcome.UNKNOWN
     name = code.lower() if code.isalpha() and code.isupper() else "err"
-    return Result(outcome, error=name, detail=f"{text} ({_HINTS[code]})" if code in _HINTS else text)
+    return Result(outcome, error=name, detail=f"{text} ({_HINT_BY_ERROR[code]})" if code in _HINT_BY_ERROR else text)
 
 
 class Redirect(NamedTuple):
@@ -89,14 +89,14 @@ class Router:
     ``send`` and ``send_all`` return the server's reply, or a ``Result`` on failure.
     """
 
-    def __init__(self, settings: RedisSettings, renewals: Renewals) -> None:
+    def __init__(self, settings: RedisSettings, renewals: ReconnectTracker) -> None:
         self.renewals = renewals
         self._settings = settings
-        self._calls = Calls(settings.call_seconds, classify_error)
+        self._calls = CallRunner(settings.call_seconds, classify_error)
         self._clients = _MIN_CLIENTS
         self._servers: dict[Address, Server] = {}
         seeds = [self._server(address) for address in settings.addresses]
-        self._owners = [seeds[0]] * _SLOTS
+        self._slot_owners = [seeds[0]] * _SLOTS
         self._refreshing: asyncio.Task[None] | None = None
 
     async def open(self) -> None:
@@ -114,7 +114,7 @@ class Router:
         masters = self.masters()
         for master in masters:
             if isinstance(master, Pool):
-                await master.fill(self._settings.connections_for(count, len(masters)))
+                await master.fill(self._settings.connections_per_master(count, len(masters)))
             else:
                 await master.open()
 
@@ -137,27 +137,27 @@ class Router:
         return self._settings.is_cluster
 
     def masters(self) -> list[Server]:
-        return list(dict.fromkeys(self._owners))
+        return list(dict.fromkeys(self._slot_owners))
 
-    def ranges(self) -> Iterator[tuple[int, int, Address]]:
+    def slot_ranges(self) -> Iterator[tuple[int, int, Address]]:
         """Yield the first slot, the exclusive end and the master's address for each range of hash slots."""
         end = 0
-        for master, slots in groupby(self._owners):
+        for master, slots in groupby(self._slot_owners):
             first, end = end, end + len(list(slots))
             yield first, end, _address_of(master)
 
-    async def demand(self, server: Server, *args: bytes | str | int) -> Any:
+    async def execute(self, server: Server, *args: bytes | str | int) -> Any:
         """Send a keyless command to one server and return the reply. Raises ``ClusterError``."""
-        return await self._calls.run_admin(server, Connection.demand, *args)
+        return await self._calls.run_admin(server, Connection.execute, *args)
 
     async def send(self, if_lost: Outcome, key: bytes, command: bytes) -> Any:
         server = self.owner(key)
         reply = await self._calls.run(server, if_lost, Connection.request, command)
-        if type(reply) in _FAILURES:
+        if type(reply) in _FAILURE_TYPES:
             return await self._follow_redirects(if_lost, (key, command), server, reply)
         return reply
 
-    async def send_all(self, if_lost: Outcome, commands: Sequence[Command]) -> list[Any]:
+    async def send_all(self, if_lost: Outcome, commands: Sequence[KeyedCommand]) -> list[Any]:
         """Send commands in one pipeline per server. Commands for the same key keep their order."""
         if len(commands) == 1:
             return [await self.send(if_lost, *commands[0])]
@@ -171,7 +171,7 @@ class Router:
             response = await self._calls.run(server, if_lost, Connection.request_all, pipeline)
             for number, index in enumerate(indexes[server]):
                 replies[index] = response if isinstance(response, Result) else response[number]
-                if type(replies[index]) in _FAILURES:
+                if type(replies[index]) in _FAILURE_TYPES:
                     replies[index] = await self._follow_redirects(if_lost, commands[index], server, replies[index])
 
         if len(indexes) == 1:
@@ -181,19 +181,19 @@ class Router:
         return replies
 
     def owner(self, key: bytes) -> Server:
-        return self._owners[slot_of(key) if self._settings.is_cluster else 0]
+        return self._slot_owners[slot_of(key) if self._settings.is_cluster else 0]
 
     def redirect(self, server: Server, reply: object) -> Redirect | None:
         """Parse a ``MOVED`` or ``ASK`` reply, or return ``None`` for other replies. ``MOVED`` also updates the slot
         map."""
         if not isinstance(reply, ReplyError) or not (redirect := _REDIRECT.fullmatch(str(reply))):
             return None
-        address, slot = named_address(redirect["node"], _address_of(server)), int(redirect["slot"])
+        address, slot = parse_node_address(redirect["node"], _address_of(server)), int(redirect["slot"])
         if address is None or slot >= _SLOTS:
             return None
         target = self._server(address)
-        if redirect["kind"] == "MOVED" and self._owners[slot] is not target:
-            self._owners[slot] = target
+        if redirect["kind"] == "MOVED" and self._slot_owners[slot] is not target:
+            self._slot_owners[slot] = target
             connection_log().disturbed()
             self.refresh_soon()
         return Redirect(target, needs_asking=redirect["kind"] == "ASK")
@@ -211,12 +211,12 @@ class Router:
             )
         return self._servers[address]
 
-    def _named_by(self, server: Server, host: str, port: int) -> Server:
+    def _resolve_node(self, server: Server, host: str, port: int) -> Server:
         """Return the node at an address that ``server`` reported. An empty host means the host of ``server``."""
         default_host, _ = _address_of(server)
         return self._server((host or default_host, port))
 
-    async def _follow_redirects(self, if_lost: Outcome, command: Command, server: Server, reply: Any) -> Any:
+    async def _follow_redirects(self, if_lost: Outcome, command: KeyedCommand, server: Server, reply: Any) -> Any:
         """Resend a command until it is no longer redirected. This is safe: a redirecting node has not executed it."""
         _, data = command
         for _ in range(self._settings.redirects if self._settings.is_cluster else 0):
@@ -227,23 +227,23 @@ class Router:
             response = await self._calls.run(server, if_lost, Connection.request_all, pipeline)
             reply = response if isinstance(response, Result) else response[-1]
         if isinstance(reply, ReplyError) and (failure := classify_error(reply)):
-            if self.renewals.is_sign(failure):
+            if self.renewals.is_failover_error(failure):
                 self.renewals.record_failover_error(server.connector.server_label, failure.detail)
             return failure._replace(outcome=min(failure.outcome, if_lost))
         if isinstance(reply, Result):
             self.suspect_failover()
         return reply
 
-    def refresh_soon(self, then: Callable[[], None] = lambda: None) -> None:
+    def refresh_soon(self, on_refreshed: Callable[[], None] = lambda: None) -> None:
         """Reload the slot map in the background, unless it was just reloaded."""
 
         async def refresh() -> None:
             with suppress(ClusterError):  # the next failure triggers another refresh
-                owners = list(self._owners)
+                owners = list(self._slot_owners)
                 await self._read_slots()
-                if self._owners != owners:
+                if self._slot_owners != owners:
                     connection_log().disturbed()
-                then()
+                on_refreshed()
             await asyncio.sleep(_REFRESH_PAUSE_S)
 
         if self._refreshing is None or self._refreshing.done():
@@ -257,7 +257,7 @@ class Router:
         errors = []
         for server in sorted(self._servers.values(), key=_is_unconnected):
             try:
-                ranges = await self.demand(server, "CLUSTER", "SLOTS")
+                ranges = await self.execute(server, "CLUSTER", "SLOTS")
             except ClusterError as error:
                 errors.append(error)
                 continue
@@ -265,8 +265,10 @@ class Router:
                 errors.append(ClusterError(f"{server.connector.server_label}: its cluster has no slots yet"))
                 continue
             for first, last, master, *replicas in ranges:
-                nodes = [self._named_by(server, (host or b"").decode(), port) for host, port, *_ in (master, *replicas)]
-                self._owners[first : last + 1] = [nodes[0]] * (last + 1 - first)
+                nodes = [
+                    self._resolve_node(server, (host or b"").decode(), port) for host, port, *_ in (master, *replicas)
+                ]
+                self._slot_owners[first : last + 1] = [nodes[0]] * (last + 1 - first)
             return
         raise errors[0]
 

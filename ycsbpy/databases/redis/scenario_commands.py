@@ -35,33 +35,33 @@ CommandArgs = tuple[object, ...] | list[object]
 
 ATOMIC_ADVICE = 'write a script with EVAL, or one pipeline: db.command([("MULTI",), …, ("EXEC",)])'
 
-_SCRIPTS = ("EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO")
+_SCRIPT_COMMANDS = ("EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO")
 _WITH_SUBCOMMANDS = ("CLIENT", "CONFIG", "FUNCTION", "SCRIPT")
 _STREAM_READS = ("XREAD", "XREADGROUP")
 """The stream reads, which block only with the option ``BLOCK``."""
-_POSITIONS = ("ZRANK", "ZREVRANK", "LPOS", "BITPOS")
+_POSITION_COMMANDS = ("ZRANK", "ZREVRANK", "LPOS", "BITPOS")
 """Reads that return a position, so that a reply of 0 is a hit."""
-_CHANGE_NOTHING = frozenset(
+_KEYLESS_READ_COMMANDS = frozenset(
     {"MULTI", "EXEC", "PING", "ECHO", "TIME", "INFO", "ROLE", "CONFIG GET", "SCRIPT EXISTS", "FUNCTION LIST"}
     | {"CLIENT ID", "CLIENT INFO", "CLIENT LIST", "CLUSTER INFO", "CLUSTER KEYSLOT", "MEMORY STATS", "SLOWLOG GET"}
 )
 """Commands that change nothing but lack Redis's ``readonly`` flag, which only commands that read keys have."""
-_USUAL_READS = """GET MGET STRLEN EXISTS TYPE TTL PTTL SCAN DBSIZE HGET HMGET HGETALL HLEN HSCAN LRANGE LLEN SMEMBERS
+_COMMON_READ_COMMANDS = """GET MGET STRLEN EXISTS TYPE TTL PTTL SCAN DBSIZE HGET HMGET HGETALL HLEN HSCAN LRANGE LLEN SMEMBERS
     SISMEMBER SCARD SSCAN ZRANGE ZREVRANGE ZRANGEBYSCORE ZSCORE ZRANK ZREVRANK ZCARD ZCOUNT ZSCAN XRANGE XLEN""".split()  # noqa: SIM905  shorter
 """Common read commands. Used when ``COMMAND`` is unavailable because of a proxy or an ACL."""
 
-_BLOCKING = {
+_BLOCKING_COMMANDS = {
     **{f"B{name}": f"write {name}" for name in ("LPOP", "RPOP", "LMPOP", "LMOVE", "RPOPLPUSH", "ZPOPMIN", "ZPOPMAX")},
     "BZMPOP": "write ZMPOP",
     "WAIT": "leave it out",
     "WAITAOF": "leave it out, and set the server's appendfsync to always",
 }
-_NO_SUBSCRIPTIONS = "write PUBLISH alone, or read a stream with XREAD"
-_NO_LOGIN = "set redis.username and redis.password"
-_CHANGE_THE_CONNECTION = {
-    **{f"{kind}{verb}": _NO_SUBSCRIPTIONS for kind in ("", "P", "S") for verb in ("SUBSCRIBE", "UNSUBSCRIBE")},
+_SUBSCRIBE_ADVICE = "write PUBLISH alone, or read a stream with XREAD"
+_LOGIN_ADVICE = "set redis.username and redis.password"
+_CONNECTION_STATE_COMMANDS = {
+    **{f"{kind}{verb}": _SUBSCRIBE_ADVICE for kind in ("", "P", "S") for verb in ("SUBSCRIBE", "UNSUBSCRIBE")},
     **dict.fromkeys(("WATCH", "UNWATCH", "DISCARD"), ATOMIC_ADVICE),
-    **dict.fromkeys(("AUTH", "HELLO"), _NO_LOGIN),
+    **dict.fromkeys(("AUTH", "HELLO"), _LOGIN_ADVICE),
     **dict.fromkeys(("READONLY", "READWRITE", "ASKING"), "ycsbpy sends each command to the master of its key"),
     **dict.fromkeys(("QUIT", "RESET", "MONITOR", "SYNC", "PSYNC", "REPLCONF", "SCRIPT DEBUG"), "use redis-cli for it"),
     **{f"CLIENT {name}": "leave it out" for name in ("REPLY", "TRACKING", "CACHING", "NO-TOUCH", "NO-EVICT")},
@@ -85,20 +85,20 @@ class CommandInfo:
 
     @property
     def is_script(self) -> bool:
-        return self.name in _SCRIPTS
+        return self.name in _SCRIPT_COMMANDS
 
     @property
     def is_identified_by_name(self) -> bool:
         """Whether the name alone identifies the command, with no subcommand or forbidden option to check."""
         return " " not in self.name and self.name not in (*_WITH_SUBCOMMANDS, *_STREAM_READS)
 
-    def has_found(self, reply: object) -> bool:
+    def is_hit(self, reply: object) -> bool:
         """Return whether a read's reply shows that the key, field or member exists. ``TTL`` returns -2 for a miss."""
         if type(reply) is bytes:
             return True
         if type(reply) is list:
             return reply.count(None) < len(reply)
-        return reply is not None and (reply not in (0, -2) or self.name in _POSITIONS)
+        return reply is not None and (reply not in (0, -2) or self.name in _POSITION_COMMANDS)
 
     def key_of(self, args: CommandArgs) -> bytes | None:
         """Return the command's first key, which selects the cluster node."""
@@ -122,7 +122,7 @@ class CommandTable:
         self._with_subcommands = set(_WITH_SUBCOMMANDS)
 
     @property
-    def is_of_server(self) -> bool:
+    def is_from_server(self) -> bool:
         """Whether the server has listed its commands. Proxies do not."""
         return bool(self._infos)
 
@@ -131,18 +131,18 @@ class CommandTable:
         for master in masters:
             if not self._infos:
                 with suppress(AttributeError, IndexError, KeyError, TypeError, ValueError):  # unexpected reply format
-                    self._add(await _listed_commands(master))
+                    self._add(await _fetch_commands(master))
         self.was_read = True
 
     def find(self, args: CommandArgs) -> CommandInfo:
         """Look up a command. Raises ``UsageError`` if it would block or change the connection, which clients share."""
-        name = _name(args[0])
+        name = _uppercase_name(args[0])
         if " " in name:
             raise UsageError('pass each word of a command as an argument of its own, as in db.command("GET", key)')
         if name in self._with_subcommands and len(args) > 1:
-            name = f"{name} {_name(args[1])}"
+            name = f"{name} {_uppercase_name(args[1])}"
         info = self._infos.get(name) or _guess_info(name)
-        _check_harmless(info, args)
+        _check_safe_to_share(info, args)
         if name in self._with_subcommands:  # the server will report the missing subcommand
             return replace(info, name=f"{name} …")
         return info
@@ -150,8 +150,10 @@ class CommandTable:
     def _add(self, entries: Sequence[Any]) -> None:
         for name, _arity, flags, key_index, *further in entries:
             _tips, key_specifications, subcommands, *_ = further[3:] or (None, None, None)  # since Redis 7
-            info = CommandInfo(_name(name).replace("|", " "), b"readonly" in flags, b"blocking" in flags, key_index)
-            if info.name in _CHANGE_NOTHING:
+            info = CommandInfo(
+                _uppercase_name(name).replace("|", " "), b"readonly" in flags, b"blocking" in flags, key_index
+            )
+            if info.name in _KEYLESS_READ_COMMANDS:
                 info = replace(info, only_reads=True)
             if info.is_script:
                 info = replace(info, key_index=3, key_count_index=2)
@@ -190,46 +192,46 @@ def check_multi(names: Sequence[str]) -> None:
         raise NotSupportedError(f"MULTI and EXEC must be in one call, as clients share a connection; {ATOMIC_ADVICE}")
 
 
-async def _listed_commands(server: Server) -> Sequence[Any]:
+async def _fetch_commands(server: Server) -> Sequence[Any]:
     """Fetch the reply to ``COMMAND``, or an empty list. Uses a separate connection, because twemproxy closes it."""
     with suppress(ClusterError, OSError, ReplyError):
-        connection = await server.connector.connected()
+        connection = await server.connector.connect_with_timeout()
         try:
             async with asyncio.timeout(server.connector.seconds):
-                return list(await connection.demand("COMMAND"))
+                return list(await connection.execute("COMMAND"))
         finally:
             connection.abort()
     return []
 
 
-def _check_harmless(info: CommandInfo, args: CommandArgs) -> None:
+def _check_safe_to_share(info: CommandInfo, args: CommandArgs) -> None:
     name = info.name
-    if name in _CHANGE_THE_CONNECTION:
-        advice = _CHANGE_THE_CONNECTION[name]
+    if name in _CONNECTION_STATE_COMMANDS:
+        advice = _CONNECTION_STATE_COMMANDS[name]
         raise NotSupportedError(f"{name} would change a connection that clients share; {advice}")
     if name in ("MULTI", "EXEC") and len(args) > 1:  # the server would refuse it, and go on without a transaction
         raise UsageError(f"{name} takes no arguments; {ATOMIC_ADVICE}")
     if name in _STREAM_READS:
-        names = [_name(arg) for arg in args]
+        names = [_uppercase_name(arg) for arg in args]
         options = names[4:] if name == "XREADGROUP" and names[1:2] == ["GROUP"] else names
         if "STREAMS" in options and "BLOCK" in options[: options.index("STREAMS")]:
             raise NotSupportedError(f"{name} would block a connection that clients share; leave out BLOCK")
-    elif name in _BLOCKING or info.blocks:
-        advice = _BLOCKING.get(name, "use a non-blocking command")
+    elif name in _BLOCKING_COMMANDS or info.blocks:
+        advice = _BLOCKING_COMMANDS.get(name, "use a non-blocking command")
         raise NotSupportedError(f"{name} would block a connection that clients share; {advice}")
 
 
-def _name(arg: object) -> str:
+def _uppercase_name(arg: object) -> str:
     return printable(encode_argument(arg).upper().decode(errors="replace"))
 
 
 def _guess_info(name: str) -> CommandInfo:
     """Guess the properties of a command that the server has not listed. A wrong key only costs a cluster redirect."""
-    if name in _SCRIPTS:
+    if name in _SCRIPT_COMMANDS:
         return CommandInfo(name, only_reads=name.endswith("_RO"), key_index=3, key_count_index=2)
-    if name in _CHANGE_NOTHING:
+    if name in _KEYLESS_READ_COMMANDS:
         return CommandInfo(name, only_reads=True)
-    return CommandInfo(name, only_reads=name in _USUAL_READS, key_index=1)
+    return CommandInfo(name, only_reads=name in _COMMON_READ_COMMANDS, key_index=1)
 
 
 def _with_movable_key(info: CommandInfo, specification: dict[bytes, Any]) -> CommandInfo:

@@ -10,7 +10,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.redis.catalog import PROGRESS_S
+from ycsbpy.databases.redis.catalog import PROGRESS_INTERVAL_S
 from ycsbpy.databases.redis.layouts import metadata_key
 from ycsbpy.databases.redis.repeatable import is_idempotent
 from ycsbpy.drivers.own_tables import ScenarioTableManager
@@ -26,7 +26,9 @@ if TYPE_CHECKING:
 __all__ = ["RedisPrefixes"]
 
 _METADATA_PREFIX = metadata_key("")
-_UNLINK_ALL = "for _, p in ipairs(ARGV) do for _, k in ipairs(redis.call('KEYS', p)) do redis.call('UNLINK', k) end end"
+_UNLINK_ALL_SCRIPT = (
+    "for _, p in ipairs(ARGV) do for _, k in ipairs(redis.call('KEYS', p)) do redis.call('UNLINK', k) end end"
+)
 
 
 class RedisPrefixes(ScenarioTableManager):
@@ -43,7 +45,7 @@ class RedisPrefixes(ScenarioTableManager):
 
     async def are_empty(self, names: Sequence[str]) -> bool:
         for name in names:
-            if not await self._catalog.has_no_keys(self._pages(name), f"the prefix {printable(name)}"):
+            if not await self._catalog.has_no_keys(self._key_pages(name), f"the prefix {printable(name)}"):
                 return False
         return True
 
@@ -52,16 +54,16 @@ class RedisPrefixes(ScenarioTableManager):
     ) -> None:
         deleted, notified_s = 0, monotonic()
         for name in names:
-            async for keys in self._pages(name):
+            async for keys in self._key_pages(name):
                 await self._catalog.unlink(keys)
                 deleted += len(keys)
-                if monotonic() - notified_s >= PROGRESS_S:
+                if monotonic() - notified_s >= PROGRESS_INTERVAL_S:
                     notified_s = monotonic()
                     notify(f"deleted {counted(deleted, 'key')} so far, now with the prefix {printable(name)} …")
 
     async def drop_statement(self, names: Sequence[str]) -> str:
         patterns = (json.dumps(re.sub(r"([][*?\\])", r"\\\1", name) + "*", ensure_ascii=False) for name in names)
-        return f'(on each master) EVAL "{_UNLINK_ALL}" 0 {" ".join(patterns)}'
+        return f'(on each master) EVAL "{_UNLINK_ALL_SCRIPT}" 0 {" ".join(patterns)}'
 
     async def is_spread(self) -> bool:
         return self._catalog.is_cluster
@@ -69,11 +71,11 @@ class RedisPrefixes(ScenarioTableManager):
     async def idempotency_predicate(self) -> Callable[[Any], bool]:
         return partial(is_idempotent, await self._catalog.commands())
 
-    async def _pages(self, name: str) -> AsyncGenerator[list[bytes]]:
+    async def _key_pages(self, name: str) -> AsyncGenerator[list[bytes]]:
         """Yield pages of the keys with a prefix. Skips ycsbpy's metadata, which a prefix such as ``y`` would match."""
         prefix = name.encode(errors="surrogateescape")
         if prefix.startswith(_METADATA_PREFIX):
             raise UsageError(f"tables= cannot name {printable(name)}, because ycsbpy keeps its metadata there")
-        async with aclosing(self._catalog.pages(prefix)) as pages:
+        async with aclosing(self._catalog.key_pages(prefix)) as pages:
             async for keys in pages:
                 yield [key for key in keys if not key.startswith(_METADATA_PREFIX)]

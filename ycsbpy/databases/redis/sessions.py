@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Self
 from ycsbpy._native.channels import encode_argument, packed_command
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.calls import take_connection
-from ycsbpy.databases.redis.channels import Lane, failure_of
+from ycsbpy.databases.redis.channels import ConnectionSet, to_statement_error
 from ycsbpy.databases.redis.renames import RenameCheck
 from ycsbpy.databases.redis.router import classify_error, slot_of
 from ycsbpy.databases.redis.scenario_commands import ATOMIC_ADVICE, CommandTable, check_command_args, check_multi
@@ -41,11 +41,11 @@ NO_TRANSACTIONS = f"Redis cannot roll a transaction back; leave out transaction=
 
 _MAX_CACHED_COMMANDS = 1000
 _ASKING = packed_command(["ASKING"])
-_POSTPONED = "TRYAGAIN Multiple keys request during rehashing of slot"
+_TRYAGAIN_ERROR = "TRYAGAIN Multiple keys request during rehashing of slot"
 """The exact ``TRYAGAIN`` error that a node returns before executing a command. Other ``TRYAGAIN`` errors can come from
 a script that has already written."""
-_FIRST_PAUSE_S, _MAX_BACKOFF_S = 0.001, 0.1
-_FOR_ALL_MASTERS = frozenset(
+_INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.001, 0.1
+_BROADCAST_COMMANDS = frozenset(
     {"DBSIZE", "KEYS", "SCAN", "FLUSHALL", "FLUSHDB", "CONFIG SET", "SCRIPT LOAD", "SCRIPT FLUSH"}
     | {"FUNCTION LOAD", "FUNCTION DELETE", "FUNCTION FLUSH"}
 )
@@ -53,7 +53,7 @@ _FOR_ALL_MASTERS = frozenset(
 
 
 @dataclass(frozen=True, slots=True)
-class _Command:
+class _CommandType:
     """A type of command, such as ``GET``, with its statistics."""
 
     info: CommandInfo
@@ -65,18 +65,18 @@ class _Command:
 
     def count_success(self, reply: object, ns: int) -> None:
         self.counts.record_call(ns, False)
-        if self.reads_key and self.info.has_found(reply):
+        if self.reads_key and self.info.is_hit(reply):
             self.counts.keys_found += 1
         elif self.reads_key:
             self.counts.keys_absent += 1
 
 
 @dataclass(slots=True)
-class _Part:
+class _PipelinePart:
     """Commands that go to one server together."""
 
     server: Server
-    commands: Sequence[_Command]
+    commands: Sequence[_CommandType]
     data: bytes
     key: bytes = b""
     """The key by which this part of a pipeline is routed in a cluster."""
@@ -86,83 +86,85 @@ class RedisSessions(Sessions):
     """Creates the sessions of a scenario on Redis, and holds their shared connections and command cache."""
 
     def __init__(self, settings: RedisSettings, router: Router) -> None:
-        self.router, self.table = router, CommandTable()
+        self.router, self.command_table = router, CommandTable()
         self.is_cluster, self.redirects = settings.is_cluster, settings.redirects
         self.seconds = self.connect_seconds = settings.call_seconds
         self.statements = StatementTally()
-        self.known: dict[object, _Command] = {}
+        self.command_cache: dict[object, _CommandType] = {}
         """The cache of validated commands, keyed by the name as the user wrote it."""
-        self.multi_exec_cache: dict[object, _Command] = {}
+        self.multi_exec_cache: dict[object, _CommandType] = {}
         """A separate cache for ``MULTI`` and ``EXEC``, which are valid only in a pipeline and without arguments."""
         self._max_connection_sets = settings.pool_size or 1
-        self.lanes = [Lane(router, self.seconds)]
-        self._turns = itertools.count()
-        self.free_lanes: list[Lane] = []
+        self.connection_sets = [ConnectionSet(router, self.seconds)]
+        self._round_robin = itertools.count()
+        self.idle_connection_sets: list[ConnectionSet] = []
         """The connection sets that no operation is using. Only filled with ``redis.pool_size``."""
-        self._unmeasured_lane = Lane(router, max(self.seconds, UNMEASURED_S))
+        self._unmeasured_connections = ConnectionSet(router, max(self.seconds, UNMEASURED_S))
         self.only_reads = False
         self.rename_check: RenameCheck | None = None
 
     def session(self) -> RedisSession:
-        if self.free_lanes:
-            return RedisSession(self, self.free_lanes.pop(0), is_exclusive=True)
-        return RedisSession(self, self.lanes[next(self._turns) % len(self.lanes)], is_exclusive=False)
+        if self.idle_connection_sets:
+            return RedisSession(self, self.idle_connection_sets.pop(0), is_exclusive=True)
+        return RedisSession(
+            self, self.connection_sets[next(self._round_robin) % len(self.connection_sets)], is_exclusive=False
+        )
 
     def check_transaction(self, isolation: str) -> None:
         raise NotSupportedError(NO_TRANSACTIONS)
 
     def counted_as(self, kind: int) -> Self:
         other = copy.copy(self)
-        other.statements, other.known, other.multi_exec_cache = StatementTally(), {}, {}
+        other.statements, other.command_cache, other.multi_exec_cache = StatementTally(), {}, {}
         return other
 
     def unmeasured(self, *, only_reads: bool) -> Self:
         other = self.counted_as(0)
         other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
-        other.lanes, other.free_lanes = [self._unmeasured_lane], []
+        other.connection_sets, other.idle_connection_sets = [self._unmeasured_connections], []
         if (guard := GUARD.get()) is not None and not guard.rights.is_trusted:
             other.rename_check = RenameCheck(guard.rights)
         return other
 
     async def connect(self, clients: int) -> None:
-        await self.table.read(self.router.masters())
-        while len(self.lanes) < min(clients, self._max_connection_sets):
-            self.lanes.append(Lane(self.router, self.seconds))
-        self.free_lanes[:] = self.lanes if len(self.lanes) > 1 else []
-        for lane, master in itertools.product(self.lanes, self.router.masters()):
-            await lane[master].open()
+        await self.command_table.read(self.router.masters())
+        while len(self.connection_sets) < min(clients, self._max_connection_sets):
+            self.connection_sets.append(ConnectionSet(self.router, self.seconds))
+        self.idle_connection_sets[:] = self.connection_sets if len(self.connection_sets) > 1 else []
+        for connections, master in itertools.product(self.connection_sets, self.router.masters()):
+            await connections[master].open()
 
     def close(self) -> None:
-        for lane in (*self.lanes, self._unmeasured_lane):
-            lane.close()
+        for connections in (*self.connection_sets, self._unmeasured_connections):
+            connections.close()
 
-    def find(self, args: CommandArgs) -> _Command:
+    def find(self, args: CommandArgs) -> _CommandType:
         """Look up and validate a command that is not cached. Raises ``UsageError`` if it is not allowed."""
-        info = self.table.find(args)
+        info = self.command_table.find(args)
         if self.only_reads and not info.only_reads:
             advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to be read-only"
             raise UsageError(f"{CANNOT_WRITE}; {advice}")
         reads_key = info.only_reads and info.key_index > 0 and not info.is_script
-        command = _Command(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
+        command = _CommandType(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
         if info.name in ("MULTI", "EXEC"):
             self.multi_exec_cache[args[0]] = command
         elif self.rename_check is not None:
             self.rename_check.check(info, args)
         elif (
-            len(self.known) < _MAX_CACHED_COMMANDS
+            len(self.command_cache) < _MAX_CACHED_COMMANDS
             and command.counts.count >= PLACED_CALLS  # other source lines may send it too
             and info.is_identified_by_name
-            and not (self.is_cluster and info.name in _FOR_ALL_MASTERS)
+            and not (self.is_cluster and info.name in _BROADCAST_COMMANDS)
         ):
-            self.known[args[0]] = command
+            self.command_cache[args[0]] = command
         return command
 
 
 class RedisSession(Session):
     """Sends the commands of one operation."""
 
-    def __init__(self, sessions: RedisSessions, lane: Lane, *, is_exclusive: bool) -> None:
-        self._sessions, self._lane, self._owns_connections = sessions, lane, is_exclusive
+    def __init__(self, sessions: RedisSessions, connections: ConnectionSet, *, is_exclusive: bool) -> None:
+        self._sessions, self._connections, self._owns_connections = sessions, connections, is_exclusive
         self._writes = 0
         """The number of commands that may have written something."""
 
@@ -172,42 +174,42 @@ class RedisSession(Session):
         The common case, one cached command that succeeds on an open connection, is handled inline.
         """
         sessions = self._sessions
-        command = sessions.known.get(args[0]) if args and type(args[0]) in (str, bytes) else None
+        command = sessions.command_cache.get(args[0]) if args and type(args[0]) in (str, bytes) else None
         if command is None:
-            return await self._rare_call(args)
+            return await self._send_slow_path(args)
         data = packed_command(args)
         server = sessions.router.owner((sessions.is_cluster and command.info.key_of(args)) or b"")
-        channel = self._lane[server].take_idle()
+        channel = self._connections[server].take_idle()
         if channel is None:
-            return await self._rare_call(args)
+            return await self._send_slow_path(args)
         began_ns = monotonic_ns()
         exchange = channel.send_commands(data, 1)
         self._writes += command.writes
         try:
             [reply] = await exchange
         except StatementError:
-            pass  # `_collect` handles the error
+            pass  # `_collect_replies` handles the error
         else:
             if not exchange.has_errors:
                 command.count_success(reply, monotonic_ns() - began_ns)
                 command.counts.bytes_read += exchange.bytes_read
                 command.counts.bytes_written += len(data) if command.writes else 0
                 return reply
-        [reply] = await self._collect([_Part(server, [command], data)], [exchange], began_ns)
+        [reply] = await self._collect_replies([_PipelinePart(server, [command], data)], [exchange], began_ns)
         return reply
 
-    async def _rare_call(self, args: CommandArgs) -> Any:
+    async def _send_slow_path(self, args: CommandArgs) -> Any:
         """Send a pipeline, or a command that is not cached, needs a new connection, or goes to all masters."""
         sessions = self._sessions
-        if not sessions.table.was_read:
-            await sessions.table.read(sessions.router.masters())
+        if not sessions.command_table.was_read:
+            await sessions.command_table.read(sessions.router.masters())
         if len(args) == 1 and isinstance(args[0], list):
-            return await self._send_parts(self._parts_of(args[0]))
+            return await self._send_parts(self._split_pipeline(args[0]))
         check_command_args(args)
         command = sessions.find(args)
-        if sessions.is_cluster and command.info.name in _FOR_ALL_MASTERS:
-            return await self._on_all_masters(command, args)
-        [reply] = await self._send_parts(self._parts_of([args]))
+        if sessions.is_cluster and command.info.name in _BROADCAST_COMMANDS:
+            return await self._broadcast(command, args)
+        [reply] = await self._send_parts(self._split_pipeline([args]))
         return reply
 
     @property
@@ -217,74 +219,76 @@ class RedisSession(Session):
     def release(self) -> None:
         if self._owns_connections:
             self._owns_connections = False
-            self._sessions.free_lanes.append(self._lane)
+            self._sessions.idle_connection_sets.append(self._connections)
 
     def _key_value_error(self) -> NotSupportedError:
         return NotSupportedError('Redis has no key-value API; write db.command("GET", key) and the like')
 
     # -- routing
 
-    def _parts_of(self, pipeline: Sequence[Any]) -> list[_Part]:
+    def _split_pipeline(self, pipeline: Sequence[Any]) -> list[_PipelinePart]:
         sessions = self._sessions
         commands, packed = [], []
         for args in pipeline:
             check_command_args(args)
             packed.append(packed_command(args))
             marker = sessions.multi_exec_cache.get(args[0]) if len(args) == 1 else None
-            commands.append(marker or sessions.known.get(args[0]) or sessions.find(args))
+            commands.append(marker or sessions.command_cache.get(args[0]) or sessions.find(args))
         names = [command.info.name for command in commands]
         if "MULTI" in names or "EXEC" in names:
             check_multi(names)
         if not sessions.is_cluster:
-            return [_Part(sessions.router.owner(b""), commands, b"".join(packed))] if commands else []
-        if not _FOR_ALL_MASTERS.isdisjoint(names):
-            name = min(_FOR_ALL_MASTERS.intersection(names))
+            return [_PipelinePart(sessions.router.owner(b""), commands, b"".join(packed))] if commands else []
+        if not _BROADCAST_COMMANDS.isdisjoint(names):
+            name = min(_BROADCAST_COMMANDS.intersection(names))
             raise NotSupportedError(f"{name} goes to all masters of a cluster; send it alone, not in a pipeline")
         keys = [command.info.key_of(args) for command, args in zip(commands, pipeline, strict=True)]
         parts = []
-        for unit in _units(names):
-            key = _common_key(keys[unit])
-            parts.append(_Part(sessions.router.owner(key), commands[unit], b"".join(packed[unit]), key))
+        for unit in _atomic_slices(names):
+            key = _routing_key(keys[unit])
+            parts.append(_PipelinePart(sessions.router.owner(key), commands[unit], b"".join(packed[unit]), key))
         return parts
 
-    async def _on_all_masters(self, command: _Command, args: CommandArgs) -> Any:
+    async def _broadcast(self, command: _CommandType, args: CommandArgs) -> Any:
         """Send a command to each master of a cluster, and merge the replies as if from a single server."""
         masters, name = self._sessions.router.masters(), command.info.name
         if name == "SCAN":
             return await self._scan(command, args, masters)
-        replies = await self._send_parts([_Part(master, [command], packed_command(args)) for master in masters])
+        replies = await self._send_parts([_PipelinePart(master, [command], packed_command(args)) for master in masters])
         if name == "DBSIZE":
             return sum(replies)
         return [key for keys in replies for key in keys] if name == "KEYS" else replies[0]
 
-    async def _scan(self, command: _Command, args: CommandArgs, masters: Sequence[Server]) -> Any:
+    async def _scan(self, command: _CommandType, args: CommandArgs, masters: Sequence[Server]) -> Any:
         """Run one step of a cluster-wide ``SCAN``. The user's cursor encodes a master's index and that master's
         cursor."""
         if len(args) < 2 or not encode_argument(args[1]).isdigit():
             raise UsageError("SCAN needs a cursor: 0, or the one from its last response")
         cursor, number = divmod(int(encode_argument(args[1])), len(masters))
         data = packed_command([args[0], cursor, *args[2:]])
-        [(next_cursor, keys)] = await self._send_parts([_Part(masters[number], [command], data)])
+        [(next_cursor, keys)] = await self._send_parts([_PipelinePart(masters[number], [command], data)])
         if int(next_cursor) == 0:
             number = (number + 1) % len(masters)
         return [b"%d" % (int(next_cursor) * len(masters) + number), keys]
 
     # -- sending
 
-    async def _send_parts(self, parts: Sequence[_Part]) -> list[Any]:
+    async def _send_parts(self, parts: Sequence[_PipelinePart]) -> list[Any]:
         """Send the parts of a pipeline. Return the replies of all commands, or raise the first failure."""
         began_ns = monotonic_ns()
         channels = []
         for part in parts:  # nothing is sent before all servers are reached
-            channels.append(self._lane[part.server].take_idle() or await self._connect(part))  # noqa: PERF401  awaits
+            channels.append(self._connections[part.server].take_idle() or await self._connect(part))  # noqa: PERF401  awaits
         exchanges = []
         for part, channel in zip(parts, channels, strict=True):
             exchanges.append(channel.send_commands(part.data, len(part.commands)))
             for command in part.commands:
                 self._writes += command.writes
-        return await self._collect(parts, exchanges, began_ns)
+        return await self._collect_replies(parts, exchanges, began_ns)
 
-    async def _collect(self, parts: Sequence[_Part], exchanges: Sequence[Exchange], began_ns: int) -> list[Any]:
+    async def _collect_replies(
+        self, parts: Sequence[_PipelinePart], exchanges: Sequence[Exchange], began_ns: int
+    ) -> list[Any]:
         """Await the replies to a pipeline's parts, follow redirects, and record statistics."""
         replies: list[Any] = []
         failures: list[StatementError] = []
@@ -297,57 +301,57 @@ class RedisSession(Session):
             else:
                 if exchange.has_errors:
                     response = await self._follow_redirects(part, response)
-                    if _is_postponed(response) and _is_last_of_its_slot(part, parts):
+                    if _is_tryagain(response) and _is_last_of_its_slot(part, parts):
                         response = await self._retry_after_tryagain(part, response, began_ns)
                     failures += self._failures_in(part, response)
                 part.commands[0].counts.bytes_read += exchange.bytes_read
             replies += response
-        _count(parts, replies, monotonic_ns() - began_ns, has_failed=bool(failures))
+        _record_stats(parts, replies, monotonic_ns() - began_ns, has_failed=bool(failures))
         if failures:
             first, *others = failures
             first.others = [other for other in others if other.result.error != "execabort"]
             raise first
         return replies
 
-    async def _connect(self, part: _Part) -> RedisChannel:
+    async def _connect(self, part: _PipelinePart) -> RedisChannel:
         try:
-            return await take_connection(self._lane[part.server], self._sessions.connect_seconds)
+            return await take_connection(self._connections[part.server], self._sessions.connect_seconds)
         except ClusterError as error:
             raise StatementError(Outcome.FAILED, "no_connection", str(error)) from None
 
-    def _handle_lost_connection(self, part: _Part, error: StatementError) -> list[Any]:
+    def _handle_lost_connection(self, part: _PipelinePart, error: StatementError) -> list[Any]:
         """Handle a lost connection, and return ``error`` as the reply to each command."""
-        self._lane[part.server].take_idle()  # counts the lost connection, also if no further call needs one
+        self._connections[part.server].take_idle()  # counts the lost connection, also if no further call needs one
         self._sessions.router.suspect_failover()
         return [error] * len(part.commands)
 
-    async def _follow_redirects(self, part: _Part, replies: list[Any]) -> list[Any]:
+    async def _follow_redirects(self, part: _PipelinePart, replies: list[Any]) -> list[Any]:
         """Resend part of a pipeline until it is no longer redirected.
 
         A node that redirects a command has executed neither that command nor any other in the same ``MULTI``.
         """
         sessions = self._sessions
         for _ in range(sessions.redirects if sessions.is_cluster else 0):
-            redirect = sessions.router.redirect(part.server, _first_error(replies)) if _was_skipped(replies) else None
+            redirect = sessions.router.redirect(part.server, _first_error(replies)) if _was_rejected(replies) else None
             if redirect is None:
                 break
             part.server = redirect.server
             replies = await self._send_again(part, needs_asking=redirect.needs_asking)
         return replies
 
-    async def _retry_after_tryagain(self, part: _Part, replies: list[Any], began_ns: int) -> list[Any]:
+    async def _retry_after_tryagain(self, part: _PipelinePart, replies: list[Any], began_ns: int) -> list[Any]:
         """Retry after ``TRYAGAIN`` until all keys are on one node, or the call times out.
 
         A node that is still importing the slot redirects to the slot's owner, so the retry can go to either node.
         """
-        end_ns, pause_s = began_ns + self._sessions.connect_seconds * NS_PER_SECOND, _FIRST_PAUSE_S
-        while _is_postponed(replies) and monotonic_ns() + pause_s * NS_PER_SECOND < end_ns:
+        end_ns, pause_s = began_ns + self._sessions.connect_seconds * NS_PER_SECOND, _INITIAL_BACKOFF_S
+        while _is_tryagain(replies) and monotonic_ns() + pause_s * NS_PER_SECOND < end_ns:
             await asyncio.sleep(pause_s)
             pause_s = min(2 * pause_s, _MAX_BACKOFF_S)
             replies = await self._follow_redirects(part, await self._send_again(part, needs_asking=False))
         return replies
 
-    async def _send_again(self, part: _Part, *, needs_asking: bool) -> list[Any]:
+    async def _send_again(self, part: _PipelinePart, *, needs_asking: bool) -> list[Any]:
         first = [_ASKING] if needs_asking else []
         try:
             channel = await self._connect(part)
@@ -356,24 +360,24 @@ class RedisSession(Session):
             return self._handle_lost_connection(part, lost)
         return list(response[len(first) :])
 
-    def _failures_in(self, part: _Part, replies: Sequence[Any]) -> list[StatementError]:
+    def _failures_in(self, part: _PipelinePart, replies: Sequence[Any]) -> list[StatementError]:
         """Count the failed commands and return their errors, with ``EXECABORT`` errors last."""
         sessions, failures = self._sessions, []
         results = _with_results_of_exec([command.info.name for command in part.commands], replies)
         for command, result in zip(part.commands, results, strict=True):
             if (error := _first_error(result)) is None:
                 continue
-            failure = failure_of(command.info, error, is_from_redis=sessions.table.is_of_server)
+            failure = to_statement_error(command.info, error, is_from_redis=sessions.command_table.is_from_server)
             failures.append(failure)
             command.counts.failed += 1
             if failure.result.outcome is Outcome.FAILED and error is result:  # a nested error means a partial success
                 self._writes -= command.writes
-            if (refused := classify_error(error)) is not None and sessions.router.renewals.is_sign(refused):
+            if (refused := classify_error(error)) is not None and sessions.router.renewals.is_failover_error(refused):
                 sessions.router.renewals.record_failover_error(part.server.connector.server_label, refused.detail)
         return sorted(failures, key=lambda failure: failure.result.error == "execabort")
 
 
-def _count(parts: Sequence[_Part], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
+def _record_stats(parts: Sequence[_PipelinePart], replies: Sequence[Any], ns: int, *, has_failed: bool) -> None:
     """Record statistics for a pipeline's commands, dividing the elapsed time evenly among them."""
     each_reply, share_ns = iter(replies), ns // max(1, len(replies))
     for part in parts:
@@ -390,21 +394,21 @@ def _count(parts: Sequence[_Part], replies: Sequence[Any], ns: int, *, has_faile
             writer.counts.bytes_written += len(part.data)
 
 
-def _was_skipped(replies: Sequence[Any]) -> bool:
+def _was_rejected(replies: Sequence[Any]) -> bool:
     """Return whether the node rejected a single command, or an entire ``MULTI`` block."""
     return isinstance(replies[-1], Exception) and (len(replies) == 1 or replies[0] == b"OK")
 
 
-def _is_postponed(replies: Sequence[Any]) -> bool:
-    return _was_skipped(replies) and str(_first_error(replies)) == _POSTPONED
+def _is_tryagain(replies: Sequence[Any]) -> bool:
+    return _was_rejected(replies) and str(_first_error(replies)) == _TRYAGAIN_ERROR
 
 
-def _is_last_of_its_slot(part: _Part, parts: Sequence[_Part]) -> bool:
+def _is_last_of_its_slot(part: _PipelinePart, parts: Sequence[_PipelinePart]) -> bool:
     """Return whether no later part of the pipeline uses the same slot. Otherwise a retry could reorder commands."""
     return part is next(other for other in reversed(parts) if slot_of(other.key) == slot_of(part.key))
 
 
-def _units(names: Sequence[str]) -> Iterator[slice]:
+def _atomic_slices(names: Sequence[str]) -> Iterator[slice]:
     """Yield the indivisible slices of a pipeline: single commands, and blocks from ``MULTI`` to ``EXEC``."""
     first = 0
     while first < len(names):
@@ -413,7 +417,7 @@ def _units(names: Sequence[str]) -> Iterator[slice]:
         first = last + 1
 
 
-def _common_key(keys: Sequence[bytes | None]) -> bytes:
+def _routing_key(keys: Sequence[bytes | None]) -> bytes:
     """Return the routing key for a group of commands. Raises ``UsageError`` if the keys are in different slots."""
     present = [key for key in keys if key is not None]
     if len(present) > 1 and len(set(map(slot_of, present))) > 1:
@@ -424,16 +428,16 @@ def _common_key(keys: Sequence[bytes | None]) -> bytes:
 def _with_results_of_exec(names: Sequence[str], replies: Sequence[Any]) -> list[Any]:
     """Return the replies with each ``QUEUED`` replaced by that command's result from ``EXEC``."""
     results = list(replies)
-    for unit in _units(names):
+    for unit in _atomic_slices(names):
         queued = [index for index in range(unit.start + 1, unit.stop - 1) if replies[index] == b"QUEUED"]
-        of_exec = replies[unit.stop - 1]
-        if queued and isinstance(of_exec, list) and len(of_exec) == len(queued):
+        exec_reply = replies[unit.stop - 1]
+        if queued and isinstance(exec_reply, list) and len(exec_reply) == len(queued):
             results[unit.stop - 1] = None
-            for index, result in zip(queued, of_exec, strict=True):
+            for index, result in zip(queued, exec_reply, strict=True):
                 results[index] = result
-        elif isinstance(of_exec, Exception):
+        elif isinstance(exec_reply, Exception):
             for index in queued:
-                results[index] = of_exec
+                results[index] = exec_reply
     return results
 
 

@@ -7,7 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.watcher import ServerWatcher
-from ycsbpy.databases.redis.counters import read_redis
+from ycsbpy.databases.redis.counters import read_redis_stats
 from ycsbpy.measure.problems import Kind, make_problem, worst_first
 
 if TYPE_CHECKING:
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RedisWatcher"]
 
-_CAREFUL = make_problem(
+_SLOWER_UPDATES_PROBLEM = make_problem(
     Kind.SLOWER_UPDATES,
     "after a miss, updates first ask whether their record exists; -p blindupdates=true writes without asking",
 )
@@ -24,13 +24,13 @@ _CAREFUL = make_problem(
 
 class RedisWatcher(ServerWatcher):
     def __init__(self, router: Router, *, has_info: bool, has_hashes: bool, is_scenario: bool) -> None:
-        read = partial(read_redis, router, has_info=has_info, has_hashes=has_hashes, is_scenario=is_scenario)
-        super().__init__(read, lambda: router.demand(router.masters()[0], "PING"))
+        read = partial(read_redis_stats, router, has_info=has_info, has_hashes=has_hashes, is_scenario=is_scenario)
+        super().__init__(read, lambda: router.execute(router.masters()[0], "PING"))
         self._has_hashes = has_hashes and not is_scenario
 
     async def end(self, summary: Summary) -> Summary:
         if self._has_hashes and _has_missed_updates(summary):
-            summary = replace(summary, problems=worst_first([*summary.problems, _CAREFUL]))
+            summary = replace(summary, problems=worst_first([*summary.problems, _SLOWER_UPDATES_PROBLEM]))
         return await super().end(summary)
 
 

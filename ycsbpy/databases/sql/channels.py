@@ -14,7 +14,7 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.connections import Connector
 from ycsbpy.databases.common.wire import Wire
-from ycsbpy.databases.sql.statements.parsing import Effect, calls_procedure
+from ycsbpy.databases.sql.statements.parsing import StatementEffect, calls_procedure
 from ycsbpy.databases.sql.statements.values import ADVICE_ON_LISTS
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.drivers.connection_log import connection_log
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.native_path import ServerAdapter
     from ycsbpy.databases.sql.dialect import Dialect
 
-__all__ = ["Channels"]
+__all__ = ["SqlChannelConnector"]
 
 _MAX_PREPARED_STATEMENTS = 2000
 """The maximum number of prepared statements per connection. One SQL text can need several, for different parameter
@@ -36,7 +36,7 @@ types and list lengths."""
 _PREPARED_LIMIT_FRACTION = 0.9
 """The fraction of the server-wide prepared statement limit that all clients together may use."""
 
-_CONFLICTS = {
+_CONFLICT_NAME_BY_CODE = {
     "0/40001": WRITE_CONFLICT,
     "0/40P01": "deadlock",
     "1213": "deadlock",
@@ -45,29 +45,31 @@ _CONFLICTS = {
 """The conflict error name for each PostgreSQL SQLSTATE, and for each MySQL, MariaDB or TiDB error number."""
 _SCRIPT_ERROR_SQLSTATES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45", "P0")
 """The SQLSTATE classes for invalid statements and constraint violations. Such a statement has changed nothing."""
-_WRONG_ARGUMENTS = ("1210/", "1295/", "1364/", "1366/")
+_MYSQL_SCRIPT_ERROR_CODES = ("1210/", "1295/", "1364/", "1366/")
 """The MySQL error numbers that mean an invalid statement, but have the generic SQLSTATE."""
 _AMBIGUOUS_RESULT = "40003"
 """The SQLSTATE for an unknown outcome. After any other error, a query has changed nothing, even if it calls a function
 that writes."""
-_WRONG_CALL = re.compile(r"PROCEDURE \S*\.(\w+)(?: does not exist|; expected)")
-_WRONG_INFERENCES = ("invalid input syntax for type interval", "could not determine data type of parameter")
-_MISPLACED_LIST = re.compile(r'invalid input syntax for type [\w ]+: "\{.*|operator does not exist: [^[]* text\[\]')
+_BAD_PROCEDURE_CALL = re.compile(r"PROCEDURE \S*\.(\w+)(?: does not exist|; expected)")
+_TYPE_INFERENCE_ERRORS = ("invalid input syntax for type interval", "could not determine data type of parameter")
+_LIST_PARAMETER_ERROR = re.compile(
+    r'invalid input syntax for type [\w ]+: "\{.*|operator does not exist: [^[]* text\[\]'
+)
 _ADVICE_TO_CAST = "; write the value's type after its first placeholder, as in $1::timestamp"
 
 
-class Channels(Connector[SqlChannel]):
+class SqlChannelConnector(Connector[SqlChannel]):
     """Opens the native SQL connections of a scenario. The engine adapter logs in, as it does for the built-in
     workloads."""
 
-    set_up: Callable[[SqlChannel], Awaitable[None]] | None = None
+    on_connect: Callable[[SqlChannel], Awaitable[None]] | None = None
     may_have_settings = False
     """Whether a hook such as ``schema`` may have used some connections, and so changed their session settings."""
 
     def __init__(self, dialect: Dialect, adapter: ServerAdapter, clients: int) -> None:
         """Create the connector. ``clients`` is the total number of clients over all workers."""
         self._dialect, self._adapter, self._clients = dialect, adapter, clients
-        self.server_label, self.seconds, self.renewals = dialect.server_label, dialect.seconds, dialect.renewals
+        self.server_label, self.seconds, self.reconnects = dialect.server_label, dialect.seconds, dialect.reconnects
         self._numbers = itertools.count()
         self._free_numbers: list[int] = []
         """A heap of reusable connection numbers. The number determines the server, so a new connection takes the
@@ -76,11 +78,11 @@ class Channels(Connector[SqlChannel]):
     async def connect(self) -> SqlChannel:
         wire, number = Wire(), heapq.heappop(self._free_numbers) if self._free_numbers else next(self._numbers)
         try:
-            login = await self._adapter.logged_in(wire, 0, number)
+            login = await self._adapter.log_in_with_timeout(wire, 0, number)
             channel = SqlChannel(
                 wire.native,
                 wire.fd,
-                self._adapter.server_of(wire),
+                self._adapter.server_label_of(wire),
                 codec=self._adapter.codec,
                 login=login,
                 max_prepared=self.statement_cache_size(),
@@ -93,8 +95,8 @@ class Channels(Connector[SqlChannel]):
             raise
         channel.before_closing = partial(self._before_closing, wire, number)
         try:
-            if self.set_up is not None:
-                await self.set_up(channel)
+            if self.on_connect is not None:
+                await self.on_connect(channel)
         except BaseException:
             channel.leave()
             raise
@@ -107,7 +109,7 @@ class Channels(Connector[SqlChannel]):
 
     def statement_cache_size(self) -> int:
         """Return the size of each connection's prepared statement cache; 0 if statements are not prepared."""
-        if not self._dialect.names_statements:
+        if not self._dialect.prepares_statements:
             return 0
         if (limit := self._dialect.prepared_limit) is None:
             return _MAX_PREPARED_STATEMENTS
@@ -143,14 +145,14 @@ class Channels(Connector[SqlChannel]):
     def on_server_error(
         self, server: str, code: str, text: str, is_reversible: bool, autocommit_effect: int | None, /
     ) -> StatementError | None:
-        """Convert a server error to an exception with ``error_of``, and trigger a reconnect if the error indicates a
+        """Convert a server error to an exception with ``to_statement_error``, and trigger a reconnect if the error indicates a
         failover."""
-        error = self.error_of(code, text, autocommit_effect, is_reversible=is_reversible)
-        if error is not None and self.renewals.is_sign(error.result):
-            self.renewals.record_failover_error(server, error.result.detail)
+        error = self.to_statement_error(code, text, autocommit_effect, is_reversible=is_reversible)
+        if error is not None and self.reconnects.is_failover_error(error.result):
+            self.reconnects.record_failover_error(server, error.result.detail)
         return error
 
-    def error_of(
+    def to_statement_error(
         self, code: str, text: str, autocommit_effect: int | None, *, is_reversible: bool
     ) -> StatementError | None:
         """Build the exception for a server error. Return ``None`` if the server closes the connection after this
@@ -159,15 +161,15 @@ class Channels(Connector[SqlChannel]):
         result = self._dialect.error_result(int(number), sqlstate, text)
         if result is None:
             return None
-        if conflict := _CONFLICTS.get(code) or _CONFLICTS.get(number):
+        if conflict := _CONFLICT_NAME_BY_CODE.get(code) or _CONFLICT_NAME_BY_CODE.get(number):
             error = StatementError(Outcome.FAILED, conflict, result.detail)
-            error.is_autocommit_conflict = autocommit_effect in (Effect.READS, Effect.WRITES)
+            error.is_autocommit_conflict = autocommit_effect in (StatementEffect.READS, StatementEffect.WRITES)
             return error
-        is_failed_query = autocommit_effect == Effect.READS and sqlstate != _AMBIGUOUS_RESULT
-        is_script_error = sqlstate.startswith(_SCRIPT_ERROR_SQLSTATES) or code.startswith(_WRONG_ARGUMENTS)
+        is_failed_query = autocommit_effect == StatementEffect.READS and sqlstate != _AMBIGUOUS_RESULT
+        is_script_error = sqlstate.startswith(_SCRIPT_ERROR_SQLSTATES) or code.startswith(_MYSQL_SCRIPT_ERROR_CODES)
         outcome = Outcome.FAILED if is_reversible or is_script_error or is_failed_query else result.outcome
-        advice = _ADVICE_TO_CAST if text.startswith(_WRONG_INFERENCES) else ""
-        if _MISPLACED_LIST.fullmatch(text):
+        advice = _ADVICE_TO_CAST if text.startswith(_TYPE_INFERENCE_ERRORS) else ""
+        if _LIST_PARAMETER_ERROR.fullmatch(text):
             advice = f"; {ADVICE_ON_LISTS}"
         return StatementError(outcome, result.error, result.detail + advice, is_script_error=is_script_error)
 
@@ -180,7 +182,7 @@ class Channels(Connector[SqlChannel]):
         implicitly before DDL.
         """
         text, syntax = statement.decode(), self._dialect.syntax
-        wrong_call = _WRONG_CALL.search(error.result.detail)
+        wrong_call = _BAD_PROCEDURE_CALL.search(error.result.detail)
         if wrong_call and re.search(rf"\b{wrong_call[1]}\b", text):  # the statement's own procedure has not begun
             return error
         if was_in_transaction:
@@ -189,7 +191,7 @@ class Channels(Connector[SqlChannel]):
             outcome = Outcome.UNKNOWN if calls_procedure(text, syntax) else error.result.outcome
         return StatementError(outcome, error.result.error, error.result.detail, is_script_error=error.is_script_error)
 
-    def displaced(self, server: str, count: int, /) -> None:
+    def statements_evicted(self, server: str, count: int, /) -> None:
         """Log that ``count`` prepared statements were evicted from a full cache."""
         advice = "use fewer distinct statements: fewer tables, and $1 and $2 in place of any values"
         if self._dialect.prepared_limit is not None:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import NOT_ALLOWED
-from ycsbpy.databases.sql.settings import KEY, schema_and_table, value_length
+from ycsbpy.databases.sql.settings import KEY_COLUMN, schema_and_table, value_length
 from ycsbpy.errors import NotSupportedError, RunError, UsageError
 
 if TYPE_CHECKING:
@@ -16,29 +16,29 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.catalog import SqlCatalog
     from ycsbpy.databases.sql.dialect import Dialect
-    from ycsbpy.databases.sql.layout import Layout
-    from ycsbpy.databases.sql.record_statements import Statements
+    from ycsbpy.databases.sql.layout import TableLayout
+    from ycsbpy.databases.sql.record_statements import RecordStatements
     from ycsbpy.drivers.capabilities import Intent
 
-__all__ = ["Checks"]
+__all__ = ["SqlJobChecks"]
 
-_READING = frozenset({"READ", "SCAN", "READ_MODIFY_WRITE"})
-_UPDATING = frozenset({"UPDATE", "READ_MODIFY_WRITE"})
-_UNDECLARED = _READING | _UPDATING | {"INSERT", "DELETE"}
+_READ_OPERATIONS = frozenset({"READ", "SCAN", "READ_MODIFY_WRITE"})
+_UPDATE_OPERATIONS = frozenset({"UPDATE", "READ_MODIFY_WRITE"})
+_ALL_OPERATIONS = _READ_OPERATIONS | _UPDATE_OPERATIONS | {"INSERT", "DELETE"}
 """The operations assumed for a workload that declares none. Checks skip them, because the workload may never perform
 them."""
-_ANY_WIDTH = ("cockroach", "cdb")
+_DATABASES_WITHOUT_WIDTH_LIMIT = ("cockroach", "cdb")
 """The databases that use PostgreSQL's protocol, but do not have its table width limits."""
-_ONLY_READS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
+_READ_ONLY_ERRORS = ("option_prevents_statement", "mysql_1792", "mysql_1836")
 
 
 @dataclass(frozen=True, slots=True)
-class Checks:
+class SqlJobChecks:
     """Validates one job before it starts. ``check_records`` works offline, and ``check_server`` queries the server."""
 
     dialect: Dialect
     catalog: SqlCatalog
-    statements: Statements
+    statements: RecordStatements
     intent: Intent
     is_open: bool
     """Whether the driver has connected and fetched the server's limits."""
@@ -52,62 +52,62 @@ class Checks:
         if self.intent.is_scenario:
             return
         operations, config = self._operations(), self.intent.config
-        if "INSERT" in operations or (operations & _UPDATING and config.boolean("writeallfields")):
+        if "INSERT" in operations or (operations & _UPDATE_OPERATIONS and config.boolean("writeallfields")):
             self._check_size()
-        if self.intent.loads and not self.is_open and self.intent.database not in _ANY_WIDTH:
+        if self.intent.loads and not self.is_open and self.intent.database not in _DATABASES_WITHOUT_WIDTH_LIMIT:
             self._check_width()
             if self.intent.is_dry_run:
                 self._warn_of_width()
 
     def _operations(self) -> set[str]:
-        operations = set() if self.intent.operations >= _UNDECLARED else set(self.intent.operations)
+        operations = set() if self.intent.operations >= _ALL_OPERATIONS else set(self.intent.operations)
         return operations | {"INSERT"} if self.intent.loads else operations
 
     async def check_server(self) -> None:
         if self.intent.is_scenario:
             return
         await self._check()
-        for topic, reason in self.catalog.optional.failed_topics.items():
+        for topic, reason in self.catalog.optional_queries.failed_topics.items():
             self.intent.warn(f"going on without a check of {topic}: {reason}")
 
     async def _check(self) -> None:
         operations = self._operations()
-        if self.dialect.only_reads and operations - {"READ", "SCAN"}:
+        if self.dialect.is_read_only and operations - {"READ", "SCAN"}:
             raise UsageError(
                 f"{self.dialect.server_label} is read-only, and this workload writes; connect to the primary"
             )
         layout = await self.catalog.refresh_layout(self.intent.table)
         is_replaced = self.intent.drops and not self.catalog.plan_reload(self.intent.table, self.intent.max_key_bytes)
         is_new = is_replaced or not layout.exists
-        if unmet := self.dialect.unmet_wish(None if is_new else layout.design):
+        if unmet := self.dialect.design_mismatch_warning(None if is_new else layout.design):
             self.intent.warn(unmet)
         if is_new:
             await self._check_new_table(layout, operations)
             return
         if operations or self.intent.writes:
             self.catalog.check_columns(self.intent.table, writes=self.intent.writes)
-        await self._check_rights(operations)
+        await self._check_privileges(operations)
         if "INSERT" in operations:
             await self._check_inserts(layout)
 
     def _check_size(self) -> None:
-        if reason := self.dialect.too_large(self.statements.insert_bytes(self.intent.max_record_bytes)):
+        if reason := self.dialect.too_large_reason(self.statements.insert_bytes(self.intent.max_record_bytes)):
             raise NotSupportedError(f"records have up to {self.intent.max_record_bytes:,} bytes, and {reason}")
 
     def _check_width(self) -> None:
         count, length = len(self.statements.fields), value_length(self.intent.config)
-        if reason := self.dialect.too_wide(count, length):
+        if reason := self.dialect.too_wide_reason(count, length):
             raise NotSupportedError(f"{count:,} fields of {length:,} bytes are too many: {reason}; lower fieldcount")
 
     def _warn_of_width(self) -> None:
         count, length = len(self.statements.fields), value_length(self.intent.config)
-        if reason := self.dialect.usually_too_wide(count, length):
+        if reason := self.dialect.default_too_wide_reason(count, length):
             self.intent.warn(
                 f"a server with the usual settings rejects {count:,} fields of {length:,} bytes: {reason}; lower "
                 "fieldcount"
             )
 
-    async def _check_new_table(self, layout: Layout, operations: set[str]) -> None:
+    async def _check_new_table(self, layout: TableLayout, operations: set[str]) -> None:
         table, parts = printable(self.intent.table), schema_and_table(self.intent.table)
         no_schema = ""
         if parts and not layout.name.schema and not layout.exists:
@@ -124,18 +124,18 @@ class Checks:
             raise UsageError(
                 f"the user {user} may not create the table {table}; grant CREATE, or let another user load it"
             )
-        if cost := self.dialect.cost_of_width(len(self.statements.fields), value_length(self.intent.config)):
+        if cost := self.dialect.wide_row_warning(len(self.statements.fields), value_length(self.intent.config)):
             self.intent.warn(cost)
         if no_schema:
             self.intent.warn(f"{no_schema}, so the new table has the name {table}, with the dot")
 
-    async def _check_rights(self, operations: set[str]) -> None:
+    async def _check_privileges(self, operations: set[str]) -> None:
         table, lacking = printable(self.intent.table), []
-        for right, sql, parameters in self._needed_rights(operations):
+        for right, sql, parameters in self._required_privileges(operations):
             rejection = await self.catalog.probe_statement(sql, parameters)
             if rejection is not None and rejection.error == NOT_ALLOWED:
                 lacking.append(right)
-            elif rejection is not None and rejection.error in _ONLY_READS:
+            elif rejection is not None and rejection.error in _READ_ONLY_ERRORS:
                 raise UsageError(
                     f"{self.dialect.server_label} is read-only, and this workload writes: {rejection.detail}"
                 )
@@ -145,7 +145,7 @@ class Checks:
                 f"this workload needs privileges that the user {user} lacks; grant {rights} on the table {table}"
             )
 
-    def _needed_rights(self, operations: set[str]) -> Iterator[tuple[str, str, int]]:
+    def _required_privileges(self, operations: set[str]) -> Iterator[tuple[str, str, int]]:
         """Yield each required privilege, with a statement that tests it and the statement's parameter count."""
         statements, table, field = self.statements, self.intent.table, self.statements.fields[:1]
         if operations - {"INSERT"}:
@@ -153,17 +153,17 @@ class Checks:
             yield "SELECT", query, 1
         if "INSERT" in operations:
             yield "INSERT", statements.plain_insert(table, field, 1), 2
-        if operations & _UPDATING:
+        if operations & _UPDATE_OPERATIONS:
             yield "UPDATE", statements.update(table, field), 2
         if "DELETE" in operations:
             yield "DELETE", statements.delete(table, 1), 1
 
-    async def _check_inserts(self, layout: Layout) -> None:
+    async def _check_inserts(self, layout: TableLayout) -> None:
         table, catalog = f"the table {printable(self.intent.table)}", self.catalog
-        if misfit := catalog.misfit_for_inserts(layout, self.intent.max_key_bytes):
-            raise UsageError(f"{table} {misfit}; change that column, or choose another table with --table")
+        if reason := catalog.insert_incompatibility(layout, self.intent.max_key_bytes):
+            raise UsageError(f"{table} {reason}; change that column, or choose another table with --table")
         if not layout.key.is_unique:
-            problem = f"{table} has no primary key {KEY}, so a record that is inserted again is there twice"
+            problem = f"{table} has no primary key {KEY_COLUMN}, so a record that is inserted again is there twice"
             if (
                 self.intent.loads
                 and not self.intent.drops
@@ -174,5 +174,5 @@ class Checks:
             self.intent.warn(problem)
             return
         await catalog.choose_insert(self.intent.table)
-        if not self.statements.layout(self.intent.table).replaces:
+        if not self.statements.layout(self.intent.table).can_upsert:
             self.intent.warn(f"the user may not update {table}, so an insert fails if its record exists")

@@ -13,18 +13,18 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.config.shard import UNSHARDED
-from ycsbpy.databases.common.cancellations import Cancellations
-from ycsbpy.databases.common.connections import Connector, one_line
-from ycsbpy.databases.common.settings import address_text
-from ycsbpy.databases.common.tls import tls_problem
-from ycsbpy.databases.sql.settings import KEY, KEY_LENGTH
+from ycsbpy.databases.common.cancellations import CallCanceller
+from ycsbpy.databases.common.connections import Connector, one_line_message
+from ycsbpy.databases.common.settings import format_address
+from ycsbpy.databases.common.tls import describe_tls_failure
+from ycsbpy.databases.sql.settings import KEY_COLUMN, KEY_LENGTH
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.databases.sql.layout import Column, Design, KeyIndex, TableName
+    from ycsbpy.databases.sql.layout import Column, KeyIndex, TableDesign, TableName
     from ycsbpy.databases.sql.settings import Login
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.ops import Result
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 __all__ = [
     "NOT_ALLOWED",
     "NO_TABLE",
-    "STATEMENTS",
+    "STATEMENT_CACHE_SIZE",
     "Dialect",
     "NoTlsError",
     "NotCommittedError",
@@ -42,10 +42,10 @@ __all__ = [
 
 NO_TABLE, NOT_ALLOWED = "no_such_table", "not_allowed"
 """The dialect-independent error names for a missing table and a missing privilege."""
-STATEMENTS = 64
+STATEMENT_CACHE_SIZE = 64
 """The size of each connection's prepared statement cache."""
 
-_NOT_APPLIED = ("0A", "21", "22", "23", "25", "28", "3D", "3F", "40001", "40P01", "42", "53", "54", "55")
+_NOT_APPLIED_SQLSTATES = ("0A", "21", "22", "23", "25", "28", "3D", "3F", "40001", "40P01", "42", "53", "54", "55")
 
 
 def proves_failure(sqlstate: str) -> bool:
@@ -54,7 +54,7 @@ def proves_failure(sqlstate: str) -> bool:
     After other errors, such as an interruption or CockroachDB's ambiguous result (40003), the statement may have been
     committed.
     """
-    return sqlstate.startswith(_NOT_APPLIED)
+    return sqlstate.startswith(_NOT_APPLIED_SQLSTATES)
 
 
 class NoTlsError(Exception):
@@ -70,7 +70,7 @@ class NotCommittedError(Exception):
 class SqlConnection(ABC):
     """A connection through a Python client library.
 
-    Statements autocommit, except between ``begin`` and ``end``. ``rows`` and ``change`` verify this with
+    Statements autocommit, except between ``begin`` and ``end``. ``rows`` and ``execute_write`` verify this with
     ``check_committed``.
     """
 
@@ -114,7 +114,7 @@ class SqlConnection(ABC):
         """Run a prepared query."""
 
     @abstractmethod
-    async def change(self, sql: str, parameters: Sequence[object]) -> int:
+    async def execute_write(self, sql: str, parameters: Sequence[object]) -> int:
         """Run a prepared statement, and return how many rows it has matched."""
 
     @abstractmethod
@@ -122,7 +122,7 @@ class SqlConnection(ABC):
         """Run a statement without preparing it."""
 
     @abstractmethod
-    async def leave(self) -> None:
+    async def close_gracefully(self) -> None:
         """Close the connection gracefully, so that the server does not log it as aborted."""
 
     @abstractmethod
@@ -141,28 +141,28 @@ class Dialect(Connector[SqlConnection]):
     library: ClassVar[str]
     syntax: ClassVar[Syntax]
     max_parameters: ClassVar[int]
-    analyze: ClassVar[str]
+    analyze_command: ClassVar[str]
     """The SQL command that updates a table's statistics, without the table name."""
     metadata_column_type: ClassVar[str]
     """The column type for long metadata texts."""
-    find_schema: ClassVar[str]
+    schema_exists_query: ClassVar[str]
     """A query that returns a row if the schema named by its parameter exists."""
     session_setup: Sequence[str] = ()
     """The statements to run after each login."""
-    lost_with_rows = ""
+    lost_on_truncate = ""
     """A description of what TRUNCATE discards besides rows, for messages."""
     index_hint = ""
     """The index hint that makes a read use the primary key. It follows the table name."""
-    names_statements = True
+    prepares_statements = True
     """Whether a statement is prepared once for a connection. Otherwise its text is sent with each call."""
     prepared_limit: int | None = None
     """The server-wide limit on prepared statements, if there is one."""
     shard = UNSHARDED
     is_run = False
     has_pooler = False
-    only_reads = False
+    is_read_only = False
     """Whether the server is known to refuse all writes."""
-    statement_bytes = 2**30 - 2**20
+    max_statement_bytes = 2**30 - 2**20
     """The maximum total size of a statement's parameters."""
 
     def __init__(self, name: str, login: Login, addresses: Sequence[tuple[str, int]] = ()) -> None:
@@ -171,10 +171,10 @@ class Dialect(Connector[SqlConnection]):
         self.addresses = list(addresses) or [(login.host, login.port)]
         self.socket = login.socket
         self.tls = login.tls
-        self.address = self.socket or ",".join(address_text(*one) for one in self.addresses)
-        self.call_it(name)
-        self.seconds = min(self.seconds, login.seconds)
-        self.cancellations = Cancellations()
+        self.address = self.socket or ",".join(format_address(*one) for one in self.addresses)
+        self.set_display_name(name)
+        self.seconds = min(self.seconds, login.timeout_s)
+        self.cancellations = CallCanceller()
         self.plan_connections(range(0))
         self._is_tls_settled = login.needs_tls
 
@@ -182,7 +182,7 @@ class Dialect(Connector[SqlConnection]):
         """Return the statement that sets the user's session variables at login. If it is rejected, the login fails."""
         return ""
 
-    def call_it(self, name: str) -> None:
+    def set_display_name(self, name: str) -> None:
         """Set the server's product name for messages."""
         self._name, self.server_label = name, f"{name} at {self.address}"
 
@@ -200,33 +200,33 @@ class Dialect(Connector[SqlConnection]):
     def plan_connections(self, numbers: range) -> None:
         """Assign the next ``connect`` calls to the servers of these connection numbers. Later calls go round-robin."""
         later = (self.address_of(0, skipped) for skipped in itertools.count())
-        self._turns = itertools.chain(map(self.address_of, numbers), later)
+        self._next_addresses = itertools.chain(map(self.address_of, numbers), later)
 
     async def connect(self) -> SqlConnection:
-        host, port = next(self._turns)
+        host, port = next(self._next_addresses)
         server_label = self.server_label_at(host, port)
         try:
-            with self.trying(host, port):
+            with self.log_connect_failure(host, port):
                 connection = await self._connect_securely(host, port)
         except Exception as error:
-            raise ClusterError(f"cannot connect to {server_label}: {self.why_not(error)}") from error
+            raise ClusterError(f"cannot connect to {server_label}: {self.explain_connect_error(error)}") from error
         connection.server_label = server_label
         return connection
 
     def server_label_at(self, host: str, port: int) -> str:
-        return f"{self._name} at {self.socket or address_text(host, port)}"
+        return f"{self._name} at {self.socket or format_address(host, port)}"
 
     def server_label_of(self, connection: SqlConnection) -> str:
         return connection.server_label
 
     @contextmanager
-    def trying(self, host: str, port: int) -> Iterator[None]:
+    def log_connect_failure(self, host: str, port: int) -> Iterator[None]:
         """Wrap a connection attempt, and log the server as excluded if it fails and there are other servers."""
         try:
             yield
         except (Exception, asyncio.CancelledError) as error:
             if len(self.addresses) > 1:
-                reason = self.why_not(error) if isinstance(error, Exception) else "no response"
+                reason = self.explain_connect_error(error) if isinstance(error, Exception) else "no response"
                 connection_log().left_out(self.server_label_at(host, port), reason)
             raise
 
@@ -256,15 +256,15 @@ class Dialect(Connector[SqlConnection]):
     def is_open(self, connection: SqlConnection) -> bool:
         return connection.is_open()
 
-    def why_not(self, error: Exception) -> str:
-        if not isinstance(error, NoTlsError) and (problem := tls_problem(error)):
+    def explain_connect_error(self, error: Exception) -> str:
+        if not isinstance(error, NoTlsError) and (problem := describe_tls_failure(error)):
             return problem
         if isinstance(error.__cause__ or error, ConnectionRefusedError | FileNotFoundError):
             return "nothing listens there"
-        return self.message(error)
+        return self.error_message(error)
 
-    def message(self, error: Exception) -> str:
-        return one_line(error)
+    def error_message(self, error: Exception) -> str:
+        return one_line_message(error)
 
     @abstractmethod
     def classify_error(self, error: Exception) -> Result | None:
@@ -284,7 +284,7 @@ class Dialect(Connector[SqlConnection]):
         """Return the statements that begin a transaction at an isolation level, such as ``READ COMMITTED``."""
 
     @abstractmethod
-    def folded(self, table: str) -> str:
+    def fold_case(self, table: str) -> str:
         """Normalise the case of a table name, so that equivalent spellings compare equal."""
 
     @abstractmethod
@@ -321,9 +321,9 @@ class Dialect(Connector[SqlConnection]):
     async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex: ...
 
     @abstractmethod
-    async def design(self, connection: SqlConnection, table: TableName) -> Design: ...
+    async def fetch_table_design(self, connection: SqlConnection, table: TableName) -> TableDesign: ...
 
-    def unmet_wish(self, design: Design | None) -> str:
+    def design_mismatch_warning(self, design: TableDesign | None) -> str:
         """Return a warning if the table does not match the user's properties. ``design`` is ``None`` for a new
         table."""
         return ""
@@ -333,19 +333,19 @@ class Dialect(Connector[SqlConnection]):
         await connection.rows(f"EXPLAIN {sql}", [""] * parameters)
 
     @abstractmethod
-    def too_wide(self, count: int, length: int) -> str:
+    def too_wide_reason(self, count: int, length: int) -> str:
         """Return why a table cannot have ``count`` fields of ``length`` bytes, or an empty string if it can."""
 
     @abstractmethod
-    def too_large(self, size: int) -> str:
+    def too_large_reason(self, size: int) -> str:
         """Return why the server would reject a write of ``size`` bytes, with advice; empty if it would accept it."""
 
-    def usually_too_wide(self, count: int, length: int) -> str:
+    def default_too_wide_reason(self, count: int, length: int) -> str:
         """Return why a server with default settings would reject a table this wide, although other settings may allow
         it; otherwise an empty string."""
         return ""
 
-    def cost_of_width(self, count: int, length: int) -> str:
+    def wide_row_warning(self, count: int, length: int) -> str:
         """Return a warning about the storage overhead of records this wide, or an empty string."""
         return ""
 
@@ -361,8 +361,8 @@ class Dialect(Connector[SqlConnection]):
     async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
         """Create a table of records, unless it exists."""
 
-    def definition(self, table: TableName, fields: Sequence[str], value_type: str, key_option: str = "") -> str:
-        columns = [f"{KEY} {self.key_type(KEY_LENGTH)} PRIMARY KEY{key_option}"]
+    def create_table_sql(self, table: TableName, fields: Sequence[str], value_type: str, key_option: str = "") -> str:
+        columns = [f"{KEY_COLUMN} {self.key_type(KEY_LENGTH)} PRIMARY KEY{key_option}"]
         columns += [f"{self.quoted(name)} {value_type}" for name in fields]
         return f"CREATE TABLE IF NOT EXISTS {self.qualified(table)} ({', '.join(columns)})"
 

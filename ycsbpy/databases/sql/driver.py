@@ -17,14 +17,14 @@ from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.calls import READS, WRITES, Calls
+from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
 from ycsbpy.databases.common.connections import Pool
-from ycsbpy.databases.common.watcher import Reading, ServerWatcher
+from ycsbpy.databases.common.watcher import ServerReading, ServerWatcher
 from ycsbpy.databases.sql.catalog import SqlCatalog
-from ycsbpy.databases.sql.checks import Checks
+from ycsbpy.databases.sql.checks import SqlJobChecks
 from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED, NotCommittedError
-from ycsbpy.databases.sql.layout import Layout, TableName
-from ycsbpy.databases.sql.record_statements import Statements
+from ycsbpy.databases.sql.layout import TableLayout, TableName
+from ycsbpy.databases.sql.record_statements import RecordStatements
 from ycsbpy.databases.sql.settings import KEY_LENGTH, NOTES, check_names, value_length
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities, engine_adapter_of
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.databases.common.native_path import ServerAdapter
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
-    from ycsbpy.databases.sql.record_statements import Names
+    from ycsbpy.databases.sql.record_statements import FieldNames
     from ycsbpy.databases.sql.schema.scenario_tables import SqlTables
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
     from ycsbpy.drivers.capabilities import Intent
@@ -51,24 +51,24 @@ if TYPE_CHECKING:
 __all__ = ["SqlDriver"]
 
 _OK = Outcome.OK
-_DONE, _MISSING = Result(_OK), Result(Outcome.NOT_FOUND)
-_NOT_TEXT = Result(Outcome.FAILED, error="not_text", detail="keys and values in SQL must be UTF-8")
-_NO_TABLE = Result(Outcome.FAILED, error=NO_TABLE, detail="the table does not exist")
-_NOT_SENT = Result(Outcome.FAILED, error="not_sent", detail="an earlier part of the batch got no response")
-_NOT_STORED = Result(
+_OK_RESULT, _NOT_FOUND_RESULT = Result(_OK), Result(Outcome.NOT_FOUND)
+_NOT_UTF8_RESULT = Result(Outcome.FAILED, error="not_text", detail="keys and values in SQL must be UTF-8")
+_NO_TABLE_RESULT = Result(Outcome.FAILED, error=NO_TABLE, detail="the table does not exist")
+_NOT_SENT_RESULT = Result(Outcome.FAILED, error="not_sent", detail="an earlier part of the batch got no response")
+_NOT_STORED_RESULT = Result(
     Outcome.UNKNOWN,
     error="not_stored",
     detail="the server has inserted fewer rows than were sent; look at the table's triggers and rules",
 )
 _NO_RESPONSE_ERRORS = ("timeout", "no_connection")
-_GOODBYE_S = 1.0
+_CLOSE_TIMEOUT_S = 1.0
 
 
 class SqlDriver(Driver):
     _ycsbpy_capabilities = Capabilities(
         batches=True,
         has_server=True,
-        replaces_records=lambda driver, table: driver.statements.layout(table).replaces,
+        replaces_records=lambda driver, table: driver.statements.layout(table).can_upsert,
         data_limits=DataLimits(any_bytes=False, key_bytes=KEY_LENGTH),
         address=lambda driver: driver.dialect.address,
         check_job=lambda driver, intent: driver.checks(intent).check_records(),
@@ -77,7 +77,7 @@ class SqlDriver(Driver):
         scenario_calls=frozenset({"keys", "sql"}),
         scenario_tables=lambda driver: driver.scenario_tables(driver.catalog()),
         finish_cancelling=lambda driver: driver.dialect.cancellations.finish(),
-        watcher=lambda driver: ServerWatcher(driver.reading_with_layout, driver.ping),
+        watcher=lambda driver: ServerWatcher(driver.read_stats_with_layout, driver.ping),
     )
 
     scenario_tables_class: ClassVar[str]
@@ -88,20 +88,22 @@ class SqlDriver(Driver):
         self.dialect = dialect
         if config.value("shard"):
             dialect.shard = Shard.parse(config.text("shard"))
-        self.statements = Statements(dialect, field_names(config))
-        self._calls = Calls(dialect.login.seconds, self._classify_error)
+        self.statements = RecordStatements(dialect, field_names(config))
+        self._calls = CallRunner(dialect.login.timeout_s, self._classify_error)
         self._pool = Pool(dialect)
-        self._spare = Pool(dialect, 1)
+        self._admin_pool = Pool(dialect, 1)
         """A dedicated connection for the catalog, so that metadata queries and clients do not block each other."""
-        self._length = value_length(config)
-        self._catalog = SqlCatalog(dialect, self._calls, self._spare, self._pool, self.statements, self._length)
+        self._value_length = value_length(config)
+        self._catalog = SqlCatalog(
+            dialect, self._calls, self._admin_pool, self._pool, self.statements, self._value_length
+        )
         self._table = config.text("table")
         self._scenario_table_names: Sequence[str] = ()
         self._channels: Pool[SqlChannel] | None = None
         self._types: dict[str, ParameterTypes] = {}
         self._server = ""
         self._has_clients = False
-        self._all_clients = 1
+        self._total_clients = 1
 
     async def open(self) -> None:
         self._server = await self._identify()
@@ -109,7 +111,7 @@ class SqlDriver(Driver):
 
     async def _identify(self) -> str:
         with reading_the_leader():
-            return await self._calls.run_admin(self._spare, self.dialect.identify)
+            return await self._calls.run_admin(self._admin_pool, self.dialect.identify)
 
     async def expect_clients(self, count: int) -> None:
         """Open the clients' connections. The first call opens them all afresh, so that a load balancer spreads them
@@ -123,12 +125,12 @@ class SqlDriver(Driver):
 
     async def release_connections(self) -> None:
         """Close the idle client connections."""
-        await _end_idle(self._pool)
+        await _close_idle(self._pool)
 
     async def close(self) -> None:
-        pools = (self._pool, self._spare)
+        pools = (self._pool, self._admin_pool)
         try:
-            await asyncio.gather(*map(_end_idle, pools))
+            await asyncio.gather(*map(_close_idle, pools))
         finally:
             self._calls.close()
             if self._channels is not None:
@@ -141,7 +143,7 @@ class SqlDriver(Driver):
     def rows_per_insert(self) -> int:
         """The maximum number of records that fit into one INSERT."""
         count = len(self.statements.fields)
-        by_size = self.dialect.statement_bytes // self.statements.insert_bytes(count * self._length)
+        by_size = self.dialect.max_statement_bytes // self.statements.insert_bytes(count * self._value_length)
         return max(1, min(by_size, self.dialect.max_parameters // (1 + count)))
 
     def describe(self) -> Mapping[str, str]:
@@ -151,9 +153,9 @@ class SqlDriver(Driver):
             "address": dialect.address,
             "client": f"{dialect.library} {importlib.metadata.version(dialect.library)}",
             "tls": "off" if dialect.tls is None else "on",
-            "statements": "prepared" if dialect.names_statements else "sent with each call",
+            "statements": "prepared" if dialect.prepares_statements else "sent with each call",
         }
-        if dialect.has_pooler and dialect.names_statements:
+        if dialect.has_pooler and dialect.prepares_statements:
             info["remark"] = "through a pooler, with prepared statements"
         elif dialect.has_pooler:
             info["remark"] = "through a pooler, so statements are not prepared, but sent with each call (pg.prepare)"
@@ -161,33 +163,33 @@ class SqlDriver(Driver):
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
         """Return the session factory for scenarios, which uses native engine connections."""
-        from ycsbpy.databases.sql.channels import Channels
-        from ycsbpy.databases.sql.key_calls import KeyCalls
-        from ycsbpy.databases.sql.key_table import KeyTable
+        from ycsbpy.databases.sql.channels import SqlChannelConnector
+        from ycsbpy.databases.sql.key_calls import SqlKeyValueApi
+        from ycsbpy.databases.sql.key_table import KeyValueTable
         from ycsbpy.databases.sql.merged_inserts import LoadBatchTransaction
-        from ycsbpy.databases.sql.refusals import ExpectingTransaction
+        from ycsbpy.databases.sql.refusals import RecoverableTransaction
         from ycsbpy.databases.sql.schema.script_session import ScriptSession
-        from ycsbpy.databases.sql.sessions import SqlSessions
+        from ycsbpy.databases.sql.sessions import SqlSessionFactory
 
         if self._channels is None:
             self._channels = Pool(
-                Channels(self.dialect, cast("ServerAdapter", engine_adapter_of(self)), self._all_clients)
+                SqlChannelConnector(self.dialect, cast("ServerAdapter", engine_adapter_of(self)), self._total_clients)
             )
-        key_calls = partial(KeyCalls, table=KeyTable(self.dialect, self._catalog, table), atomic=atomic)
-        return SqlSessions(
+        key_calls = partial(SqlKeyValueApi, table=KeyValueTable(self.dialect, self._catalog, table), atomic=atomic)
+        return SqlSessionFactory(
             self.dialect,
             self._channels,
             LoadBatchTransaction,
-            ExpectingTransaction,
+            RecoverableTransaction,
             ScriptSession,
             key_calls,
             self._types,
         )
 
     def check_sql(self, text: str, values: Sequence[object]) -> list[str] | None:
-        from ycsbpy.databases.sql.statements.preparation import check_call
+        from ycsbpy.databases.sql.statements.preparation import validate_sql_call
 
-        return check_call(self.dialect.syntax, text, values)
+        return validate_sql_call(self.dialect.syntax, text, values)
 
     def catalog(self) -> SqlCatalog:
         return self._catalog
@@ -196,28 +198,28 @@ class SqlDriver(Driver):
         tables: SqlTables = pkgutil.resolve_name(self.scenario_tables_class)(self.dialect, catalog)
         return tables
 
-    def checks(self, intent: Intent) -> Checks:
+    def checks(self, intent: Intent) -> SqlJobChecks:
         self.dialect.is_run = intent.command == "run" and not intent.verifies
         self._scenario_table_names = intent.scenario_tables
-        self._all_clients = max(1, intent.config.integer("threadcount"))
-        return Checks(self.dialect, self._catalog, self.statements, intent, is_open=bool(self._server))
+        self._total_clients = max(1, intent.config.integer("threadcount"))
+        return SqlJobChecks(self.dialect, self._catalog, self.statements, intent, is_open=bool(self._server))
 
     @abstractmethod
-    async def reading(self) -> Reading:
+    async def read_server_stats(self) -> ServerReading:
         """Read the server's settings and counters. Raises ``ClusterError``."""
 
     async def ping(self) -> None:
         with reading_the_leader():
-            await self._calls.run_admin(self._spare, lambda connection: connection.command("SELECT 1"))
+            await self._calls.run_admin(self._admin_pool, lambda connection: connection.command("SELECT 1"))
 
-    async def reading_with_layout(self) -> Reading:
-        reading = await self.reading()
+    async def read_stats_with_layout(self) -> ServerReading:
+        reading = await self.read_server_stats()
         layout = self.statements.layout(self._table)
-        if not self._scenario_table_names and (traits := (*layout.design.usual_traits, *layout.traits)):
+        if not self._scenario_table_names and (traits := (*layout.design.default_features, *layout.custom_features)):
             return replace(reading, setup=replace(reading.setup or Setup(), layout=printable(", ".join(traits), 400)))
         return reading
 
-    async def _written_table(self) -> Layout:
+    async def _written_table(self) -> TableLayout:
         """Return the layout of the table that determines the durability of the workload's writes.
 
         A scenario's first table represents all its tables if they are stored alike. Otherwise, the result is a
@@ -227,8 +229,8 @@ class SqlDriver(Driver):
         if usual.exists and not self._scenario_table_names:
             return usual
         names = self._scenario_table_names or [self._table]
-        if len(names) > 1 and not await self.scenario_tables(self._catalog).are_stored_alike(names):
-            return Layout(TableName("ycsbpy: several tables"))
+        if len(names) > 1 and not await self.scenario_tables(self._catalog).have_same_storage(names):
+            return TableLayout(TableName("ycsbpy: several tables"))
         return await self._catalog.refresh_layout(names[0])
 
     async def _send_to_idle_sessions(self, sql: str) -> None:
@@ -252,11 +254,11 @@ class SqlDriver(Driver):
     def _classify_error(self, error: Exception) -> Result | None:
         if isinstance(error, NotCommittedError):
             return Result(Outcome.UNKNOWN, error="not_committed", detail=str(error))
-        rejection = _NOT_TEXT if isinstance(error, UnicodeError) else self.dialect.classify_error(error)
+        rejection = _NOT_UTF8_RESULT if isinstance(error, UnicodeError) else self.dialect.classify_error(error)
         if rejection is not None and rejection.error == NOT_ALLOWED and NOTES in rejection.detail:
             grant = f"GRANT SELECT, INSERT, UPDATE, DELETE ON {NOTES} TO {printable(self.dialect.login.user)}"
             return rejection._replace(detail=f"{rejection.detail}; that table has ycsbpy's metadata, and needs {grant}")
-        return _MISSING if rejection is not None and rejection.error == NO_TABLE else rejection
+        return _NOT_FOUND_RESULT if rejection is not None and rejection.error == NO_TABLE else rejection
 
     # -- single records; the hottest calls return the inner coroutine, because each wrapper costs CPU time
 
@@ -270,72 +272,72 @@ class SqlDriver(Driver):
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         sql, names = self.statements.scan(table, fields if fields is None else tuple(fields))
         result = await self._calls.run(self._pool, READS, _scan, sql, names, start_key, count)
-        return Result(_OK, rows=[], keys=[]) if result == _MISSING else result
+        return Result(_OK, rows=[], keys=[]) if result == _NOT_FOUND_RESULT else result
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         result = await self._calls.run(self._pool, WRITES, self._insert, table, {key: values})
-        return _NO_TABLE if result == _MISSING else result
+        return _NO_TABLE_RESULT if result == _NOT_FOUND_RESULT else result
 
     async def delete(self, table: str, key: bytes) -> Result:
-        return (await self._delete_part(table, [key]))[0]
+        return (await self._delete_chunk(table, [key]))[0]
 
     async def _insert(self, connection: SqlConnection, table: str, records: Mapping[bytes, Row]) -> Result:
         """Insert records in one statement, in key order, so that two batches cannot deadlock."""
         names = self.statements.fields
         if any(tuple(row) != names for row in records.values()):
-            names = self.statements.in_order([*names, *(name for row in records.values() for name in row)])
+            names = self.statements.sort_fields([*names, *(name for row in records.values() for name in row)])
         parameters: list[str | None] = []
         for key in sorted(records):
             row = records[key]
             parameters.append(key.decode())
             parameters += [row[name].decode() if name in row else None for name in names]
-        inserted = await connection.change(self.statements.insert(table, names, len(records)), parameters)
-        return _DONE if inserted >= len(records) else self.result_of_fewer_rows(table)
+        inserted = await connection.execute_write(self.statements.insert(table, names, len(records)), parameters)
+        return _OK_RESULT if inserted >= len(records) else self.partial_insert_result(table)
 
-    def result_of_fewer_rows(self, table: str) -> Result:
+    def partial_insert_result(self, table: str) -> Result:
         """Return the result for an insert that affected fewer rows than were sent. The server does not report which
         rows."""
-        return _NOT_STORED if self.statements.layout(table).design.counts_inserts else _DONE
+        return _NOT_STORED_RESULT if self.statements.layout(table).design.counts_inserts else _OK_RESULT
 
     async def _update(self, connection: SqlConnection, table: str, key: bytes, values: Row) -> Result:
         parameters = [*map(bytes.decode, values.values()), key.decode()]
-        matched = await connection.change(self.statements.update(table, tuple(values)), parameters)
-        return _DONE if matched else _MISSING
+        matched = await connection.execute_write(self.statements.update(table, tuple(values)), parameters)
+        return _OK_RESULT if matched else _NOT_FOUND_RESULT
 
     # -- several records
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await _in_parts(table, rows, self.dialect.max_parameters, self._read_part)
+        return await _send_in_chunks(table, rows, self.dialect.max_parameters, self._read_chunk)
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await _in_parts(table, rows, self.rows_per_insert, self._insert_part)
+        return await _send_in_chunks(table, rows, self.rows_per_insert, self._insert_chunk)
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         """Update the rows with one statement each, as go-ycsb does."""
-        return await _in_parts(table, rows, 1, self._update_part)
+        return await _send_in_chunks(table, rows, 1, self._update_chunk)
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await _in_parts(table, [row.key for row in rows], self.dialect.max_parameters, self._delete_part)
+        return await _send_in_chunks(table, [row.key for row in rows], self.dialect.max_parameters, self._delete_chunk)
 
-    async def _read_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+    async def _read_chunk(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         fields = None
         if all(row.fields is not None for row in rows):
-            fields = self.statements.in_order(name for row in rows for name in row.fields or ())
+            fields = self.statements.sort_fields(name for row in rows for name in row.fields or ())
         sql, names = self.statements.read_many(table, fields, len(rows))
         found = await self._calls.run(self._pool, READS, _read_many, sql, names, [row.key for row in rows])
         if isinstance(found, Result):
             return [found] * len(rows)
         return [_read_result(found.get(row.key), row.fields) for row in rows]
 
-    async def _insert_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+    async def _insert_chunk(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         records = {row.key: row.values or {} for row in rows}
         result = await self._calls.run(self._pool, WRITES, self._insert, table, records)
-        return [_NO_TABLE if result == _MISSING else result] * len(rows)
+        return [_NO_TABLE_RESULT if result == _NOT_FOUND_RESULT else result] * len(rows)
 
-    async def _update_part(self, table: str, rows: Sequence[Operation]) -> list[Result]:
+    async def _update_chunk(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         return [await self.update(table, row.key, row.values or {}) for row in rows]
 
-    async def _delete_part(self, table: str, keys: Sequence[bytes]) -> list[Result]:
+    async def _delete_chunk(self, table: str, keys: Sequence[bytes]) -> list[Result]:
         """Delete records in one statement.
 
         The server reports only a count. The missing records are assumed to be the first keys, because workloads delete
@@ -344,7 +346,7 @@ class SqlDriver(Driver):
         deleted = await self._calls.run(self._pool, WRITES, _delete, self.statements.delete(table, len(keys)), keys)
         if isinstance(deleted, Result):
             return [deleted] * len(keys)
-        return [_MISSING] * (len(keys) - deleted) + [_DONE] * deleted
+        return [_NOT_FOUND_RESULT] * (len(keys) - deleted) + [_OK_RESULT] * deleted
 
     # -- a transaction
 
@@ -367,9 +369,9 @@ class SqlDriver(Driver):
         await connection.begin()
         try:
             reads = {key: await _read(connection, f"{sql} FOR UPDATE", names, key) for key in sorted(keys)}
-            if _MISSING in reads.values():
+            if _NOT_FOUND_RESULT in reads.values():
                 await connection.end("ROLLBACK")
-                return _MISSING
+                return _NOT_FOUND_RESULT
             for key, row in zip(keys, change([reads[key].row or {} for key in keys]), strict=True):
                 await self._update(connection, table, key, row)
         except Exception as error:
@@ -379,39 +381,39 @@ class SqlDriver(Driver):
                 return error
             raise
         await connection.end("COMMIT")
-        return _DONE
+        return _OK_RESULT
 
 
-async def _end_idle(pool: Pool[SqlConnection]) -> None:
+async def _close_idle(pool: Pool[SqlConnection]) -> None:
     idle = list(iter(pool.take_idle, None))
     try:
         with suppress(TimeoutError):
-            async with asyncio.timeout(_GOODBYE_S):
-                await asyncio.gather(*(connection.leave() for connection in idle), return_exceptions=True)
+            async with asyncio.timeout(_CLOSE_TIMEOUT_S):
+                await asyncio.gather(*(connection.close_gracefully() for connection in idle), return_exceptions=True)
     finally:
         for connection in idle:
             pool.discard(connection, is_lost=False)
 
 
-async def _read(connection: SqlConnection, sql: str, names: Names, key: bytes) -> Result:
+async def _read(connection: SqlConnection, sql: str, names: FieldNames, key: bytes) -> Result:
     rows = await connection.rows(sql, (key.decode(),))
-    return Result(_OK, _record(names, rows[0])) if rows else _MISSING
+    return Result(_OK, _row_to_record(names, rows[0])) if rows else _NOT_FOUND_RESULT
 
 
-async def _scan(connection: SqlConnection, sql: str, names: Names, start_key: bytes, count: int) -> Result:
+async def _scan(connection: SqlConnection, sql: str, names: FieldNames, start_key: bytes, count: int) -> Result:
     rows = await connection.rows(sql, (start_key.decode(), count))
-    return Result(_OK, rows=[_record(names, row) for row in rows], keys=[row[-1] for row in rows])
+    return Result(_OK, rows=[_row_to_record(names, row) for row in rows], keys=[row[-1] for row in rows])
 
 
-async def _read_many(connection: SqlConnection, sql: str, names: Names, keys: Sequence[bytes]) -> dict[bytes, Row]:
-    return {row[-1]: _record(names, row) for row in await connection.rows(sql, [key.decode() for key in keys])}
+async def _read_many(connection: SqlConnection, sql: str, names: FieldNames, keys: Sequence[bytes]) -> dict[bytes, Row]:
+    return {row[-1]: _row_to_record(names, row) for row in await connection.rows(sql, [key.decode() for key in keys])}
 
 
 async def _delete(connection: SqlConnection, sql: str, keys: Sequence[bytes]) -> int:
-    return await connection.change(sql, [key.decode() for key in keys])
+    return await connection.execute_write(sql, [key.decode() for key in keys])
 
 
-def _record(names: Names, row: Sequence[Any]) -> Row:
+def _row_to_record(names: FieldNames, row: Sequence[Any]) -> Row:
     """Convert a result row to a record, omitting NULL fields, which were never written."""
     if all(row):
         return dict(zip(names, row))  # noqa: B905  a key may follow, and the keyword costs time
@@ -420,11 +422,11 @@ def _record(names: Names, row: Sequence[Any]) -> Row:
 
 def _read_result(row: Row | None, fields: Sequence[str] | None) -> Result:
     if row is None:
-        return _MISSING
+        return _NOT_FOUND_RESULT
     return Result(_OK, row if fields is None else {name: value for name, value in row.items() if name in fields})
 
 
-async def _in_parts(
+async def _send_in_chunks(
     table: str, rows: Sequence[Any], size: int, call: Callable[[str, Sequence[Any]], Awaitable[list[Result]]]
 ) -> list[Result]:
     """Send a batch in chunks of ``size`` rows. After a timeout, the remaining rows fail without being sent."""
@@ -433,4 +435,4 @@ async def _in_parts(
         results += await call(table, rows[start : start + size])
         if results[-1].error in _NO_RESPONSE_ERRORS:
             break
-    return results + [_NOT_SENT] * (len(rows) - len(results))
+    return results + [_NOT_SENT_RESULT] * (len(rows) - len(results))

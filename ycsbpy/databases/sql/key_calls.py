@@ -23,26 +23,26 @@ from ycsbpy.drivers.buffered import BufferedTransaction, checked_keys, checked_p
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
-    from ycsbpy.databases.sql.key_table import KeyTable, Stored
+    from ycsbpy.databases.sql.key_table import KeyValueTable, VersionedRow
     from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
     from ycsbpy.drivers.access import Pair, Transaction
 
-__all__ = ["KeyCalls"]
+__all__ = ["SqlKeyValueApi"]
 
 ResultT = TypeVar("ResultT")
 
 
-class KeyCalls(AutoCommit):
+class SqlKeyValueApi(AutoCommit):
     """The key-value API for one operation. Each call is one SQL statement, or a transaction if it is too large."""
 
-    def __init__(self, session: SqlSession, table: KeyTable, *, atomic: bool) -> None:
+    def __init__(self, session: SqlSession, table: KeyValueTable, *, atomic: bool) -> None:
         super().__init__(session.sessions.seconds)
         self._session, self._table, self._atomic = session, table, atomic
 
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         if pessimistic and not self._session.sessions.only_reads:
-            return _Pessimistic(self._session, self._table)
-        return _Optimistic(self._session, self._table, pessimistic=False)
+            return _PessimisticTransaction(self._session, self._table)
+        return _OptimisticTransaction(self._session, self._table, pessimistic=False)
 
     async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
         checked_keys([key])
@@ -57,7 +57,7 @@ class KeyCalls(AutoCommit):
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
-        def scan() -> Awaitable[list[Stored]]:
+        def scan() -> Awaitable[list[VersionedRow]]:
             return self._table.scan(self._session, start, end, count, reverse=reverse, keys_only=keys_only)
 
         return _pairs(await self._retry_on_conflict(scan))
@@ -109,11 +109,11 @@ class KeyCalls(AutoCommit):
                     raise
 
 
-class _Snapshot(BufferedTransaction):
+class _SnapshotTransaction(BufferedTransaction):
     """Snapshot reads, shared by optimistic and pessimistic transactions. The SQL transaction begins lazily, at its
     first statement."""
 
-    def __init__(self, session: SqlSession, table: KeyTable, *, pessimistic: bool) -> None:
+    def __init__(self, session: SqlSession, table: KeyValueTable, *, pessimistic: bool) -> None:
         super().__init__(pessimistic=pessimistic)
         self._table = table
         self._snapshot = cast("SqlTransaction", session.begin(isolation="repeatable read"))
@@ -130,7 +130,7 @@ class _Snapshot(BufferedTransaction):
         self._versions |= {row.key: row.version for row in rows}
         return _pairs(rows)
 
-    async def _end_reading(self) -> None:
+    async def _end_snapshot(self) -> None:
         """End the read-only snapshot transaction. Errors are ignored, because its reads remain valid."""
         with suppress(AccessError):
             await self._snapshot.commit()
@@ -141,10 +141,10 @@ class _Snapshot(BufferedTransaction):
         await self._snapshot.rollback()
 
 
-class _Optimistic(_Snapshot):
+class _OptimisticTransaction(_SnapshotTransaction):
     async def _commit(self) -> None:
         if not self._writes:
-            await self._end_reading()
+            await self._end_snapshot()
             return
         table, transaction, writes = self._table, self._snapshot, dict(sorted(self._writes.items()))
         await self._read([key for key in writes if key not in self._versions])
@@ -159,8 +159,8 @@ class _Optimistic(_Snapshot):
         await transaction.commit()
 
 
-class _Pessimistic(_Snapshot):
-    def __init__(self, session: SqlSession, table: KeyTable) -> None:
+class _PessimisticTransaction(_SnapshotTransaction):
+    def __init__(self, session: SqlSession, table: KeyValueTable) -> None:
         super().__init__(session, table, pessimistic=True)
         self._locking = cast("SqlTransaction", session.begin(isolation="read committed"))
 
@@ -168,7 +168,7 @@ class _Pessimistic(_Snapshot):
         table, transaction = self._table, self._locking
         found = dict(_pairs(await table.read(transaction, keys, locks=True)))
         if absent := [key for key in keys if key not in found]:
-            await table.occupy(transaction, absent)
+            await table.lock_absent_keys(transaction, absent)
             found.update(_pairs(await table.read(transaction, absent, locks=True)))
         return found
 
@@ -182,7 +182,7 @@ class _Pessimistic(_Snapshot):
         )
         await table.delete(transaction, sorted(key for key, value in self._known.values.items() if value is None))
         await transaction.commit()
-        await self._end_reading()
+        await self._end_snapshot()
 
     async def rollback(self) -> None:
         try:
@@ -191,7 +191,7 @@ class _Pessimistic(_Snapshot):
             await super().rollback()
 
 
-def _pairs(rows: Iterable[Stored]) -> list[Pair]:
+def _pairs(rows: Iterable[VersionedRow]) -> list[Pair]:
     return [(row.key, row.value) for row in rows]
 
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy._native.channels import Rows
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.layout import VERSION
+from ycsbpy.databases.sql.layout import VERSION_COLUMN
 from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.errors import ClusterError, UsageError
@@ -27,31 +27,31 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.catalog import SqlCatalog
     from ycsbpy.databases.sql.dialect import Dialect
-    from ycsbpy.databases.sql.layout import Layout
+    from ycsbpy.databases.sql.layout import TableLayout
     from ycsbpy.databases.sql.sessions import SqlSession
 
-__all__ = ["KeyTable", "Stored", "fits_one_statement"]
+__all__ = ["KeyValueTable", "VersionedRow", "fits_one_statement"]
 
-_KEY_BYTES = 2048
+_MAX_KEY_BYTES = 2048
 """The maximum key length, which is a little below the index limits of PostgreSQL and InnoDB."""
-_DEFINITIONS = {
-    POSTGRES: f"(k BYTEA PRIMARY KEY, v BYTEA, {VERSION} BIGINT NOT NULL)",
-    MYSQL: f"(k VARBINARY({_KEY_BYTES}) PRIMARY KEY, v LONGBLOB, {VERSION} BIGINT NOT NULL) ENGINE=InnoDB",
+_TABLE_DEFINITIONS = {
+    POSTGRES: f"(k BYTEA PRIMARY KEY, v BYTEA, {VERSION_COLUMN} BIGINT NOT NULL)",
+    MYSQL: f"(k VARBINARY({_MAX_KEY_BYTES}) PRIMARY KEY, v LONGBLOB, {VERSION_COLUMN} BIGINT NOT NULL) ENGINE=InnoDB",
 }
 _MAX_ROWS_PER_STATEMENT = 256
 _MAX_BYTES_PER_STATEMENT = 1 << 20
 """The maximum data size of one statement, unless it has only one row."""
 _NO_LIMIT = 2**62
-_DUPLICATE = ("unique_violation", "dup_entry")
+_DUPLICATE_KEY_ERRORS = ("unique_violation", "dup_entry")
 
 
-class Stored(NamedTuple):
+class VersionedRow(NamedTuple):
     key: bytes
     value: bytes
     version: int
 
 
-class KeyTable:
+class KeyValueTable:
     """Reads and writes a scenario's key-value table.
 
     Each method takes the session or transaction that sends its statements. Keys must be sorted, so that all statements
@@ -60,9 +60,9 @@ class KeyTable:
 
     def __init__(self, dialect: Dialect, catalog: SqlCatalog, name: str) -> None:
         self._dialect, self._catalog, self._name = dialect, catalog, name
-        self._quoted = ""
+        self._quoted_name = ""
         """The quoted table name; empty until the table is known to exist."""
-        self._preparing: asyncio.Task[None] | None = None
+        self._create_task: asyncio.Task[None] | None = None
 
     # -- the table
 
@@ -70,30 +70,30 @@ class KeyTable:
         """Create the table unless it exists. Raises ``ClusterError``, and ``UsageError`` if it has other columns."""
         layout = await self._catalog.refresh_layout(self._name)
         if not layout.exists:
-            definition = _DEFINITIONS[self._dialect.syntax]
-            await self._catalog.create_once(f"{self._dialect.qualified(layout.name)} {definition}")
+            definition = _TABLE_DEFINITIONS[self._dialect.syntax]
+            await self._catalog.create_if_missing(f"{self._dialect.qualified(layout.name)} {definition}")
             layout = await self._catalog.refresh_layout(self._name)
-        self._use(layout)
+        self._accept_layout(layout)
 
-    def _use(self, layout: Layout) -> None:
-        if not layout.holds_keys:
+    def _accept_layout(self, layout: TableLayout) -> None:
+        if not layout.is_key_value_table:
             raise UsageError(
                 f"the table {printable(self._name)} is not a scenario's key-value table, because it has other "
                 "columns; choose another with --table"
             )
-        self._quoted = self._dialect.qualified(layout.name)
+        self._quoted_name = self._dialect.qualified(layout.name)
 
-    async def _exists(self, session: SqlSession) -> bool:
+    async def _ensure_exists(self, session: SqlSession) -> bool:
         """Create the table if it is missing and the session may write, and return whether it exists. Concurrent callers
         share one attempt."""
-        if not self._quoted and (layout := self._catalog.last_layout(self._name)).exists:
-            self._use(layout)
-        if self._quoted or session.sessions.only_reads:
-            return bool(self._quoted)
-        if self._preparing is None or self._preparing.done():
-            self._preparing = asyncio.create_task(self.create())
+        if not self._quoted_name and (layout := self._catalog.cached_layout(self._name)).exists:
+            self._accept_layout(layout)
+        if self._quoted_name or session.sessions.only_reads:
+            return bool(self._quoted_name)
+        if self._create_task is None or self._create_task.done():
+            self._create_task = asyncio.create_task(self.create())
         try:
-            await asyncio.shield(self._preparing)
+            await asyncio.shield(self._create_task)
         except ClusterError as error:
             raise AccessError(Outcome.FAILED, "no_such_table", f"the table cannot be created: {error}") from None
         return True
@@ -103,13 +103,13 @@ class KeyTable:
 
         Statements that differ only in their number of placeholders share one entry in the report.
         """
-        if not self._quoted and not await self._exists(session):
-            session.sessions.statement(_filled_in(text, "missing", placeholders))  # raises for a write
+        if not self._quoted_name and not await self._ensure_exists(session):
+            session.sessions.statement(_fill_template(text, "missing", placeholders))  # raises for a write
             return Rows()
-        whole = _filled_in(text, self._quoted, placeholders)
+        whole = _fill_template(text, self._quoted_name, placeholders)
         statement = session.sessions.known.get(whole)
         if statement is None:
-            statement = session.statement_on_keys(whole, counted_as=_filled_in(text, self._quoted, "(…)"))
+            statement = session.key_value_statement(whole, report_label=_fill_template(text, self._quoted_name, "(…)"))
         return await session.submit(statement, values)
 
     # -- reads
@@ -119,24 +119,24 @@ class KeyTable:
         rows = await self._send(session, "SELECT v FROM {table} WHERE k = $1", (key,))
         return rows[0][0] if rows else None
 
-    async def read(self, session: SqlSession, keys: Sequence[bytes], *, locks: bool = False) -> list[Stored]:
+    async def read(self, session: SqlSession, keys: Sequence[bytes], *, locks: bool = False) -> list[VersionedRow]:
         """Return the rows of the keys that exist, optionally locking them."""
-        text = f"SELECT k, v, {VERSION} FROM {{table}}{self._dialect.index_hint} WHERE k IN {{marks}}"
+        text = f"SELECT k, v, {VERSION_COLUMN} FROM {{table}}{self._dialect.index_hint} WHERE k IN {{marks}}"
         if locks:
             text += " ORDER BY k FOR UPDATE"
         rows = await self._send_for_keys(session, text, keys)
-        return [Stored(key, value, version) for key, value, version in rows if value is not None]
+        return [VersionedRow(key, value, version) for key, value, version in rows if value is not None]
 
     async def scan(
         self, session: SqlSession, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool
-    ) -> list[Stored]:
-        columns = f"k, NULL, {VERSION}" if keys_only else f"k, v, {VERSION}"
+    ) -> list[VersionedRow]:
+        columns = f"k, NULL, {VERSION_COLUMN}" if keys_only else f"k, v, {VERSION_COLUMN}"
         bounds = [start, end] if end else [start]
         where = "k >= $1 AND k < $2" if end else "k >= $1"
         order = "k DESC" if reverse else "k"
         text = f"SELECT {columns} FROM {{table}}{self._dialect.index_hint} WHERE {where} ORDER BY {order}"
         rows = await self._send(session, f"{text} LIMIT ${len(bounds) + 1}", [*bounds, min(count, _NO_LIMIT)])
-        return [Stored(key, value or b"", version) for key, value, version in rows]
+        return [VersionedRow(key, value or b"", version) for key, value, version in rows]
 
     # -- writes
 
@@ -145,34 +145,34 @@ class KeyTable:
         try:
             await self._insert(session, values, "")
         except AccessError as error:
-            if error.result.error not in _DUPLICATE:
+            if error.result.error not in _DUPLICATE_KEY_ERRORS:
                 raise
             return False
         return True
 
     async def put(self, session: SqlSession, values: Mapping[bytes, bytes | None]) -> None:
-        await self._insert(session, values, self._dialect.on_conflict(["k"], ["v", VERSION]))
+        await self._insert(session, values, self._dialect.on_conflict(["k"], ["v", VERSION_COLUMN]))
 
-    async def occupy(self, session: SqlSession, keys: Sequence[bytes]) -> None:
+    async def lock_absent_keys(self, session: SqlSession, keys: Sequence[bytes]) -> None:
         """Lock apparently absent keys by inserting rows with a NULL value. A key that exists by now is locked, but not
         changed."""
         await self._insert(session, dict.fromkeys(keys), self._dialect.on_conflict(["k"], ["k"]))
 
     async def replace(self, session: SqlSession, key: bytes, expected: bytes, value: bytes) -> bool:
         """Write ``value`` if the key has the ``expected`` value, and return whether it was written."""
-        text = f"UPDATE {{table}} SET v = $1, {VERSION} = $2 WHERE k = $3 AND v = $4"
+        text = f"UPDATE {{table}} SET v = $1, {VERSION_COLUMN} = $2 WHERE k = $3 AND v = $4"
         return bool((await self._send(session, text, [value, _new_version(), key, expected])).changed)
 
     async def delete(self, session: SqlSession, keys: Sequence[bytes]) -> None:
         await self._send_for_keys(session, "DELETE FROM {table} WHERE k IN {marks}", keys)
 
     async def _insert(self, session: SqlSession, values: Mapping[bytes, bytes | None], on_conflict: str) -> None:
-        if (longest := max(map(len, values), default=0)) > _KEY_BYTES:
-            detail = f"a key has {longest:,} bytes, but the limit on an SQL server is {_KEY_BYTES:,}"
+        if (longest := max(map(len, values), default=0)) > _MAX_KEY_BYTES:
+            detail = f"a key has {longest:,} bytes, but the limit on an SQL server is {_MAX_KEY_BYTES:,}"
             raise AccessError(Outcome.FAILED, "key_too_large", detail)
-        text = f"INSERT INTO {{table}} (k, v, {VERSION}) VALUES {{marks}} {on_conflict}"
+        text = f"INSERT INTO {{table}} (k, v, {VERSION_COLUMN}) VALUES {{marks}} {on_conflict}"
         version = _new_version()
-        for keys in _parts(values):
+        for keys in _chunk_keys(values):
             parameters = [version, *(each for key in keys for each in (key, values[key]))]
             await self._send(session, text, parameters, _placeholders_for_rows(len(keys)))
 
@@ -191,10 +191,10 @@ class KeyTable:
 
 
 def fits_one_statement(values: Mapping[bytes, bytes | None]) -> bool:
-    return len(values) <= 1 or len(next(_parts(values))) == len(values)
+    return len(values) <= 1 or len(next(_chunk_keys(values))) == len(values)
 
 
-def _parts(values: Mapping[bytes, bytes | None]) -> Iterator[list[bytes]]:
+def _chunk_keys(values: Mapping[bytes, bytes | None]) -> Iterator[list[bytes]]:
     """Split the keys into chunks that each fit into one statement."""
     part: list[bytes] = []
     part_bytes = 0
@@ -210,7 +210,7 @@ def _parts(values: Mapping[bytes, bytes | None]) -> Iterator[list[bytes]]:
 
 
 @lru_cache(maxsize=1000)
-def _filled_in(text: str, table: str, placeholders: str) -> str:
+def _fill_template(text: str, table: str, placeholders: str) -> str:
     return text.format(table=table, marks=placeholders)
 
 

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["VERSION", "Column", "Design", "KeyIndex", "Layout", "TableName"]
+__all__ = ["VERSION_COLUMN", "Column", "KeyIndex", "TableDesign", "TableLayout", "TableName"]
 
-VERSION = "ycsbpy_version"
+VERSION_COLUMN = "ycsbpy_version"
 """The name of the row version column in a scenario's key-value table (``key_table.py``)."""
 
 _DEFAULT_COLUMN_TYPES = frozenset({"varchar", "character varying", "longtext"})
@@ -40,26 +40,26 @@ class KeyIndex(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Design:
+class TableDesign:
     """A table's customisations, such as partitions, indexes and grants. The defaults describe a table created by
     ycsbpy."""
 
-    traits: tuple[str, ...] = ()
+    custom_features: tuple[str, ...] = ()
     """The customisations that can affect performance, such as ``4 partitions by key``. Reports list them."""
-    belongings: tuple[str, ...] = ()
+    admin_attributes: tuple[str, ...] = ()
     """Other customisations that a drop would lose, such as ``grants``."""
     engine: str = ""
     """MySQL's storage engine; empty if it is not known."""
-    why_not_emptied: str = ""
+    recreate_reason: str = ""
     """The reason why ``dropdata`` must recreate the table rather than truncate it, regardless of its columns."""
     counts_inserts: bool = True
     """Whether an INSERT's affected row count is reliable. It is not if triggers may route rows to child tables."""
-    usual_traits: tuple[str, ...] = ()
+    default_features: tuple[str, ...] = ()
     """Features that reports list even though a table created by ycsbpy would also have them."""
 
 
 @dataclass(frozen=True, slots=True)
-class Layout:
+class TableLayout:
     """A table's columns, key and customisations, as read from the server. The defaults describe a table created by
     ycsbpy."""
 
@@ -68,24 +68,24 @@ class Layout:
     columns: Mapping[str, Column] = field(default_factory=dict)
     """The columns, keyed by ``Dialect.column_name``; empty if the user may not see them."""
     key: KeyIndex = field(default_factory=KeyIndex)
-    replaces: bool = True
+    can_upsert: bool = True
     """Whether inserts can be upserts, which requires a unique key and the UPDATE privilege."""
-    design: Design = field(default_factory=Design)
+    design: TableDesign = field(default_factory=TableDesign)
 
     @property
-    def holds_keys(self) -> bool:
+    def is_key_value_table(self) -> bool:
         """Whether this is a key-value table that ycsbpy created for a scenario."""
-        return self.columns.keys() == {"k", "v", VERSION}
+        return self.columns.keys() == {"k", "v", VERSION_COLUMN}
 
     @property
-    def traits(self) -> tuple[str, ...]:
+    def custom_features(self) -> tuple[str, ...]:
         """The differences from a table created by ycsbpy that can affect performance."""
         types = {column.type.partition("(")[0] for column in self.columns.values()} - _DEFAULT_COLUMN_TYPES
-        if self.holds_keys:
-            return self.design.traits
-        traits = list(self.design.traits)
+        if self.is_key_value_table:
+            return self.design.custom_features
+        features = list(self.design.custom_features)
         if not self.key.is_primary:
-            traits.append("another primary key, or none")
+            features.append("another primary key, or none")
         if types:
-            traits.append(f"columns of the type {' and '.join(sorted(types))}")
-        return tuple(traits)
+            features.append(f"columns of the type {' and '.join(sorted(types))}")
+        return tuple(features)

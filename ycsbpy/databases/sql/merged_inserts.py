@@ -19,11 +19,11 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.channels import Rows, Statement, WaitingRows
-from ycsbpy.databases.sql.plain_inserts import PlainInsert, parts_of_insert
+from ycsbpy.databases.sql.plain_inserts import MergeableInsert, parse_mergeable_insert
 from ycsbpy.databases.sql.sessions import SqlTransaction
-from ycsbpy.databases.sql.statements.insert_targets import find_in_mysql, find_in_postgres
-from ycsbpy.databases.sql.statements.preparation import Preparation
-from ycsbpy.databases.sql.statements.values import Written
+from ycsbpy.databases.sql.statements.insert_targets import inspect_mysql_table, inspect_postgres_table
+from ycsbpy.databases.sql.statements.preparation import StatementBuilder
+from ycsbpy.databases.sql.statements.values import TextEncodedValue
 from ycsbpy.drivers.sessions import StatementError
 
 if TYPE_CHECKING:
@@ -40,18 +40,18 @@ _NUMBER_BYTES = 8
 
 
 class LoadBatchTransaction(SqlTransaction):
-    """A load transaction that merges single-row inserts. Call ``end_record`` after each record, and ``send_rest``
+    """A load transaction that merges single-row inserts. Call ``end_record`` after each record, and ``flush_inserts``
     before the commit."""
 
     def __init__(self, outer: SqlSession, *arguments: Any) -> None:
         super().__init__(outer, *arguments)
-        self._waiting_rows = WaitingRows(self.sessions.merged, _MAX_BUFFERED_BYTES)
+        self._waiting_rows = WaitingRows(self.sessions.mergeable_inserts, _MAX_BUFFERED_BYTES)
         self.end_record = self._waiting_rows.end_record
         self.try_merge = self._waiting_rows.try_add  # the native fast path, which db.sql tries first
-        self._sent: dict[SqlStatement, PlainInsert] = {}
+        self._sent: dict[SqlStatement, MergeableInsert] = {}
         self._last_sent: Awaitable[Rows] | None = None
 
-    async def send_rest(self) -> None:
+    async def flush_inserts(self) -> None:
         """Send all buffered inserts, and wait for their responses."""
         self.end_record()
         self._send_batches()
@@ -61,7 +61,7 @@ class LoadBatchTransaction(SqlTransaction):
         if self._last_sent is None:
             self._sent.clear()  # the statements contain their rows
 
-    def name_caller(self, error: BaseException) -> None:
+    def attach_source_line(self, error: BaseException) -> None:
         """Attach the scenario's source line to an error that a buffered insert has caused."""
         guard = self.guard
         if isinstance(error, StatementError) and guard is not None and guard.statement in self._sent:
@@ -86,72 +86,72 @@ class LoadBatchTransaction(SqlTransaction):
         This is the slow path, for other statements, new texts, uncommon value types and rows that fill the buffer.
         """
         sessions = self.sessions
-        insert = sessions.merged.get(text)
-        if insert is None and isinstance(text, str) and (parts := parts_of_insert(text)) is not None:
+        insert = sessions.mergeable_inserts.get(text)
+        if insert is None and isinstance(text, str) and (parts := parse_mergeable_insert(text)) is not None:
             sessions.statement(text)  # rejects invalid placeholders
             frame = sys._getframe(1)  # noqa: SLF001  an error comes when the caller has long returned
             caller = frame.f_code.co_filename, frame.f_lineno
-            insert = PlainInsert(parts, sessions.dialect, sessions.statements.counts_of(text), caller)
-            sessions.merged[text] = insert
+            insert = MergeableInsert(parts, sessions.dialect, sessions.statements.counts_of(text), caller)
+            sessions.mergeable_inserts[text] = insert
         if insert is None or self.has_ended or insert.placeholder_count != len(values):
             self._send_all()
             return super().sql(text, values)
         size = sum(map(self._size_of, values))
-        self._waiting_rows.add(insert, tuple(map(_snapshot, values)), size)
+        self._waiting_rows.add(insert, tuple(map(_copy_if_mutable, values)), size)
         return self._finish_buffering(self.merged_result(size), insert, values)
 
     def _size_of(self, value: object) -> int:
         """Estimate a parameter's size in bytes. Raises ``TypeError`` for an unsupported type."""
         plain = None if value is None else self.sessions.dialect.syntax.plain_value(value)
-        data = plain.text if isinstance(plain, Written) else plain
+        data = plain.text if isinstance(plain, TextEncodedValue) else plain
         return len(data) if isinstance(data, str | bytes) else _NUMBER_BYTES
 
-    async def _finish_buffering(self, result: Rows, insert: PlainInsert, values: Sequence[object]) -> Rows:
+    async def _finish_buffering(self, result: Rows, insert: MergeableInsert, values: Sequence[object]) -> Rows:
         if not insert.knows_table:
             await self._look_up_table(insert, values)
         if self._waiting_rows.is_full:
             of_record = self._waiting_rows.of_record
             last_of_record = of_record[-1:]
             del of_record[-1:]
-            await self.send_rest()
+            await self.flush_inserts()
             of_record[:0] = last_of_record
         return result
 
-    async def _look_up_table(self, insert: PlainInsert, values: Sequence[object]) -> None:
+    async def _look_up_table(self, insert: MergeableInsert, values: Sequence[object]) -> None:
         """Query the table properties that determine how its inserts can be merged. Clients do not wait for each other's
         lookups."""
-        table, targets, shapes = insert.parts.table, self.sessions.insert_targets, insert.single.shapes
+        table, targets, shapes = insert.parts.table, self.sessions.insert_targets, insert.single_row_statement.shapes
         if table not in targets:
-            find = find_in_mysql if self.sessions.dialect.syntax.is_mysql else find_in_postgres
+            find = inspect_mysql_table if self.sessions.dialect.syntax.is_mysql else inspect_postgres_table
             targets[table] = await find(self._query, table)
         if shapes is not None and any(value is None or isinstance(value, datetime) for value in values):
             lookup = shapes.fetch_column_types()  # the literal of a time with a zone depends on its column
             with suppress(StopIteration):
                 lookup.send(await self._query(next(lookup).text.decode()))
-        insert.learn(targets[table])
+        insert.set_target(targets[table])
 
     def _query(self, text: str, *values: object) -> Awaitable[Rows]:
         """Run an internal query, which the report does not count."""
-        return self.submit(Preparation(self.sessions.dialect.syntax, Statement()).statement(text), values)
+        return self.submit(StatementBuilder(self.sessions.dialect.syntax, Statement()).statement(text), values)
 
     def _send_all(self) -> None:
         self._send_batches()
         for insert, values in self._waiting_rows.of_record:
-            self._send(insert, insert.single, values)
+            self._send(insert, insert.single_row_statement, values)
         self._waiting_rows.of_record.clear()
 
     def _send_batches(self) -> None:
         for batch in self._waiting_rows.take_batches():
-            for statement, values in batch.insert.calls_for(batch):
+            for statement, values in batch.insert.statements_for(batch):
                 self._send(batch.insert, statement, values)
 
-    def _send(self, insert: PlainInsert, statement: SqlStatement, values: Sequence[object]) -> None:
+    def _send(self, insert: MergeableInsert, statement: SqlStatement, values: Sequence[object]) -> None:
         """Submit an insert without awaiting it. If it fails, the following statements fail too."""
         self._sent[statement] = insert
         self._last_sent = self.submit(statement, values)
 
 
-def _snapshot(value: object) -> object:
+def _copy_if_mutable(value: object) -> object:
     """Copy a mutable value, because the caller may change it while its row is buffered."""
     if isinstance(value, bytearray | memoryview):
         return bytes(value)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.native_path import ServerAdapter
-from ycsbpy.databases.sql.dialect import NO_TABLE, STATEMENTS
+from ycsbpy.databases.sql.dialect import NO_TABLE, STATEMENT_CACHE_SIZE
 from ycsbpy.drivers.native_path import RecordForm
 from ycsbpy.measure.store_facts import is_on_this_machine
 from ycsbpy.ops import Outcome
@@ -29,9 +29,9 @@ class SqlAdapter(ServerAdapter):
 
     def __init__(self, driver: SqlDriver) -> None:
         self._driver, self._dialect = driver, driver.dialect
-        self.server_label, self.seconds = self._dialect.server_label, self._dialect.login.seconds
-        self.connect_seconds = self._dialect.seconds
-        self.renewals = self._dialect.renewals
+        self.server_label, self.call_timeout_s = self._dialect.server_label, self._dialect.login.timeout_s
+        self.connect_timeout_s = self._dialect.seconds
+        self.renewals = self._dialect.reconnects
         # With several servers, clients must share their connections to spread the load evenly.
         if "," not in self._dialect.address and is_on_this_machine(self._dialect.address):
             self.dedicated_threads_per_core = _DEDICATED_THREADS_PER_CORE[self.codec]
@@ -52,9 +52,9 @@ class SqlAdapter(ServerAdapter):
         pool.close()  # the engine makes its own connections
         return StatementAdapter(work, self, pool.connector, self._dialect.syntax)
 
-    def meaning(self, code: str, message: str) -> Result | None:
+    def classify_error(self, code: str, message: str) -> Result | None:
         if code == "fewer_rows":  # from ``ext/servers/sql/sql_session.hpp``
-            return self._driver.result_of_fewer_rows(self.table)
+            return self._driver.partial_insert_result(self.table)
         number, _, sqlstate = code.partition("/")
         result = self._dialect.error_result(int(number), sqlstate, message)
         if result is not None and result.error == NO_TABLE:
@@ -65,7 +65,7 @@ class SqlAdapter(ServerAdapter):
         """Return the settings or the SQL text that ``ext/servers/sql/statements.hpp`` requests."""
         dialect, statements, table = self._dialect, self._driver.statements, self.table
         if topic == "settings":
-            prepared = STATEMENTS if dialect.names_statements else 0
+            prepared = STATEMENT_CACHE_SIZE if dialect.prepares_statements else 0
             inserts = self._driver.rows_per_insert
             return self.is_load, self.batch > 1, dialect.max_parameters, inserts, prepared, self.max_message_bytes
         rows, fields = int(args[0]), tuple(word.decode() for word in args[1:])

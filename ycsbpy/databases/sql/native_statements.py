@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.databases.common.native_path import CodecArgs
     from ycsbpy.databases.common.wire import Wire
-    from ycsbpy.databases.sql.channels import Channels
+    from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.drivers.native_path import NativeEngine, SingleStatements
 
@@ -39,13 +39,15 @@ class StatementAdapter(ServerAdapter):
     """Runs a scenario's statements in the engine. Logins are delegated to ``records``, the adapter for YCSB
     workloads."""
 
-    ready_seconds = 60.0
+    ready_timeout_s = 60.0
 
-    def __init__(self, work: SingleStatements, records: ServerAdapter, channels: Channels, syntax: Syntax) -> None:
-        self._work, self._records, self._channels, self._syntax = work, records, channels, syntax
+    def __init__(
+        self, work: SingleStatements, records: ServerAdapter, channels: SqlChannelConnector, syntax: Syntax
+    ) -> None:
+        self._operation, self._record_adapter, self._channels, self._syntax = work, records, channels, syntax
         self.codec = f"{records.codec} statements"
-        self.server_label, self.seconds = records.server_label, records.seconds
-        self.connect_seconds, self.renewals = records.connect_seconds, records.renewals
+        self.server_label, self.call_timeout_s = records.server_label, records.call_timeout_s
+        self.connect_timeout_s, self.renewals = records.connect_timeout_s, records.renewals
         self.dedicated_threads_per_core = records.dedicated_threads_per_core
         self._names = {text: name_of(text) for text in _find_statements(work)}
         self._effect = parse(next(iter(self._names)), syntax).effect
@@ -58,15 +60,15 @@ class StatementAdapter(ServerAdapter):
         return RecordForm(fields=("unused",), are_statements=True)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
-        return self._records.pool_sizes(clients, threads)
+        return self._record_adapter.pool_sizes(clients, threads)
 
     async def prepare(self) -> None:
         self._channels.check_cache_size(len(self._names))
-        await self._records.prepare()
+        await self._record_adapter.prepare()
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
         """Log in. Only a slot's first connection prepares statements ahead, because a client waits for a reconnect."""
-        login = await self._records.log_in(wire, pool, number)
+        login = await self._record_adapter.log_in(wire, pool, number)
         prepares_ahead = number not in self._connected and self._channels.statement_cache_size() > 0
         self._connected.add(number)
         return *login, prepares_ahead
@@ -74,13 +76,13 @@ class StatementAdapter(ServerAdapter):
     def phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
-        plan["recorded_as"] = [self._work.kind for _ in plan["recorded_as"]]
+        plan["recorded_as"] = [self._operation.kind for _ in plan["recorded_as"]]
         return super().phase_engine(source, table, threads, **plan)
 
     def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         if topic == "settings":
             failure = self._failure_without_rows
-            retry_limits = self._work.max_retries, round(self.seconds * NS_PER_SECOND)
+            retry_limits = self._operation.max_retries, round(self.call_timeout_s * NS_PER_SECOND)
             return self._channels.statement_cache_size(), MAX_RESULT_BYTES, failure.error, failure.detail, *retry_limits
         if topic == "conflicts":
             return list(CONFLICTS)
@@ -90,14 +92,14 @@ class StatementAdapter(ServerAdapter):
             return list(self._names)
         return (parse(args[0].decode(), self._syntax).text,)
 
-    def meaning(self, code: str, message: str) -> Result | None:
-        error = self._channels.error_of(code, message, self._effect, is_reversible=False)
+    def classify_error(self, code: str, message: str) -> Result | None:
+        error = self._channels.to_statement_error(code, message, self._effect, is_reversible=False)
         if error is None:
             return None
         if not error.is_script_error:
             return error.result
         self._script_errors.add(error.result.error)
-        return error.result._replace(detail=f"{self._work.source_location}: {error.result.detail}")
+        return error.result._replace(detail=f"{self._operation.source_location}: {error.result.detail}")
 
     def is_script_error(self, error: str) -> bool:
         return error in self._script_errors
@@ -109,7 +111,7 @@ class StatementAdapter(ServerAdapter):
             return sum(counts[name] for counts in counted)
 
         if new_evictions := total("evictions") - self._logged_evictions:
-            self._channels.displaced(self.server_label, new_evictions)
+            self._channels.statements_evicted(self.server_label, new_evictions)
             self._logged_evictions += new_evictions
         if not total("calls"):
             return {}
@@ -122,17 +124,19 @@ class StatementAdapter(ServerAdapter):
             bytes_written=total("bytes_written"),
             repeated_transactions=total("retries"),
             paused_ns=total("backoff_ns"),
-            events={name: each * without_rows for name, each in self._work.events_without_rows.items() if without_rows},
-            statements=added([self._by_name(counts) for counts in counted if counts["sent"]]),
+            events={
+                name: each * without_rows for name, each in self._operation.events_without_rows.items() if without_rows
+            },
+            statements=added([self._counts_by_name(counts) for counts in counted if counts["sent"]]),
         )
-        return {self._work.name: calls}
+        return {self._operation.name: calls}
 
-    def _by_name(self, counts: Mapping[str, Any]) -> dict[str, StatementCounts]:
+    def _counts_by_name(self, counts: Mapping[str, Any]) -> dict[str, StatementCounts]:
         text, failed = counts["text"].decode(), counts["sent"] - counts["succeeded"]
         name = self._names.get(text) or name_of(text)
         return {
             name: StatementCounts(
-                counts["sent"], failed, counts["sum_ns"], counts["max_ns"], (self._work.source_location,)
+                counts["sent"], failed, counts["sum_ns"], counts["max_ns"], (self._operation.source_location,)
             )
         }
 

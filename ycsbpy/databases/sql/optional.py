@@ -17,7 +17,7 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.databases.common.calls import Calls
+    from ycsbpy.databases.common.calls import CallRunner
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
 
@@ -31,7 +31,7 @@ _NO_RESPONSE_RESULT = Result(Outcome.FAILED, error="unanswered")
 class OptionalQueries:
     """Runs best-effort queries, and remembers which ones got no response."""
 
-    def __init__(self, dialect: Dialect, calls: Calls, pool: Pool[SqlConnection]) -> None:
+    def __init__(self, dialect: Dialect, calls: CallRunner, pool: Pool[SqlConnection]) -> None:
         self._dialect, self._calls, self._pool = dialect, calls, pool
         self.failed_topics: dict[str, str] = {}
         """The error message for each query topic that got no response. These queries are not sent again."""
@@ -53,7 +53,7 @@ class OptionalQueries:
                     raise
             if rejection.error not in (NO_TABLE, NOT_ALLOWED):  # after a panic, TiDB sends an error and then closes
                 with suppress(Exception):
-                    await connection.leave()
+                    await connection.close_gracefully()
                 connection.abort()
             return rejection
 

@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from uuid import UUID
 
 from ycsbpy._native.channels import Insert, SqlStatement, copy_data, insert_text
-from ycsbpy.databases.sql.statements.parsing import Effect
-from ycsbpy.databases.sql.statements.preparation import Preparation
+from ycsbpy.databases.sql.statements.parsing import StatementEffect
+from ycsbpy.databases.sql.statements.preparation import StatementBuilder
 from ycsbpy.databases.sql.statements.values import json_text
 
 if TYPE_CHECKING:
@@ -27,14 +27,14 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.channels import Batch, Statement
     from ycsbpy.databases.sql.dialect import Dialect
-    from ycsbpy.databases.sql.statements.insert_targets import Target, TargetColumn
+    from ycsbpy.databases.sql.statements.insert_targets import InsertTarget, TargetColumn
 
-    Writers = dict[type, Callable[[Any], str | bytes | None]]
+    CopyEncoders = dict[type, Callable[[Any], str | bytes | None]]
     """Maps each Python type to a function that encodes a value for ``COPY``, or returns ``None`` if the value needs an
     ``INSERT``."""
-    Call = tuple[SqlStatement, Sequence[object]]
+    StatementWithValues = tuple[SqlStatement, Sequence[object]]
 
-__all__ = ["PlainInsert", "parts_of_insert"]
+__all__ = ["MergeableInsert", "parse_mergeable_insert"]
 
 _INSERT = re.compile(
     r"""(?P<head> \s* insert \s+ into \s+ (?P<table> [\w."`]+ ) \s* (?: \( (?P<columns> [\w\s,"`]* ) \) )?
@@ -42,15 +42,15 @@ _INSERT = re.compile(
         (?P<row> \( (?: [\w\s,.:$+*%|()] | -(?!-) | /(?!\*) | '[^'\\$]*' )* \) ) \s* ;? \s*""",
     re.IGNORECASE | re.VERBOSE,
 )
-_PIECE_OF_ROW = re.compile(r"'[^']*'|(?P<word>\w+)(?P<call>\s*\()?|[()]")
-_HARMLESS_FUNCTIONS = re.compile(
+_ROW_TOKEN = re.compile(r"'[^']*'|(?P<word>\w+)(?P<call>\s*\()?|[()]")
+_MERGEABLE_FUNCTIONS = re.compile(
     "now|(current|clock|utc|unix|to)_(timestamp|date|time)|localtimestamp|sysdate|curdate|from_unixtime|make_interval"
     "|date(_add|_sub|_trunc)?|gen_random_uuid|uuid(v4|v7|_to_bin|_generate_v4)?|rand(om)?|nextval|md5|unhex|lower|upper"
     "|concat|repeat|[lr]pad|round|floor|abs|coalesce|nullif|cast|(var)?char|decimal|numeric|point|to_tsvector"
     "|json_object|jsonb?_build_object"
 )
 _PLACEHOLDER = re.compile(r"\$([0-9]+)")
-_FIELD = re.compile(
+_COPYABLE_VALUE = re.compile(
     r"""\s* (?: \$(?P<mark>[0-9]+) | (?P<integer>-?[0-9]+) | '(?P<text>[^']*)' | (?P<null>null)
               | (?P<boolean>true|false) | (?P<fraction>-?[0-9]+\.[0-9]+)
               | (?P<now>now\(\)|current_timestamp) ) \s* [,)]""",
@@ -61,35 +61,35 @@ _PACKET_OVERHEAD = 16
 _MIN_ROWS_FOR_COPY = 8
 
 
-class _Parts(NamedTuple):
+class _InsertParts(NamedTuple):
     head: str
     table: str
     columns: str | None
     row: str
 
 
-class _Field(NamedTuple):
+class _CopyField(NamedTuple):
     """The data source of one ``COPY`` column: a parameter index, or the constant if the index is -1."""
 
     parameter_index: int
     constant: object
-    writers: Writers
+    writers: CopyEncoders
 
 
 @lru_cache(maxsize=2000)
-def parts_of_insert(text: str) -> _Parts | None:
+def parse_mergeable_insert(text: str) -> _InsertParts | None:
     """Parse a mergeable single-row INSERT. Return ``None`` for any other statement."""
     found = _INSERT.fullmatch(text)
     if found is None or not _is_one_plain_row(found["row"]):
         return None
-    return _Parts(*found.group(*_Parts._fields))
+    return _InsertParts(*found.group(*_InsertParts._fields))
 
 
 def _is_one_plain_row(row: str) -> bool:
     depth = 0
-    for piece in _PIECE_OF_ROW.finditer(row):
+    for piece in _ROW_TOKEN.finditer(row):
         word = (piece["word"] or "").lower()
-        if word in ("select", "table", "previous") or (piece["call"] and not _HARMLESS_FUNCTIONS.fullmatch(word)):
+        if word in ("select", "table", "previous") or (piece["call"] and not _MERGEABLE_FUNCTIONS.fullmatch(word)):
             return False
         depth += (piece[0] == "(" or bool(piece["call"])) - (piece[0] == ")")
         if depth == 0:
@@ -97,19 +97,21 @@ def _is_one_plain_row(row: str) -> bool:
     return False
 
 
-class PlainInsert(Insert):
+class MergeableInsert(Insert):
     """A scenario's single-row INSERT whose rows can be merged. All load batches share the instance."""
 
-    def __init__(self, parts: _Parts, dialect: Dialect, counts: Statement, caller: tuple[str, int]) -> None:
+    def __init__(self, parts: _InsertParts, dialect: Dialect, counts: Statement, caller: tuple[str, int]) -> None:
         """Set up merging for a parsed INSERT. ``caller`` is the file and line that first used the statement."""
         self.parts, self.caller = parts, caller
         self.placeholder_count, self.row_bytes = len(set(_PLACEHOLDER.findall(parts.row))), len(parts.row)
         self._dialect, self._counts = dialect, counts
-        self.single = Preparation(dialect.syntax, counts, only_stores=True).statement(parts.head + parts.row)
+        self.single_row_statement = StatementBuilder(dialect.syntax, counts, is_insert_only=True).statement(
+            parts.head + parts.row
+        )
         """The prepared statement for one row."""
-        self._copy: tuple[SqlStatement, list[tuple[int, object, Writers]]] | None = None
+        self._copy: tuple[SqlStatement, list[tuple[int, object, CopyEncoders]]] | None = None
 
-    def learn(self, target: Target | None) -> None:
+    def set_target(self, target: InsertTarget | None) -> None:
         """Enable row reordering and ``COPY`` as far as the target table allows. Without a target, both stay
         disabled."""
         self.knows_table = True
@@ -123,7 +125,7 @@ class PlainInsert(Insert):
             statement = self._statement(f"COPY {self.parts.table} ({names}) FROM STDIN".encode(), id=0, order=[0])
             self._copy = statement, [(field.parameter_index, field.constant, field.writers) for field in fields]
 
-    def calls_for(self, batch: Batch) -> Iterator[Call]:
+    def statements_for(self, batch: Batch) -> Iterator[StatementWithValues]:
         """Yield the statements and parameters that insert the buffered rows. Rows are split only to stay within the
         server's limits."""
         if self._copy is not None and batch.rows >= _MIN_ROWS_FOR_COPY:
@@ -131,24 +133,24 @@ class PlainInsert(Insert):
             if (data := copy_data(batch, fields)) is not None:
                 yield statement, (data,)
                 return
-        merge = self._with_literals if self._dialect.syntax.is_mysql else self._with_parameters
+        merge = self._merge_with_literals if self._dialect.syntax.is_mysql else self._merge_with_parameters
         sent = 0
         while sent < batch.rows:
             merged = merge(batch, sent) if batch.rows - sent > 1 else None
-            call, rows = merged or ((self.single, self._values(batch, sent, 1)), 1)
+            call, rows = merged or ((self.single_row_statement, self._values(batch, sent, 1)), 1)
             yield call
             sent += rows
 
-    def _with_literals(self, batch: Batch, first: int) -> tuple[Call, int] | None:
+    def _merge_with_literals(self, batch: Batch, first: int) -> tuple[StatementWithValues, int] | None:
         """Build a MySQL multi-row INSERT from row ``first`` on, and return it with its row count. Return ``None`` if
         that row must be sent alone."""
-        max_bytes = self._dialect.statement_bytes - _PACKET_OVERHEAD
-        text, rows = insert_text(batch, first, self.single, self.parts.head.encode(), max_bytes)
+        max_bytes = self._dialect.max_statement_bytes - _PACKET_OVERHEAD
+        text, rows = insert_text(batch, first, self.single_row_statement, self.parts.head.encode(), max_bytes)
         return ((self._statement(text, id=0, order=()), ()), rows) if rows else None
 
-    def _with_parameters(self, batch: Batch, first: int) -> tuple[Call, int]:
+    def _merge_with_parameters(self, batch: Batch, first: int) -> tuple[StatementWithValues, int]:
         """Build a PostgreSQL multi-row INSERT from row ``first`` on, and return it with its row count. Each row has the
-        parameter types of ``single``."""
+        parameter types of ``single_row_statement``."""
         placeholder_count = self.placeholder_count
         rows = max(1, min(batch.rows - first, self._dialect.max_parameters // max(1, placeholder_count)))
         statement = self._statement(
@@ -156,7 +158,7 @@ class PlainInsert(Insert):
             id=1,
             is_uncached=True,
             order=range(rows * placeholder_count),
-            types=self.single.types,
+            types=self.single_row_statement.types,
             origins=[*range(placeholder_count)] * rows,
         )
         return (statement, self._values(batch, first, rows)), rows
@@ -166,7 +168,7 @@ class PlainInsert(Insert):
 
     def _statement(self, text: bytes, **options: Any) -> SqlStatement:
         options |= {"plain_value": self._dialect.syntax.plain_value, "counts": self._counts}
-        return SqlStatement(text=text, effect=Effect.WRITES, returns_changed=False, **options)
+        return SqlStatement(text=text, effect=StatementEffect.WRITES, returns_changed=False, **options)
 
 
 @lru_cache(maxsize=16)
@@ -188,25 +190,27 @@ def _named_columns(names: str | None, columns: Sequence[TargetColumn]) -> Sequen
     return [by_name[name] for name in wanted] if by_name.keys() >= set(wanted) else []
 
 
-def _fields_to_copy(row: str, columns: Sequence[TargetColumn]) -> list[_Field]:
+def _fields_to_copy(row: str, columns: Sequence[TargetColumn]) -> list[_CopyField]:
     """Map a VALUES row to ``COPY`` fields. Return an empty list if ``COPY`` would behave differently, as with a
     GENERATED ALWAYS column, which only ``INSERT`` rejects."""
     fields, start = [], 1
     for column in columns:
         if start == len(row):
             break
-        found = _FIELD.match(row, start)
+        found = _COPYABLE_VALUE.match(row, start)
         if found is None or column.is_always_generated or (found["now"] and not column.type.startswith("timestamp")):
             return []
-        writers = _writers(column.type)
+        writers = _copy_encoders(column.type)
         fields.append(
-            _Field(int(found["mark"]) - 1, None, writers) if found["mark"] else _Field(-1, _constant(found), writers)
+            _CopyField(int(found["mark"]) - 1, None, writers)
+            if found["mark"]
+            else _CopyField(-1, _parse_constant(found), writers)
         )
         start = found.end()
     return fields if start == len(row) else []
 
 
-def _constant(field: re.Match[str]) -> object:
+def _parse_constant(field: re.Match[str]) -> object:
     """Convert an SQL constant to a value for ``COPY``. ``now()`` becomes the text ``now``, which PostgreSQL treats the
     same."""
     if field["integer"]:
@@ -218,7 +222,7 @@ def _constant(field: re.Match[str]) -> object:
     return "now" if field["now"] else field["text"]
 
 
-def _writers(column_type: str) -> Writers:
+def _copy_encoders(column_type: str) -> CopyEncoders:
     """Return the ``COPY`` encoders for the Python types that fit this column type, besides ``None``, ``int`` and
     ``str``."""
     match column_type:
@@ -231,12 +235,12 @@ def _writers(column_type: str) -> Writers:
         case "json" | "jsonb":
             return {dict: json_text, list: json_text}
         case "timestamp with time zone" | "timestamp without time zone":
-            return {dt.datetime: _time_text}
-    writers: dict[str, Writers] = {"boolean": {bool: str}, "date": {dt.date: str}, "uuid": {UUID: str}}
+            return {dt.datetime: _format_timestamp}
+    writers: dict[str, CopyEncoders] = {"boolean": {bool: str}, "date": {dt.date: str}, "uuid": {UUID: str}}
     return writers.get(column_type, {})
 
 
-def _time_text(moment: dt.datetime) -> str:
+def _format_timestamp(moment: dt.datetime) -> str:
     """Format a datetime for ``COPY``. An aware value is converted to UTC, because a column without a time zone ignores
     the offset."""
     return str(moment if moment.utcoffset() is None else moment.astimezone(dt.UTC))

@@ -7,23 +7,23 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.sql.layout import Layout, TableName
-from ycsbpy.databases.sql.settings import KEY, KEY_LENGTH
+from ycsbpy.databases.sql.layout import TableLayout, TableName
+from ycsbpy.databases.sql.settings import KEY_COLUMN, KEY_LENGTH
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ycsbpy.databases.sql.dialect import Dialect
 
-__all__ = ["Names", "Statements"]
+__all__ = ["FieldNames", "RecordStatements"]
 
-Names = tuple[str, ...]
+FieldNames = tuple[str, ...]
 
-_PARAMETER_BYTES = 12
+_PARAMETER_OVERHEAD_BYTES = 12
 """The protocol overhead for a parameter's type and length."""
 
 
-class Statements:
+class RecordStatements:
     """Generates and caches the SQL for each YCSB operation.
 
     Queries are returned with the names of their result fields, in the configured order. ``fields=None`` means all
@@ -31,89 +31,87 @@ class Statements:
     """
 
     def __init__(self, dialect: Dialect, fields: Sequence[str]) -> None:
-        self.fields: Names = tuple(fields)
+        self.fields: FieldNames = tuple(fields)
         self._position = {name: position for position, name in enumerate(fields)}
         self._dialect = dialect
-        self._layouts: dict[str, Layout] = {}
+        self._layouts: dict[str, TableLayout] = {}
         cached = lru_cache(maxsize=4096)
         self.read, self.read_many, self.scan = cached(self._read), cached(self._read_many), cached(self._scan)
         self.insert, self.update, self.delete = cached(self._insert), cached(self._update), cached(self._delete)
 
-    def layout(self, table: str) -> Layout:
-        return self._layouts.get(table) or Layout(TableName(table))
+    def layout(self, table: str) -> TableLayout:
+        return self._layouts.get(table) or TableLayout(TableName(table))
 
-    def use(self, table: str, layout: Layout) -> None:
+    def set_layout(self, table: str, layout: TableLayout) -> None:
         """Set a table's layout, and discard the cached statements."""
         self._layouts[table] = layout
         for written in (self.read, self.read_many, self.scan, self.insert, self.update, self.delete):
             written.cache_clear()
 
-    def insert_bytes(self, record: int) -> int:
+    def insert_bytes(self, value_bytes: int) -> int:
         """Estimate the size of an INSERT's parameters for one record, given the total bytes of its values."""
-        return record + KEY_LENGTH + (1 + len(self.fields)) * _PARAMETER_BYTES
+        return value_bytes + KEY_LENGTH + (1 + len(self.fields)) * _PARAMETER_OVERHEAD_BYTES
 
-    def in_order(self, fields: Iterable[str]) -> Names:
+    def sort_fields(self, fields: Iterable[str]) -> FieldNames:
         """Sort field names into the configured order. Unconfigured names come last, and are left for the server to
         validate."""
         return tuple(sorted(dict.fromkeys(fields), key=lambda name: self._position.get(name, len(self.fields))))
 
-    def _read(self, table: str, fields: Names | None) -> tuple[str, Names]:
+    def _read(self, table: str, fields: FieldNames | None) -> tuple[str, FieldNames]:
         """Build the SELECT for one record. Its parameter is the key."""
         select, names = self._select(table, fields, with_key=fields == ())
-        return f"{select} WHERE {KEY} = {self._dialect.placeholder(1)}", names
+        return f"{select} WHERE {KEY_COLUMN} = {self._dialect.placeholder(1)}", names
 
-    def _read_many(self, table: str, fields: Names | None, count: int) -> tuple[str, Names]:
+    def _read_many(self, table: str, fields: FieldNames | None, count: int) -> tuple[str, FieldNames]:
         """Build the SELECT for ``count`` keys, which are its parameters. The last result column is the key."""
         select, names = self._select(table, fields, with_key=True)
-        return f"{select} WHERE {KEY} IN ({self._dialect.placeholders(count)})", names
+        return f"{select} WHERE {KEY_COLUMN} IN ({self._dialect.placeholders(count)})", names
 
-    def _scan(self, table: str, fields: Names | None) -> tuple[str, Names]:
+    def _scan(self, table: str, fields: FieldNames | None) -> tuple[str, FieldNames]:
         """Build the SELECT for a scan. Its parameters are the start key and the row limit. The last result column is
         the key."""
         select, names = self._select(table, fields, with_key=True)
         placeholder = self._dialect.placeholder
-        return f"{select} WHERE {KEY} >= {placeholder(1)} ORDER BY {KEY} LIMIT {placeholder(2)}", names
+        return f"{select} WHERE {KEY_COLUMN} >= {placeholder(1)} ORDER BY {KEY_COLUMN} LIMIT {placeholder(2)}", names
 
-    def plain_insert(self, table: str, fields: Names, count: int) -> str:
+    def plain_insert(self, table: str, fields: FieldNames, count: int) -> str:
         """Build an INSERT without an upsert clause, which fails if a record exists."""
         dialect, width = self._dialect, 1 + len(fields)
         rows = ", ".join(f"({dialect.placeholders(width, 1 + row * width)})" for row in range(count))
-        return f"INSERT INTO {self._name(table)} ({', '.join([KEY, *map(dialect.quoted, fields)])}) VALUES {rows}"
+        return f"INSERT INTO {self._qualified_name(table)} ({', '.join([KEY_COLUMN, *map(dialect.quoted, fields)])}) VALUES {rows}"
 
-    def _insert(self, table: str, fields: Names, count: int) -> str:
+    def _insert(self, table: str, fields: FieldNames, count: int) -> str:
         """Build an INSERT for ``count`` rows, as an upsert if possible. Its parameters are each row's key and
         fields."""
         dialect, insert = self._dialect, self.plain_insert(table, fields, count)
-        if not self.layout(table).replaces:
+        if not self.layout(table).can_upsert:
             return insert
-        return f"{insert} {dialect.on_conflict([KEY], [dialect.quoted(name) for name in fields])}"
+        return f"{insert} {dialect.on_conflict([KEY_COLUMN], [dialect.quoted(name) for name in fields])}"
 
-    def _update(self, table: str, fields: Names) -> str:
+    def _update(self, table: str, fields: FieldNames) -> str:
         """Build the UPDATE for one record. Its parameters are the fields, then the key."""
         quoted, placeholder = self._dialect.quoted, self._dialect.placeholder
         changes = ", ".join(f"{quoted(name)} = {placeholder(number)}" for number, name in enumerate(fields, 1))
-        return (
-            f"UPDATE {self._name(table)} SET {changes or f'{KEY} = {KEY}'} WHERE {KEY} = {placeholder(len(fields) + 1)}"
-        )
+        return f"UPDATE {self._qualified_name(table)} SET {changes or f'{KEY_COLUMN} = {KEY_COLUMN}'} WHERE {KEY_COLUMN} = {placeholder(len(fields) + 1)}"
 
     def _delete(self, table: str, count: int) -> str:
         """Build the DELETE for ``count`` keys, which are its parameters."""
         placeholders = self._dialect.placeholders(count)
         condition = f"= {placeholders}" if count == 1 else f"IN ({placeholders})"
-        return f"DELETE FROM {self._name(table)} WHERE {KEY} {condition}"
+        return f"DELETE FROM {self._qualified_name(table)} WHERE {KEY_COLUMN} {condition}"
 
-    def _select(self, table: str, fields: Names | None, *, with_key: bool) -> tuple[str, Names]:
+    def _select(self, table: str, fields: FieldNames | None, *, with_key: bool) -> tuple[str, FieldNames]:
         dialect, layout = self._dialect, self.layout(table)
-        names = self.fields if fields is None else self.in_order(fields)
-        columns = [self._value(layout, name, dialect.quoted(name)) for name in names]
+        names = self.fields if fields is None else self.sort_fields(fields)
+        columns = [self._column_expression(layout, name, dialect.quoted(name)) for name in names]
         if with_key:
-            columns.append(self._value(layout, KEY, KEY))
+            columns.append(self._column_expression(layout, KEY_COLUMN, KEY_COLUMN))
         hint = dialect.index_hint if layout.key.is_primary else ""
-        return f"SELECT {', '.join(columns)} FROM {self._name(table)}{hint}", names
+        return f"SELECT {', '.join(columns)} FROM {self._qualified_name(table)}{hint}", names
 
-    def _value(self, layout: Layout, name: str, in_sql: str) -> str:
+    def _column_expression(self, layout: TableLayout, name: str, in_sql: str) -> str:
         column = layout.columns.get(self._dialect.column_name(name))
         return self._dialect.unpadded(in_sql) if column and column.is_padded else in_sql
 
-    def _name(self, table: str) -> str:
+    def _qualified_name(self, table: str) -> str:
         return self._dialect.qualified(self.layout(table).name)

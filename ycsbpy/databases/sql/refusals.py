@@ -12,17 +12,17 @@ import asyncio
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
-from ycsbpy.databases.sql.statements.parsing import POSTGRES, Effect, parse
+from ycsbpy.databases.sql.statements.parsing import POSTGRES, StatementEffect, parse
 from ycsbpy.drivers.access import ended_by, unsupported_call_error
 from ycsbpy.drivers.sessions import StatementError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-__all__ = ["ExpectingTransaction"]
+__all__ = ["RecoverableTransaction"]
 
 
-class ExpectingTransaction(SqlTransaction):
+class RecoverableTransaction(SqlTransaction):
     """A transaction that can continue after errors for which ``is_expected`` is true. Statements are sent one at a
     time."""
 
@@ -30,7 +30,7 @@ class ExpectingTransaction(SqlTransaction):
         super().__init__(outer, isolation)
         self._is_expected = is_expected
         self._needs_savepoints = self.sessions.dialect.syntax is POSTGRES
-        self._turn = asyncio.Lock()
+        self._send_lock = asyncio.Lock()
         self._must_recover = False
         self._last_expected_error: StatementError | None = None
         """The most recent expected error."""
@@ -41,11 +41,13 @@ class ExpectingTransaction(SqlTransaction):
         self._ensure_begun()
         if text not in self.sessions.known:  # now, while the user's line is on the stack
             self.sessions.statement(text)
-        return self._send_in_turn(text, values)
+        return self._send_serialized(text, values)
 
-    async def _send_in_turn(self, text: str, values: Sequence[object]) -> Any:
-        can_be_undone = not self._needs_savepoints or parse(text, POSTGRES).effect is not Effect.STEERS
-        async with self._turn:
+    async def _send_serialized(self, text: str, values: Sequence[object]) -> Any:
+        can_be_undone = (
+            not self._needs_savepoints or parse(text, POSTGRES).effect is not StatementEffect.CONTROLS_TRANSACTION
+        )
+        async with self._send_lock:
             await self._recover()
             if self.has_ended:
                 raise unsupported_call_error("ended")
@@ -79,7 +81,7 @@ class ExpectingTransaction(SqlTransaction):
         self.has_ended = True
         try:
             if self._last_expected_error is not None:
-                async with self._turn:
+                async with self._send_lock:
                     pass
         finally:
             await super().rollback()

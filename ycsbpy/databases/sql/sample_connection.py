@@ -10,16 +10,16 @@ from ycsbpy.drivers.own_reads import reading_the_leader
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.databases.common.calls import Calls
+    from ycsbpy.databases.common.calls import CallRunner
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["SampleConnection"]
+__all__ = ["SamplerConnection"]
 
-_NO_LIMIT_S = 3600.0
+_NO_TIMEOUT_S = 3600.0
 """A practically unlimited timeout, because the sampler applies its own."""
 
 
-class SampleConnection:
+class SamplerConnection:
     """Runs activity sampling queries, preferably on the driver's admin connection.
 
     The clients may need all other connections that the server allows. If the admin connection is busy, for example
@@ -27,13 +27,13 @@ class SampleConnection:
     would only queue it.
     """
 
-    def __init__(self, calls: Calls, spare: Pool[SqlConnection], *, has_pooler: bool = False) -> None:
-        self._calls, self._spare, self._has_pooler = calls, spare, has_pooler
-        self._fallback_pool = Pool(spare.connector, 1)
+    def __init__(self, calls: CallRunner, admin_pool: Pool[SqlConnection], *, has_pooler: bool = False) -> None:
+        self._calls, self._admin_pool, self._has_pooler = calls, admin_pool, has_pooler
+        self._fallback_pool = Pool(admin_pool.connector, 1)
 
     async def rows(self, sql: str) -> Sequence[Sequence[Any]]:
         """Run a sampling query and return its rows. Raises ``ClusterError``."""
-        pool = self._spare
+        pool = self._admin_pool
         if not self._has_pooler:
             if (idle := pool.take_idle()) is None:
                 pool = self._fallback_pool
@@ -41,7 +41,7 @@ class SampleConnection:
                 pool.give_back(idle)
         with reading_the_leader():
             rows: Sequence[Sequence[Any]] = await self._calls.run_admin(
-                pool, lambda connection: connection.rows(sql, ()), seconds=_NO_LIMIT_S
+                pool, lambda connection: connection.rows(sql, ()), seconds=_NO_TIMEOUT_S
             )
         return rows
 

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Any, Self, cast
 from ycsbpy._native.channels import SqlSender, SqlStatement, Statement, TransactionSender
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.common.connections import Pool
-from ycsbpy.databases.sql.statements.mysql_literals import CHARACTER_SETS, check_character_sets, check_quotes
-from ycsbpy.databases.sql.statements.parsing import Effect, cache_size_for, parse
-from ycsbpy.databases.sql.statements.preparation import Preparation
+from ycsbpy.databases.sql.statements.mysql_literals import CHARACTER_SETS_QUERY, check_character_sets, check_quotes
+from ycsbpy.databases.sql.statements.parsing import StatementEffect, cache_size_for, parse
+from ycsbpy.databases.sql.statements.preparation import StatementBuilder
 from ycsbpy.databases.sql.statements.session_changes import changes_session, restarts_transaction
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
 from ycsbpy.drivers.connection_log import connection_log
@@ -37,29 +37,29 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Sequence
 
     from ycsbpy._native.channels import Request, SqlChannel
-    from ycsbpy.databases.sql.channels import Channels
+    from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.dialect import Dialect
-    from ycsbpy.databases.sql.statements.insert_targets import Target
+    from ycsbpy.databases.sql.statements.insert_targets import InsertTarget
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
     from ycsbpy.drivers.access import Access, Transaction
     from ycsbpy.drivers.sessions import Example
 
-__all__ = ["ChannelSetUp", "SqlSession", "SqlSessions", "SqlTransaction"]
+__all__ = ["OnConnectHook", "SqlSession", "SqlSessionFactory", "SqlTransaction"]
 
-_MIXED = "a transaction can use either the key-value API or db.sql; write two transactions"
+_MIXED_APIS_MESSAGE = "a transaction can use either the key-value API or db.sql; write two transactions"
 _SHOW_WARNINGS = "SHOW WARNINGS /* of ROLLBACK */"
 _INCOMPLETE_ROLLBACK = 1196
 """MySQL's warning code for a rollback that could not undo all changes."""
-_ENDED_EARLY = "a statement has committed it early; leave that to ycsbpy, and change no schema in it"
-_WITHOUT_TRANSACTIONS = "the server cannot undo one of its changes, such as a write to MyISAM; use InnoDB"
+_EARLY_COMMIT_MESSAGE = "a statement has committed it early; leave that to ycsbpy, and change no schema in it"
+_NONTRANSACTIONAL_MESSAGE = "the server cannot undo one of its changes, such as a write to MyISAM; use InnoDB"
 
 
 @dataclass(frozen=True, slots=True)
-class ChannelSetUp:
+class OnConnectHook:
     """Runs the scenario's ``on_connect`` function on each new connection."""
 
     function: Callable[[Session], Awaitable[None]]
-    sessions: SqlSessions = field(compare=False)
+    sessions: SqlSessionFactory = field(compare=False)
 
     async def __call__(self, channel: SqlChannel) -> None:
         session = self.sessions.session()
@@ -68,14 +68,14 @@ class ChannelSetUp:
         channel.has_committed = False
 
 
-class _SingleUse(Pool["SqlChannel"]):
+class _SingleUsePool(Pool["SqlChannel"]):
     """A pool that closes each connection after use, and therefore needs no cleanup."""
 
     def give_back(self, connection: SqlChannel) -> None:
         self.discard(connection, is_lost=False)
 
 
-class SqlSessions(Sessions):
+class SqlSessionFactory(Sessions):
     merges_inserts = continues_after_errors = True
 
     def __init__(
@@ -84,37 +84,40 @@ class SqlSessions(Sessions):
         pool: Pool[SqlChannel],
         batch_transaction_class: type[SqlTransaction],
         recoverable_transaction_class: Callable[[SqlSession, str, Callable[[StatementError], object]], SqlTransaction],
-        for_scripts: type[SqlSession],
-        key_calls: Callable[[SqlSession], Access],
+        script_session_class: type[SqlSession],
+        make_key_value_api: Callable[[SqlSession], Access],
         parameter_types: dict[str, ParameterTypes],
     ) -> None:
-        self.recoverable_transaction_class, self.for_scripts = recoverable_transaction_class, for_scripts
-        self.dialect, self.pool, self.batch_transaction_class, self.key_calls = (
+        self.recoverable_transaction_class, self.script_session_class = (
+            recoverable_transaction_class,
+            script_session_class,
+        )
+        self.dialect, self.pool, self.batch_transaction_class, self.make_key_value_api = (
             dialect,
             pool,
             batch_transaction_class,
-            key_calls,
+            make_key_value_api,
         )
-        self.seconds = self.connect_seconds = dialect.login.seconds
+        self.seconds = self.connect_seconds = dialect.login.timeout_s
         self.statements = StatementTally()
         self.known: dict[str, SqlStatement] = {}
-        self.merged: dict[str, Any] = {}
+        self.mergeable_inserts: dict[str, Any] = {}
         """A load's mergeable inserts, keyed by SQL text."""
-        self.insert_targets: dict[str, Target | None] = {}
+        self.insert_targets: dict[str, InsertTarget | None] = {}
         self.parameter_types = parameter_types
         """The PostgreSQL parameter types of each statement, shared by all operations and phases."""
         self.takes_scripts = False
         self.only_reads = False
-        self.first_setting = ""
+        self.first_session_change = ""
         """The first statement seen that changes session state, such as SET or CREATE TEMPORARY TABLE."""
 
     def session(self) -> SqlSession:
-        return self.for_scripts(self) if self.takes_scripts else SqlSession(self)
+        return self.script_session_class(self) if self.takes_scripts else SqlSession(self)
 
     def counted_as(self, kind: int) -> Self:
         other = copy.copy(self)
-        other.statements, other.known, other.merged, other.insert_targets = StatementTally(), {}, {}, {}
-        other.first_setting = ""
+        other.statements, other.known, other.mergeable_inserts, other.insert_targets = StatementTally(), {}, {}, {}
+        other.first_session_change = ""
         return other
 
     def unmeasured(self, *, only_reads: bool) -> Self:
@@ -124,27 +127,27 @@ class SqlSessions(Sessions):
         other.parameter_types = {}
         if not only_reads:  # it may change the types of columns
             self.parameter_types.clear()
-        if self._channels.set_up is not None:
+        if self._channels.on_connect is not None:
             plain = copy.copy(self._channels)
-            plain.set_up = None
-            other.pool = _SingleUse(plain)
+            plain.on_connect = None
+            other.pool = _SingleUsePool(plain)
         else:
             self._channels.may_have_settings = True
         return other
 
     @property
-    def _channels(self) -> Channels:
-        return cast("Channels", self.pool.connector)
+    def _channels(self) -> SqlChannelConnector:
+        return cast("SqlChannelConnector", self.pool.connector)
 
     def set_up_with(self, function: Callable[[Session], Awaitable[None]] | None) -> None:
-        set_up = None if function is None else ChannelSetUp(function, self.counted_as(0))
-        if set_up != self._channels.set_up:
-            self._channels.set_up = set_up
+        set_up = None if function is None else OnConnectHook(function, self.counted_as(0))
+        if set_up != self._channels.on_connect:
+            self._channels.on_connect = set_up
             self.parameter_types.clear()
             self.pool.close()
 
     async def connect(self, clients: int) -> None:
-        if self.dialect.has_pooler and self._channels.set_up is not None:
+        if self.dialect.has_pooler and self._channels.on_connect is not None:
             connection_log().pooler_with_settings = self.dialect.server_label
         if self._channels.may_have_settings:  # only some of the clients would get them
             self._channels.may_have_settings = False
@@ -154,18 +157,18 @@ class SqlSessions(Sessions):
         if self._sends_literals:
             with self.counted_as(0)._idle_sessions() as sessions, suppress(StatementError):
                 for session in sessions[:1]:
-                    check_character_sets(*(await session.sql(CHARACTER_SETS))[0])
+                    check_character_sets(*(await session.sql(CHARACTER_SETS_QUERY))[0])
 
     @property
     def _sends_literals(self) -> bool:
-        return self.dialect.syntax.is_mysql and not self.dialect.names_statements
+        return self.dialect.syntax.is_mysql and not self.dialect.prepares_statements
 
     async def prepare(self, find_examples: Callable[[], Awaitable[list[Example]]]) -> None:
         with self._idle_sessions() as sessions:
             channels = [each._channel for each in sessions if each._channel and not each._channel.has_prepared]
             if not channels:
                 return
-            preparation = Preparation(self.dialect.syntax, Statement(), self.parameter_types)
+            preparation = StatementBuilder(self.dialect.syntax, Statement(), self.parameter_types)
             found = await find_examples()
             shapes = {(text, *(len(each) for each in values if isinstance(each, list))) for text, values in found}
             self._channels.check_cache_size(len(shapes))
@@ -195,7 +198,7 @@ class SqlSessions(Sessions):
             for session in sessions:
                 session.release()
 
-    def statement(self, text: str, *, counted_as: str = "", is_on_keys: bool = False) -> SqlStatement:
+    def statement(self, text: str, *, report_label: str = "", is_key_value: bool = False) -> SqlStatement:
         """Parse and cache a new SQL text.
 
         Queries of the key-value API are flagged, because ycsbpy generates them and they certainly call no function that
@@ -205,25 +208,27 @@ class SqlSessions(Sessions):
             raise TypeError(f"a statement must be a str, not {type(text).__name__}")
         syntax = self.dialect.syntax
         parsed = parse(text, syntax)
-        if self.only_reads and parsed.effect in (Effect.WRITES, Effect.UNKNOWN):
+        if self.only_reads and parsed.effect in (StatementEffect.WRITES, StatementEffect.UNKNOWN):
             raise UsageError(CANNOT_WRITE)
         if self._sends_literals and parsed.order:
             check_quotes(text)
         if len(self.known) >= cache_size_for(text):
             self.known.clear()
-            self.merged.clear()
+            self.mergeable_inserts.clear()
         if len(self.parameter_types) >= cache_size_for(text):
             self.parameter_types.clear()
-        counts = self.statements.counts_of(counted_as or text)
-        if not is_on_keys:
-            if not self.first_setting and changes_session(text, syntax):
-                self.first_setting = text
-            self.known[text] = Preparation(syntax, counts, self.parameter_types).statement(text)
+        counts = self.statements.counts_of(report_label or text)
+        if not is_key_value:
+            if not self.first_session_change and changes_session(text, syntax):
+                self.first_session_change = text
+            self.known[text] = StatementBuilder(syntax, counts, self.parameter_types).statement(text)
             self.known[text].only_counts_rows = self.only_counts_rows
             self.known[text].restarts_transaction = restarts_transaction(text, syntax)
             return self.known[text]
-        if parsed.effect is Effect.READS:
-            parsed = parsed._replace(effect=Effect.STEERS)  # so that a lost response is a plain failure
+        if parsed.effect is StatementEffect.READS:
+            parsed = parsed._replace(
+                effect=StatementEffect.CONTROLS_TRANSACTION
+            )  # so that a lost response is a plain failure
         self.known[text] = SqlStatement(**parsed._asdict(), plain_value=syntax.plain_value, counts=counts)
         return self.known[text]
 
@@ -231,20 +236,20 @@ class SqlSessions(Sessions):
 class SqlSession(SqlSender, Session):
     """The SQL session of one operation, in autocommit mode."""
 
-    sessions: SqlSessions
+    sessions: SqlSessionFactory
     _waiting: list[Request]
     """The requests that are waiting for a connection to open."""
     _transaction_class: type[SqlTransaction]
 
-    def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
+    def key_value_statement(self, text: str, *, report_label: str) -> SqlStatement:
         """Parse and cache a key-value API statement that this session is about to submit."""
-        return self.sessions.statement(text, counted_as=counted_as, is_on_keys=True)
+        return self.sessions.statement(text, report_label=report_label, is_key_value=True)
 
     def _key_calls(self) -> Access:
         if self.sessions.has_scenario_tables:
             raise NotSupportedError(NO_KEYS_BESIDE_TABLES)
         self.uses_keys = True
-        return self.sessions.key_calls(self)
+        return self.sessions.make_key_value_api(self)
 
     @property
     def has_committed(self) -> bool:
@@ -301,12 +306,12 @@ class SqlTransaction(TransactionSender, SqlSession):
 
     _outer: SqlSession
     _is_rollback_checked = False
-    _why_changes_stay = ""
+    _incomplete_rollback_reason = ""
 
-    def statement_on_keys(self, text: str, *, counted_as: str) -> SqlStatement:
+    def key_value_statement(self, text: str, *, report_label: str) -> SqlStatement:
         if not self.has_ended:
             self._ensure_begun()  # so that results list BEGIN first
-        return super().statement_on_keys(text, counted_as=counted_as)
+        return super().key_value_statement(text, report_label=report_label)
 
     def _key_calls(self) -> Access:
         if self.has_ended:
@@ -314,7 +319,7 @@ class SqlTransaction(TransactionSender, SqlSession):
         if self._on_keys is None:
             single_calls = self._outer._key_calls()
             if self._has_begun:
-                raise NotSupportedError(_MIXED)
+                raise NotSupportedError(_MIXED_APIS_MESSAGE)
             if self.isolation in ISOLATION_LEVELS:
                 raise NotSupportedError(
                     f'transaction="{self.isolation}" is for db.sql; with the key-value API, write "optimistic" or '
@@ -327,7 +332,7 @@ class SqlTransaction(TransactionSender, SqlSession):
         if self.has_ended:
             raise unsupported_call_error("ended")
         if self._on_keys is not None:
-            raise NotSupportedError(_MIXED)
+            raise NotSupportedError(_MIXED_APIS_MESSAGE)
         if self.isolation not in ISOLATION_LEVELS:
             raise NotSupportedError(
                 f'transaction="{self.isolation}" is for the key-value API; with db.sql, write True or a level such as '
@@ -362,7 +367,7 @@ class SqlTransaction(TransactionSender, SqlSession):
         """Roll back, and return why some changes could not be undone, or an empty string if all were."""
         self._is_rollback_checked = True
         await self.rollback()
-        return _ENDED_EARLY if self.has_committed or self._has_restarted else self._why_changes_stay
+        return _EARLY_COMMIT_MESSAGE if self.has_committed or self._has_restarted else self._incomplete_rollback_reason
 
     async def _read_warnings_of_rollback(self) -> None:
         sessions, syntax = self.sessions, self.sessions.dialect.syntax
@@ -373,7 +378,7 @@ class SqlTransaction(TransactionSender, SqlSession):
                 **parsed._asdict(), plain_value=syntax.plain_value, counts=counts
             )
         if any(int(number) == _INCOMPLETE_ROLLBACK for _, number, _ in await self._steer(_SHOW_WARNINGS)):
-            self._why_changes_stay = _WITHOUT_TRANSACTIONS
+            self._incomplete_rollback_reason = _NONTRANSACTIONAL_MESSAGE
 
     def begin(self, **_: Any) -> Transaction:
         raise UsageError("transactions cannot be nested")

@@ -18,26 +18,26 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.tls import TlsContext
 
 __all__ = [
-    "KEY",
+    "KEY_COLUMN",
     "KEY_LENGTH",
-    "NAME_BYTES",
+    "MAX_NAME_BYTES",
     "NOTES",
     "Login",
     "check_names",
     "database_name",
     "login_properties",
-    "one_address",
+    "parse_single_address",
     "schema_and_table",
     "split_options",
-    "sslmode_check",
+    "sslmode_verification_level",
     "value_length",
 ]
 
-Check = Literal["nothing", "issuer", "name"]
+VerificationLevel = Literal["nothing", "issuer", "name"]
 
-KEY, KEY_LENGTH = "YCSB_KEY", 64
+KEY_COLUMN, KEY_LENGTH = "YCSB_KEY", 64
 
-NAME_BYTES = 63
+MAX_NAME_BYTES = 63
 """The maximum identifier length. PostgreSQL silently truncates longer names, so two tables could collide."""
 _TLS_FILES = {
     "sslrootcert": "File with the trusted CA certificates.",
@@ -85,7 +85,7 @@ class Login:
     tls: TlsContext | None
     needs_tls: bool
     """Whether TLS is required. If not, ``tls`` is used only if the server supports TLS."""
-    seconds: float
+    timeout_s: float
 
     @classmethod
     def from_config(cls, config: Config, prefix: str, socket: str) -> Login:
@@ -96,12 +96,12 @@ class Login:
             raise config.error(f"{prefix}.sslmode", "a Unix socket has no TLS; write disable")
         host, port = config.text(f"{prefix}.host"), config.integer(f"{prefix}.port")
         if not socket:
-            host, port = one_address(config, prefix, f"{prefix}.host")
+            host, port = parse_single_address(config, prefix, f"{prefix}.host")
         names = dict(zip(("ca", "cert", "key"), (f"{prefix}.{name}" for name in _TLS_FILES), strict=True))
         files = {role: str(Path(config.text(name)).expanduser()) for role, name in names.items() if config.value(name)}
         if mode == "disable" and files:
             raise config.error(names[next(iter(files))], f"needs TLS; add -p {prefix}.sslmode=verify-full")
-        check = sslmode_check(mode, has_ca="ca" in files)
+        check = sslmode_verification_level(mode, has_ca="ca" in files)
         return cls(
             host=host,
             port=port,
@@ -111,7 +111,7 @@ class Login:
             database=database,
             tls=None if mode == "disable" or socket else tls_context(config, check=check, **names),
             needs_tls=needs_tls,
-            seconds=config.number(f"{prefix}.timeout"),
+            timeout_s=config.number(f"{prefix}.timeout"),
         )
 
 
@@ -131,9 +131,9 @@ def split_options(database: str) -> tuple[str, str]:
     return (name, options) if "=" in options else (database, "")
 
 
-def one_address(config: Config, prefix: str, name: str) -> tuple[str, int]:
+def parse_single_address(config: Config, prefix: str, name: str) -> tuple[str, int]:
     """Parse the property ``name`` as a single host with an optional port."""
-    text, usual = config.text(name).strip(), config.integer(f"{prefix}.port")
+    text, default_port = config.text(name).strip(), config.integer(f"{prefix}.port")
     if "://" in text or "@" in text:
         raise config.error(name, "takes only a host; write a URL in place of the database's name")
     if prefix == "mysql" and text.startswith("/"):
@@ -141,14 +141,14 @@ def one_address(config: Config, prefix: str, name: str) -> tuple[str, int]:
     if prefix == "mysql" and "," in text:
         raise config.error(name, "takes only one host; for several, set tidb.instances")
     if text.count(":") > 1 and not text.startswith("["):  # IPv6
-        return text, usual
-    host, port = host_and_port(config, name, text, usual)
-    if port != usual and config.was_set(f"{prefix}.port"):
-        raise config.error(name, f"has the port {port}, but {prefix}.port is {usual}; set only one")
+        return text, default_port
+    host, port = host_and_port(config, name, text, default_port)
+    if port != default_port and config.was_set(f"{prefix}.port"):
+        raise config.error(name, f"has the port {port}, but {prefix}.port is {default_port}; set only one")
     return host, port
 
 
-def sslmode_check(mode: str, *, has_ca: bool) -> Check:
+def sslmode_verification_level(mode: str, *, has_ca: bool) -> VerificationLevel:
     """Return the level of certificate verification for an ``sslmode``."""
     if mode == "verify-full":
         return "name"
@@ -173,8 +173,8 @@ def check_names(config: Config) -> None:
     for name, text in (*(("table", part) for part in parts), ("fieldnameprefix", last_field)):
         if not text.isprintable():
             raise config.error(name, "a name in SQL must be printable text")
-        if len(text.encode()) > NAME_BYTES:
-            raise config.error(name, f"a name in SQL has at most {NAME_BYTES} bytes")
+        if len(text.encode()) > MAX_NAME_BYTES:
+            raise config.error(name, f"a name in SQL has at most {MAX_NAME_BYTES} bytes")
     if parts[-1].lower() == NOTES:
         raise config.error("table", "is reserved for ycsbpy's metadata; choose another name")
 

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 __all__ = ["read_url"]
 
-_OTHER_NAMES = {
+_OPTION_ALIASES = {
     "dbname": "db",
     "unix_socket": "socket",
     "ssl-mode": "sslmode",
@@ -20,7 +20,7 @@ _OTHER_NAMES = {
     "ssl-key": "sslkey",
 }
 """Maps the option names of PostgreSQL and MySQL clients to ycsbpy's property names."""
-_MYSQL_MODES = {
+_MYSQL_SSL_MODES = {
     "disabled": "disable",
     "preferred": "prefer",
     "required": "require",
@@ -34,6 +34,6 @@ def read_url(url: DatabaseUrl, addresses: list[str]) -> dict[str, str]:
     port = ",".join(ports) if any(ports) else ""
     values = without_empty(host=",".join(hosts), port=port, user=url.user, password=url.password, db=url.db)
     for written, value in url.options.items():
-        name = _OTHER_NAMES.get(written, written)
-        values[name] = _MYSQL_MODES.get(value.lower(), value) if name == "sslmode" else value
+        name = _OPTION_ALIASES.get(written, written)
+        values[name] = _MYSQL_SSL_MODES.get(value.lower(), value) if name == "sslmode" else value
     return values

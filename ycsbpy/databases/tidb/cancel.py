@@ -13,65 +13,74 @@ from typing import TYPE_CHECKING
 
 from asyncmy.errors import MySQLError
 
-from ycsbpy.databases.mysql.cancel import KILL_POLL_DELAYS_S, SESSION, MysqlLeftover
-from ycsbpy.databases.mysql.connection import query_texts
+from ycsbpy.databases.mysql.cancel import KILL_POLL_DELAYS_S, SESSION_IDENTITY_SQL, MysqlAbandonedCall
+from ycsbpy.databases.mysql.connection import query_text_rows
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.mysql.cancel import SessionName
+    from ycsbpy.databases.mysql.cancel import SessionIdentity
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["WHO_AM_I_IN_CLUSTER", "TidbLeftover"]
+__all__ = ["CLUSTER_SESSION_IDENTITY_QUERY", "TidbAbandonedCall"]
 
-_NODES = "SELECT GROUP_CONCAT(LEFT(ddl_id, 8)) FROM information_schema.tidb_servers_info LIMIT 1"
+_NODE_IDS_QUERY = "SELECT GROUP_CONCAT(LEFT(ddl_id, 8)) FROM information_schema.tidb_servers_info LIMIT 1"
 """The query for the ids of all TiDB nodes. Each node generates a random id at startup."""
-_MY_CLIENT = "SELECT host FROM information_schema.processlist WHERE id = CONNECTION_ID() LIMIT 1"
-WHO_AM_I_IN_CLUSTER = f"SELECT CONCAT_WS(x'0a', {SESSION}, ({_MY_CLIENT}), ({_NODES})) LIMIT 1"
+_CLIENT_ADDRESS_QUERY = "SELECT host FROM information_schema.processlist WHERE id = CONNECTION_ID() LIMIT 1"
+CLUSTER_SESSION_IDENTITY_QUERY = (
+    f"SELECT CONCAT_WS(x'0a', {SESSION_IDENTITY_SQL}, ({_CLIENT_ADDRESS_QUERY}), ({_NODE_IDS_QUERY})) LIMIT 1"
+)
 """The query for a session's cluster-wide identity. It needs PD, so cancelling connections do not use it: they must work
 while PD is down."""
 
-_OF_NODE, _OF_CLUSTER = "processlist", "cluster_processlist"
-_NODE_BITS = 21
+_NODE_PROCESSLIST, _CLUSTER_PROCESSLIST = "processlist", "cluster_processlist"
+_NODE_ID_SHIFT = 21
 """The bit offset of the node id within a connection id, with ``enable-global-kill``. Without that setting, each node
 counts from 1, and ``KILL`` acts on the node that receives it."""
 _TIMEOUT_MS = 1500
-_NO_LIST = (1105, 3024, 9001)
+_PROCESSLIST_TIMEOUT_CODES = (1105, 3024, 9001)
 """The error codes for a process list query that timed out waiting for a node or PD. A retry on another node may
 succeed."""
 _HIDDEN_HOST = " localhost"
 
 
-class TidbLeftover(MysqlLeftover):
+class TidbAbandonedCall(MysqlAbandonedCall):
     advice = "find them in information_schema.cluster_processlist, and end them with KILL TIDB"
 
-    async def end_session(self, connection: SqlConnection, session: SessionName, reached: SessionName) -> bool:
+    async def end_session(
+        self, connection: SqlConnection, session: SessionIdentity, current_session: SessionIdentity
+    ) -> bool:
         try:
-            return await self._find_and_kill(connection, session, reached)
+            return await self._find_and_kill(connection, session, current_session)
         except MySQLError as error:
-            if error.args[0] in _NO_LIST:
+            if error.args[0] in _PROCESSLIST_TIMEOUT_CODES:
                 return False
             raise
 
-    async def _find_and_kill(self, connection: SqlConnection, session: SessionName, reached: SessionName) -> bool:
-        is_same_address = reached.port_and_host == session.port_and_host
-        if is_same_address and reached.process == session.process:
-            return await _kill(connection, session, _OF_NODE)
+    async def _find_and_kill(
+        self, connection: SqlConnection, session: SessionIdentity, current_session: SessionIdentity
+    ) -> bool:
+        is_same_address = current_session.port_and_host == session.port_and_host
+        if is_same_address and current_session.process == session.process:
+            return await _kill(connection, session, _NODE_PROCESSLIST)
         has_restarted = is_same_address and not session.port_and_host.endswith(_HIDDEN_HOST)
         if ":" not in session.client:  # the clients of a Unix socket all have the same address
             return has_restarted
-        clients_here = await _clients_here(connection, session)
+        clients_here = await _local_clients_with_id(connection, session)
         if session.client in clients_here:
-            return await _kill(connection, session, _OF_NODE)
-        if await _is_listed(connection, session, _OF_CLUSTER):
-            is_passed_on = session.number >> _NODE_BITS not in (0, reached.number >> _NODE_BITS)
-            return is_passed_on and not clients_here and await _kill(connection, session, _OF_CLUSTER)
+            return await _kill(connection, session, _NODE_PROCESSLIST)
+        if await _is_listed(connection, session, _CLUSTER_PROCESSLIST):
+            is_passed_on = session.connection_id >> _NODE_ID_SHIFT not in (
+                0,
+                current_session.connection_id >> _NODE_ID_SHIFT,
+            )
+            return is_passed_on and not clients_here and await _kill(connection, session, _CLUSTER_PROCESSLIST)
         return has_restarted or (
-            await _have_all_nodes_responded(connection) and await _is_its_cluster(connection, session)
+            await _have_all_nodes_responded(connection) and await _is_same_cluster(connection, session)
         )
 
 
-async def _kill(connection: SqlConnection, session: SessionName, table: str) -> bool:
+async def _kill(connection: SqlConnection, session: SessionIdentity, table: str) -> bool:
     """Kill the session, and return whether it has disappeared from the process list ``table``."""
-    await connection.command(f"KILL TIDB CONNECTION {session.number}")
+    await connection.command(f"KILL TIDB CONNECTION {session.connection_id}")
     for seconds in KILL_POLL_DELAYS_S:
         await asyncio.sleep(seconds)
         if not await _is_listed(connection, session, table):
@@ -79,29 +88,29 @@ async def _kill(connection: SqlConnection, session: SessionName, table: str) -> 
     return False
 
 
-async def _clients_here(connection: SqlConnection, session: SessionName) -> list[str]:
+async def _local_clients_with_id(connection: SqlConnection, session: SessionIdentity) -> list[str]:
     """Return the client address of this node's session with the same connection id, if there is one."""
-    sql = f"SELECT host FROM information_schema.{_OF_NODE} WHERE id = {session.number} LIMIT 1"
-    return [host for (host,) in await query_texts(connection, sql)]
+    sql = f"SELECT host FROM information_schema.{_NODE_PROCESSLIST} WHERE id = {session.connection_id} LIMIT 1"
+    return [host for (host,) in await query_text_rows(connection, sql)]
 
 
-async def _is_listed(connection: SqlConnection, session: SessionName, table: str) -> bool:
+async def _is_listed(connection: SqlConnection, session: SessionIdentity, table: str) -> bool:
     """Return whether the process list ``table`` contains the session.
 
     The query has a timeout, because a node that has just died delays it by 40 s unless another node has the session.
     """
-    is_ours = f"id = {session.number}"
-    if table == _OF_CLUSTER:
+    is_ours = f"id = {session.connection_id}"
+    if table == _CLUSTER_PROCESSLIST:
         is_ours += f" AND host = x'{session.client.encode().hex()}'"
     sql = f"SELECT /*+ MAX_EXECUTION_TIME({_TIMEOUT_MS}) */ 1 FROM information_schema.{table} WHERE {is_ours} LIMIT 1"
-    return bool(await query_texts(connection, sql))
+    return bool(await query_text_rows(connection, sql))
 
 
 async def _have_all_nodes_responded(connection: SqlConnection) -> bool:
     """Return whether the last query reached all nodes. TiDB skips unreachable nodes with only a warning."""
-    return not await query_texts(connection, "SHOW WARNINGS")
+    return not await query_text_rows(connection, "SHOW WARNINGS")
 
 
-async def _is_its_cluster(connection: SqlConnection, session: SessionName) -> bool:
-    ((nodes,),) = await query_texts(connection, _NODES)
+async def _is_same_cluster(connection: SqlConnection, session: SessionIdentity) -> bool:
+    ((nodes,),) = await query_text_rows(connection, _NODE_IDS_QUERY)
     return not session.nodes.isdisjoint(str(nodes).split(","))

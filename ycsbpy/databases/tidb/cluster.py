@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
-from ycsbpy.databases.tidb.nodes import growth_of, read_nodes, registered_nodes, with_requests
+from ycsbpy.databases.tidb.nodes import node_metric_deltas, read_node_metrics, registered_nodes, with_tidb_request_times
 from ycsbpy.databases.tidb.regions import RegionWatcher
 from ycsbpy.diagnosis.phases import Scraped, StoreWatcher
 from ycsbpy.errors import ClusterError, UsageError
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 __all__ = ["ClusterWatcher", "check_same_cluster"]
 
 _QUERY_TIMEOUT_S = 10.0
-_TABLE_IDS = """SELECT table_name, tidb_table_id FROM information_schema.tables WHERE table_schema = {schema}
+_TABLE_IDS_QUERY = """SELECT table_name, tidb_table_id FROM information_schema.tables WHERE table_schema = {schema}
 AND create_options NOT LIKE '%partitioned%' UNION ALL SELECT table_name, tidb_partition_id
 FROM information_schema.partitions WHERE table_schema = {schema} AND tidb_partition_id IS NOT NULL"""
 
@@ -41,7 +41,7 @@ async def check_same_cluster(driver: MysqlDriver, tikv: TikvSettings) -> None:
     """Raise ``UsageError`` unless the connected TiDB node's random ``server_id`` is registered in the given PD."""
     try:
         async with asyncio.timeout(_QUERY_TIMEOUT_S):
-            status = await driver.rows_after([], "SHOW STATUS LIKE 'server_id'")
+            status = await driver.execute_then_query([], "SHOW STATUS LIKE 'server_id'")
     except TimeoutError:
         raise ClusterError(f"--pd: TiDB has not reported its server_id within {_QUERY_TIMEOUT_S:g} s") from None
     try:
@@ -62,8 +62,8 @@ class ClusterWatcher(NullObserver):
         self._stores: StoreWatcher | None = None
         self._regions: RegionWatcher | None = None
         self._scraped = Scraped()
-        self._first: Mapping[str, NodeMetrics] = {}
-        self._last: Mapping[str, NodeMetrics] = {}
+        self._metrics_before: Mapping[str, NodeMetrics] = {}
+        self._metrics_after: Mapping[str, NodeMetrics] = {}
 
     @property
     def servers(self) -> int:
@@ -82,7 +82,7 @@ class ClusterWatcher(NullObserver):
         if reads:
             with suppress(ClusterError):  # the scraper reports why PD does not respond
                 addresses = [*(await asyncio.to_thread(registered_nodes, self._pd())).values()]
-                self._first = await asyncio.to_thread(read_nodes, addresses, self._pd())
+                self._metrics_before = await asyncio.to_thread(read_node_metrics, addresses, self._pd())
             self._regions = RegionWatcher(self._pd(), table_ids)
             self._stores = StoreWatcher(self._tikv.pd, self._tikv.tls_files)
 
@@ -90,9 +90,9 @@ class ClusterWatcher(NullObserver):
         try:
             await self._sql.stop()
             if self._stores is not None and self._regions is not None:
-                self._scraped, self._last, _ = await asyncio.gather(
+                self._scraped, self._metrics_after, _ = await asyncio.gather(
                     asyncio.to_thread(self._stores.result, 0.0),
-                    asyncio.to_thread(read_nodes, [*self._first], self._pd()),
+                    asyncio.to_thread(read_node_metrics, [*self._metrics_before], self._pd()),
                     asyncio.to_thread(self._regions.end),
                 )
         finally:
@@ -105,8 +105,13 @@ class ClusterWatcher(NullObserver):
         found = summary.diagnosis
         if found is None or (counters := counters_of(found)) is None or self._regions is None:
             return summary
-        origin_s, nodes = summary.started_wall_ns / NS_PER_SECOND, growth_of(self._first, self._last)
-        stores = tuple(with_requests(later_by(store, -origin_s), nodes.requests) for store in self._scraped.stores)
+        origin_s, nodes = (
+            summary.started_wall_ns / NS_PER_SECOND,
+            node_metric_deltas(self._metrics_before, self._metrics_after),
+        )
+        stores = tuple(
+            with_tidb_request_times(later_by(store, -origin_s), nodes.requests) for store in self._scraped.stores
+        )
         counters = replace(
             counters, growth={**counters.growth, **nodes.counters}, regions=self._regions.counts(origin_s)
         )
@@ -114,7 +119,7 @@ class ClusterWatcher(NullObserver):
         if (of_stores := self._scraped.setup) is not None:
             setup = replace(setup, syncs=of_stores.syncs or setup.syncs, copies=of_stores.copies)
             setup = replace(setup, replicas=of_stores.replicas)
-        gap = ", and ".join(filter(None, (found.gap, nodes.gap, self._scraped.problem)))
+        gap = ", and ".join(filter(None, (found.gap, nodes.missing_data_reason, self._scraped.problem)))
         return replace(summary, diagnosis=replace(found, stores=stores, setup=setup, gap=gap, _counters=counters))
 
     def _pd(self) -> PdHttp:
@@ -130,6 +135,6 @@ class ClusterWatcher(NullObserver):
         with suppress(ClusterError, TimeoutError):
             async with asyncio.timeout(_QUERY_TIMEOUT_S):
                 for schema, wanted in names.items():
-                    rows = await self._driver.rows_after([], _TABLE_IDS.format(schema=schema))
+                    rows = await self._driver.execute_then_query([], _TABLE_IDS_QUERY.format(schema=schema))
                     ids += [int(number) for name, number in rows if name.lower() in wanted]
         return ids

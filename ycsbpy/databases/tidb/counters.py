@@ -8,84 +8,86 @@ from dataclasses import replace
 from time import monotonic
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.sampler import ActivitySample, Sampler
-from ycsbpy.databases.common.watcher import Reading, Sample, chosen, translated
-from ycsbpy.databases.mysql.counters import show_values
-from ycsbpy.databases.mysql.waits import SESSION_TAG_COLUMN, SESSIONS, parse_activity_sample
+from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler
+from ycsbpy.databases.common.watcher import CounterSample, ServerReading, select_settings, translate_counters
+from ycsbpy.databases.mysql.counters import fetch_variables
+from ycsbpy.databases.mysql.waits import SESSION_TAG_COLUMN, SESSIONS_QUERY, parse_activity_sample
 from ycsbpy.databases.tidb import summary
-from ycsbpy.databases.tidb.ddl_jobs import DdlJobs
+from ycsbpy.databases.tidb.ddl_jobs import DdlJobCollector
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_facts import TIDB_STORE, Setup
 from ycsbpy.measure.waits import Activity
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.common.watcher import History
+    from ycsbpy.databases.common.watcher import StatsCollector
     from ycsbpy.databases.mysql.counters import Query
-    from ycsbpy.databases.sql.sample_connection import SampleConnection
+    from ycsbpy.databases.sql.sample_connection import SamplerConnection
     from ycsbpy.measure.server_facts import Counters
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["read_tidb"]
+__all__ = ["read_tidb_stats"]
 
 _SETTINGS = (
     *("tidb_txn_mode", "tidb_enable_async_commit", "tidb_enable_1pc", "tidb_enable_prepared_plan_cache"),
     *("tidb_session_plan_cache_size", "tidb_replica_read", "transaction_isolation"),
 )
-_COLUMNS = (
+_SUMMARY_COLUMNS_QUERY = (
     "SELECT LOWER(column_name) FROM information_schema.columns WHERE table_schema = 'INFORMATION_SCHEMA' "
     "AND table_name = 'STATEMENTS_SUMMARY'"
 )
-_NEARLY_ALL = 0.9
-_BEFORE_PHASE_S = 5.0
+_MIN_SUMMARY_COVERAGE = 0.9
+_LOOKBACK_MARGIN_S = 5.0
 _MAX_PLANS = 20
-_PAUSE_S, _MAX_SAMPLE_INTERVAL_S = 0.5, 2.0
+_SAMPLE_INTERVAL_S, _MAX_SAMPLE_INTERVAL_S = 0.5, 2.0
 """The minimum and maximum interval for sampling lock waits. The query goes to all stores and is expensive, so the
 interval grows while there are no waits."""
-_LOCK_WAITS = "SELECT trx_id, current_holding_trx_id FROM information_schema.data_lock_waits"
-_TRANSACTIONS = "SELECT id, session_id FROM information_schema.cluster_tidb_trx ORDER BY id"
+_LOCK_WAITS_QUERY = "SELECT trx_id, current_holding_trx_id FROM information_schema.data_lock_waits"
+_TRANSACTIONS_QUERY = "SELECT id, session_id FROM information_schema.cluster_tidb_trx ORDER BY id"
 
 
-async def read_tidb(
-    query: Query, strict_query: Query, address: str, table: str, connection: SampleConnection
-) -> Reading:
+async def read_tidb_stats(
+    query: Query, strict_query: Query, address: str, table: str, connection: SamplerConnection
+) -> ServerReading:
     """Read TiDB's settings and uptime, and set up the collectors for a phase.
 
     The sample has no server identity, because all nodes behind an address serve the same data. ``strict_query`` raises
     ``ClusterError`` if the server rejects a query.
     """
-    status = await show_values(query, "GLOBAL STATUS", ["Uptime"])
-    settings = chosen(_SETTINGS, await show_values(query, "VARIABLES", _SETTINGS))
+    status = await fetch_variables(query, "GLOBAL STATUS", ["Uptime"])
+    settings = select_settings(_SETTINGS, await fetch_variables(query, "VARIABLES", _SETTINGS))
     for (about,) in await query("SELECT TIDB_VERSION()"):
         if found := re.search(r"^Store: (\w+)", about, re.MULTILINE):
             settings[TIDB_STORE] = found[1]
     store = settings.get(TIDB_STORE)  # TiKV always syncs; the other stores are inside of TiDB's process
     setup = Setup(syncs=True if store == "tikv" else None, copies=int(store not in ("tikv", None)), settings=settings)
-    sample = Sample(translated({"Uptime": ("uptime_s", 1)}, status))
-    histories: dict[str, History] = {
-        "the times of our statements": _StatementTimers(strict_query, table.lower()),
-        "schema changes": DdlJobs(strict_query, table.lower()),
+    sample = CounterSample(translate_counters({"Uptime": ("uptime_s", 1)}, status))
+    collectors: dict[str, StatsCollector] = {
+        "the times of our statements": _StatementSummaryCollector(strict_query, table.lower()),
+        "schema changes": DdlJobCollector(strict_query, table.lower()),
     }
-    return Reading({address: sample}, setup, sampler=_lock_sampler(connection), histories=histories, is_tidb=True)
+    return ServerReading(
+        {address: sample}, setup, sampler=_lock_sampler(connection), collectors=collectors, is_tidb=True
+    )
 
 
-class _StatementTimers:
+class _StatementSummaryCollector:
     """Reads the statement summary before and after a phase."""
 
     def __init__(self, query: Query, table: str) -> None:
         self._query, self._table = query, table
-        self._first: dict[str, summary.Row] = {}
+        self._first: dict[str, summary.SummaryRow] = {}
         self._began_s = 0.0
         self._columns: set[str] = set()
 
     async def begin(self) -> None:
-        self._columns = {name for (name,) in await self._query(_COLUMNS)}
+        self._columns = {name for (name,) in await self._query(_SUMMARY_COLUMNS_QUERY)}
         self._began_s = monotonic()
-        self._first = await self._rows(10 * _BEFORE_PHASE_S)  # covers every window of the final reading
+        self._first = await self._rows(10 * _LOOKBACK_MARGIN_S)  # covers every window of the final reading
 
     async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
-        seconds = monotonic() - self._began_s + _BEFORE_PHASE_S
-        rows = summary.grown(self._first, await self._rows(seconds))
-        scans = sorted(filter(summary.reads_many, rows), key=lambda row: -row.sums["ns"])[:_MAX_PLANS]
+        seconds = monotonic() - self._began_s + _LOOKBACK_MARGIN_S
+        rows = summary.row_deltas(self._first, await self._rows(seconds))
+        scans = sorted(filter(summary.reads_many_rows, rows), key=lambda row: -row.sums["ns"])[:_MAX_PLANS]
         digests = ", ".join(f"'{row.digest}'" for row in scans if row.digest.isalnum())
         response = await self._query(summary.plans_query(seconds, digests)) if digests else ()
         plans = {(digest, plan_digest or ""): plan or "" for digest, plan_digest, plan in response}
@@ -97,8 +99,8 @@ class _StatementTimers:
         counters = replace(counters, growth={**counters.growth, **growth}, why_uncacheable=reasons)
         return counters, _missing_executions(phase, counters)
 
-    async def _rows(self, seconds: float) -> dict[str, summary.Row]:
-        return summary.rows_of(await self._query(summary.query(seconds, self._columns)))
+    async def _rows(self, seconds: float) -> dict[str, summary.SummaryRow]:
+        return summary.parse_rows(await self._query(summary.summary_query(seconds, self._columns)))
 
 
 def _missing_executions(phase: Summary, counters: Counters) -> str:
@@ -109,13 +111,13 @@ def _missing_executions(phase: Summary, counters: Counters) -> str:
         statements = (each for counts in phase.calls.values() for each in counts.statements.values())
         sent = sum(each.count - each.failed for each in statements) if phase.phase != "load" else 0  # a load merges
     found = sum(counters.by_name("executions").values())
-    if found >= _NEARLY_ALL * sent:
+    if found >= _MIN_SUMMARY_COVERAGE * sent:
         return ""
     settings = "tidb_stmt_summary_history_size and tidb_stmt_summary_max_stmt_count"
     return f"TiDB's summary has only {found / sent:.0%} of their executions; see {settings}"
 
 
-def _lock_sampler(connection: SampleConnection) -> Sampler:
+def _lock_sampler(connection: SamplerConnection) -> ActivitySampler:
     """Create a sampler for lock waits and their blockers, which the statement summary does not show.
 
     The stores report them only to a user with the ``PROCESS`` privilege. Without it, the samples are empty.
@@ -128,25 +130,27 @@ def _lock_sampler(connection: SampleConnection) -> Sampler:
         if monotonic() < next_query_s:
             return ActivitySample(())
         try:
-            holders = dict(map(tuple, await connection.rows(_LOCK_WAITS)))
+            holders = dict(map(tuple, await connection.rows(_LOCK_WAITS_QUERY)))
         except ClusterError as error:
             if "PROCESS" not in str(error):
                 raise
             next_query_s = math.inf
             return ActivitySample(())
-        pause_s = 0.0 if holders else min(pause_s + _PAUSE_S, _MAX_SAMPLE_INTERVAL_S)
+        pause_s = 0.0 if holders else min(pause_s + _SAMPLE_INTERVAL_S, _MAX_SAMPLE_INTERVAL_S)
         next_query_s = monotonic() + pause_s
         if not holders:
             return ActivitySample(())
         involved = {*holders, *holders.values()}
-        locks = [(session, trx in holders) for trx, session in await connection.rows(_TRANSACTIONS) if trx in involved]
-        query = SESSIONS.replace("processlist", "cluster_processlist").replace(SESSION_TAG_COLUMN, "")
+        locks = [
+            (session, trx in holders) for trx, session in await connection.rows(_TRANSACTIONS_QUERY) if trx in involved
+        ]
+        query = SESSIONS_QUERY.replace("processlist", "cluster_processlist").replace(SESSION_TAG_COLUMN, "")
         sessions = await connection.rows(query)
         found = parse_activity_sample(
             [(number, command, b"", text) for number, command, _, text in sessions], locks, ours
         )
-        holder = Activity.STORE_WRITE if found.holder is Activity.LOG else found.holder
-        waiting = [seen for seen in found.seen if seen.activity is Activity.ROW_LOCK]
+        holder = Activity.STORE_WRITE if found.blocker_activity is Activity.LOG else found.blocker_activity
+        waiting = [seen for seen in found.groups if seen.activity is Activity.ROW_LOCK]
         return ActivitySample(waiting, holder, found.foreign_session)
 
-    return Sampler(poll, _PAUSE_S, close=connection.close)
+    return ActivitySampler(poll, _SAMPLE_INTERVAL_S, close=connection.close)

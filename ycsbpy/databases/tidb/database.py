@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config import Rank, TikvSettings
-from ycsbpy.databases.tidb.pre_split import check_pre_split, check_server_splits, pre_split
+from ycsbpy.databases.tidb.pre_split import check_pre_split, check_server_can_split, pre_split
 from ycsbpy.jobs.database import Database
 from ycsbpy.jobs.opening import opened
 
@@ -29,19 +29,19 @@ class TidbDatabase(Database):
     _scenario_tables: Sequence[str] = ()
 
     def check_job(self, job: Job, warn: Notify) -> None:
-        _named_cluster(job)
+        _explicit_cluster_settings(job)
         if job.splits:
             check_pre_split(job)
 
     @asynccontextmanager
     async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: Intent) -> AsyncIterator[None]:
         if running.job.splits:
-            check_server_splits(_of_mysql(driver))
-        if (cluster := _named_cluster(running.job)) is not None:
-            if _of_mysql(driver).is_tidb:
+            check_server_can_split(_as_mysql_driver(driver))
+        if (cluster := _explicit_cluster_settings(running.job)) is not None:
+            if _as_mysql_driver(driver).is_tidb:
                 from ycsbpy.databases.tidb.cluster import check_same_cluster
 
-                await check_same_cluster(_of_mysql(driver), cluster)
+                await check_same_cluster(_as_mysql_driver(driver), cluster)
                 self._cluster, self._scenario_tables = cluster, intent.scenario_tables
             else:
                 running.warn_once(f"--pd: has no effect: it needs TiDB, and the server is {running.driver['server']}")
@@ -50,11 +50,11 @@ class TidbDatabase(Database):
     async def check_splits(self, notify: Notify) -> None:
         driver = self.second_driver()
         async with opened(driver, notify):
-            check_server_splits(_of_mysql(driver))
+            check_server_can_split(_as_mysql_driver(driver))
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.splits_table:
-            running.notify(await pre_split(running.job, _of_mysql(driver), running.warn))
+            running.notify(await pre_split(running.job, _as_mysql_driver(driver), running.warn))
 
     def widened(self, watcher: Watcher, job: Job) -> Watcher:
         if self._cluster is None:
@@ -62,17 +62,17 @@ class TidbDatabase(Database):
         from ycsbpy.databases.tidb.cluster import ClusterWatcher
 
         tables = self._scenario_tables or [job.workload.table]
-        return ClusterWatcher(watcher, _of_mysql(self.driver()), self._cluster, tables)
+        return ClusterWatcher(watcher, _as_mysql_driver(self.driver()), self._cluster, tables)
 
     def _known_cluster(self) -> TikvSettings | None:
         return self._cluster
 
 
-def _named_cluster(job: Job) -> TikvSettings | None:
+def _explicit_cluster_settings(job: Job) -> TikvSettings | None:
     """Return the TiKV settings if the command itself specifies a PD. A PD from a properties file is ignored, because it
     may be for another cluster. Raises ``UsageError``."""
     return TikvSettings.from_config(job.config) if job.config.rank("tikv.pd") >= Rank.OPTION else None
 
 
-def _of_mysql(driver: Driver | SyncDriver) -> MysqlDriver:
+def _as_mysql_driver(driver: Driver | SyncDriver) -> MysqlDriver:
     return cast("MysqlDriver", driver)

@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_facts import Counters
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["DdlJobs"]
+__all__ = ["DdlJobCollector"]
 
-_JOBS = """SELECT job_id, job_type, state, LOWER(table_name), LOWER(db_name) = LOWER(DATABASE()),
+_DDL_JOBS_QUERY = """SELECT job_id, job_type, state, LOWER(table_name), LOWER(db_name) = LOWER(DATABASE()),
 TIMESTAMPDIFF(MICROSECOND, create_time, NOW(6)), TIMESTAMPDIFF(MICROSECOND, end_time, NOW(6))
 FROM information_schema.ddl_jobs LIMIT 100"""
 """The query for DDL jobs: running jobs first, then the newest. A WHERE clause would make TiDB read its whole
@@ -29,7 +29,7 @@ _MIN_PHASE_FRACTION = 0.1
 """The minimum fraction of the phase that a DDL job on an unrelated table must run to be reported."""
 
 
-class DdlJobs:
+class DdlJobCollector:
     def __init__(self, query: Query, table: str) -> None:
         self._query, self._table = query, table
         self._ended_before: set[int] = set()
@@ -37,7 +37,9 @@ class DdlJobs:
     async def begin(self) -> None:
         """Record the DDL jobs that ended before the phase. Timestamps are unreliable for this, because PD's clock may
         differ."""
-        self._ended_before = {number for number, *_, ended_us in await self._query(_JOBS) if ended_us is not None}
+        self._ended_before = {
+            number for number, *_, ended_us in await self._query(_DDL_JOBS_QUERY) if ended_us is not None
+        }
 
     async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
         statements = [normalize_statement(text) for counts in phase.calls.values() for text in counts.statements]
@@ -45,7 +47,7 @@ class DdlJobs:
         changed_by_us = {NOTES, *" ".join(filter(_DDL.match, statements)).split()}
         now_ns, end_ns = time.time_ns(), phase.started_wall_ns + phase.elapsed_ns
         jobs: dict[int, DdlJob] = {}  # the parts of a job have further rows
-        for number, kind, state, table, is_our_database, began_us, ended_us in await self._query(_JOBS):
+        for number, kind, state, table, is_our_database, began_us, ended_us in await self._query(_DDL_JOBS_QUERY):
             if number in self._ended_before or table in changed_by_us:
                 continue
             if state == "paused" or kind == "create table":  # the key-value API creates its table lazily

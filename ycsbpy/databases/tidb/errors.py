@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED
 
-__all__ = ["NAMES", "NOT_APPLIED", "failure_name"]
+__all__ = ["ERROR_NAMES", "NOT_APPLIED_CODES", "failure_name"]
 
-NAMES = {8121: NOT_ALLOWED, 9007: "write_conflict"}
-NOT_APPLIED = frozenset({8002, 8004, 8005, 8022, 8025, 8028, 8121, 9007})
+ERROR_NAMES = {8121: NOT_ALLOWED, 9007: "write_conflict"}
+NOT_APPLIED_CODES = frozenset({8002, 8004, 8005, 8022, 8025, 8028, 8121, 9007})
 """The error codes for write conflicts, size limits, schema changes and missing privileges. They prove a failure even
 behind a proxy that hides the server's type."""
-_FAILURES = {
+_TIDB_ONLY_FAILURES = {
     8027: "schema_out_of_date",
     8113: "schema_changed",
     9001: "pd_timeout",
@@ -21,12 +21,12 @@ _FAILURES = {
 }
 """The error codes that prove a failure only if the server is TiDB, which closes the connection when a commit's outcome
 is unknown. ProxySQL uses some of these codes for ambiguous errors."""
-_LOST_TABLE = "Schema change caused error: [schema:1146]"
+_DROPPED_TABLE_MESSAGE = "Schema change caused error: [schema:1146]"
 """The message prefix of error 8113 if the table was dropped after the statement was prepared."""
 
 
 def failure_name(number: int, message: str) -> str:
     """Return the name of an error that proves a failure on TiDB specifically, or an empty string for other errors."""
-    if number not in _FAILURES:
+    if number not in _TIDB_ONLY_FAILURES:
         return ""
-    return NO_TABLE if message.startswith(_LOST_TABLE) else _FAILURES[number]
+    return NO_TABLE if message.startswith(_DROPPED_TABLE_MESSAGE) else _TIDB_ONLY_FAILURES[number]

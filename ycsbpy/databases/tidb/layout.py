@@ -11,51 +11,51 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.mysql.design import NONCLUSTERED
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.sql.layout import Design
+    from ycsbpy.databases.sql.layout import TableDesign
 
-__all__ = ["KeyChoice"]
+__all__ = ["KeyClustering"]
 
 _CLUSTERED = "a CLUSTERED primary key"
-_OPTION = " /*T![clustered_index] CLUSTERED */"
+_CLUSTERED_CLAUSE = " /*T![clustered_index] CLUSTERED */"
 
 
 @dataclass(frozen=True, slots=True)
-class KeyChoice:
+class KeyClustering:
     """Whether the user wants a clustered primary key, and the server's default."""
 
     wants_clustered: bool
     was_set: bool
-    server_clusters: bool = False
+    is_clustered_by_default: bool = False
     """Whether the server creates clustered primary keys by default."""
 
     @property
-    def option(self) -> str:
+    def sql_clause(self) -> str:
         """The clause to append to ``PRIMARY KEY``. Servers other than TiDB treat it as a comment."""
-        return _OPTION if self.wants_clustered else ""
+        return _CLUSTERED_CLAUSE if self.wants_clustered else ""
 
-    def applied_to(self, design: Design, definition: str) -> Design:
+    def applied_to(self, design: TableDesign, definition: str) -> TableDesign:
         """Return ``design`` extended by the key's clustering, and by whether ``tidb.cluster_index`` requires recreating
         the table."""
-        if _OPTION in definition:
-            design = replace(design, usual_traits=(_CLUSTERED,))
-        may_differ = NONCLUSTERED in design.traits if self.wants_clustered else not design.traits
+        if _CLUSTERED_CLAUSE in definition:
+            design = replace(design, default_features=(_CLUSTERED,))
+        may_differ = NONCLUSTERED in design.custom_features if self.wants_clustered else not design.custom_features
         if self.was_set and may_differ:
-            return replace(design, why_not_emptied="tidb.cluster_index asks for another primary key")
+            return replace(design, recreate_reason="tidb.cluster_index asks for another primary key")
         return design
 
-    def why_not_met(self, design: Design | None) -> str:
+    def mismatch_warning(self, design: TableDesign | None) -> str:
         """Return a warning if the primary key does not match ``tidb.cluster_index``. ``design`` is ``None`` for a new
         table."""
         if not self.was_set:
             return ""
         if self.wants_clustered:
-            is_met = design is None or NONCLUSTERED not in design.traits
+            is_met = design is None or NONCLUSTERED not in design.custom_features
             return (
                 "" if is_met else f"tidb.cluster_index=true: the table has {NONCLUSTERED}; load it with dropdata=true"
             )
-        if not (self.server_clusters if design is None else _CLUSTERED in design.usual_traits):
+        if not (self.is_clustered_by_default if design is None else _CLUSTERED in design.default_features):
             return ""
         advice = "load it with dropdata=true"
-        if self.server_clusters:
+        if self.is_clustered_by_default:
             advice = f"SET GLOBAL tidb_enable_clustered_index = INT_ONLY, and {advice}"
         return f"tidb.cluster_index=false: the table has {_CLUSTERED} all the same, as with true; {advice}"

@@ -6,29 +6,29 @@ import json
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.mysql.connection import whole_number
+from ycsbpy.databases.mysql.connection import int_or_zero
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["Limits", "limits_of"]
+__all__ = ["TableLimits", "parse_table_limits"]
 
-_USUAL_COLUMNS, _USUAL_ROW_BYTES = 1017, 6 * 2**20
+_DEFAULT_MAX_COLUMNS, _DEFAULT_MAX_ROW_BYTES = 1017, 6 * 2**20
 
 
-class Limits(NamedTuple):
+class TableLimits(NamedTuple):
     columns: int
     row_bytes: int
 
 
-def limits_of(variables: Mapping[str, str]) -> Limits:
+def parse_table_limits(variables: Mapping[str, str]) -> TableLimits:
     """Read the limits from the server's variables, assuming the defaults for those that ``enable-sem`` hides."""
     settings = {}
     with suppress(ValueError, KeyError, TypeError):
         everything = json.loads(variables["tidb_config"])
         settings = everything | everything["performance"]
-    of_node = whole_number(settings.get("txn-entry-size-limit")) or _USUAL_ROW_BYTES
-    return Limits(
-        columns=whole_number(settings.get("table-column-count-limit")) or _USUAL_COLUMNS,
-        row_bytes=whole_number(variables.get("tidb_txn_entry_size_limit")) or of_node,
+    of_node = int_or_zero(settings.get("txn-entry-size-limit")) or _DEFAULT_MAX_ROW_BYTES
+    return TableLimits(
+        columns=int_or_zero(settings.get("table-column-count-limit")) or _DEFAULT_MAX_COLUMNS,
+        row_bytes=int_or_zero(variables.get("tidb_txn_entry_size_limit")) or of_node,
     )

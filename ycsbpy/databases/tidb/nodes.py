@@ -20,11 +20,18 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.observe.pd_http import PdHttp
 
-__all__ = ["Growth", "growth_of", "parse_node_metrics", "read_nodes", "registered_nodes", "with_requests"]
+__all__ = [
+    "NodeMetricDeltas",
+    "node_metric_deltas",
+    "parse_node_metrics",
+    "read_node_metrics",
+    "registered_nodes",
+    "with_tidb_request_times",
+]
 
-_REGISTER = "/tidb/server/info/"
+_NODE_REGISTRY_PREFIX = "/tidb/server/info/"
 _TIMEOUT_S = 3.0
-_KINDS = {
+_TIKV_REQUEST_NAMES = {
     "Get": "kv_get",
     "BatchGet": "kv_batch_get",
     "Cop": "coprocessor",
@@ -32,7 +39,7 @@ _KINDS = {
     "Commit": "kv_commit",
 }
 """Maps TiDB's request type labels to TiKV's."""
-_NAMES = {
+_METRIC_SHORT_NAMES = {
     "tidb_tikvclient_request_seconds_sum": "sum",
     "tidb_tikvclient_request_seconds_count": "count",
     "pd_client_cmd_handle_cmds_duration_seconds_sum": "all_timestamps_s",
@@ -41,35 +48,35 @@ _NAMES = {
     "process_start_time_seconds": "started",
     "tidb_server_maxprocs": "cores",
 }
-_LINE = re.compile(rf"\n({'|'.join(_NAMES)})(\{{.*\}})? ([0-9.e+-]+)")
+_METRIC_LINE = re.compile(rf"\n({'|'.join(_METRIC_SHORT_NAMES)})(\{{.*\}})? ([0-9.e+-]+)")
 _LABEL = re.compile(r'(\w+)="([^"]*)"')
 
 NodeMetrics = Mapping[str, float]
 
 
-class Growth(NamedTuple):
+class NodeMetricDeltas(NamedTuple):
     """The metric deltas of all TiDB nodes over a phase.
 
-    ``requests`` has the keys ``STORE.KIND.sum`` and ``STORE.KIND.count``. ``gap`` names the nodes without data.
+    ``requests`` has the keys ``STORE.KIND.sum`` and ``STORE.KIND.count``. ``missing_data_reason`` names the nodes without data.
     """
 
     counters: NodeMetrics
     requests: NodeMetrics
-    gap: str
+    missing_data_reason: str
 
 
 def registered_nodes(pd: PdHttp) -> dict[str, str]:
     """Return each TiDB node's status address, keyed by ``server_id``. Raises ``ClusterError``."""
     nodes = {}
-    for key, value in pd.stored(_REGISTER).items():
+    for key, value in pd.stored(_NODE_REGISTRY_PREFIX).items():
         with suppress(ValueError, KeyError, TypeError):
             node = json.loads(value)
             host = f"[{node['ip']}]" if ":" in node["ip"] else node["ip"]
-            nodes[key.removeprefix(_REGISTER)] = f"{host}:{node['status_port']}"
+            nodes[key.removeprefix(_NODE_REGISTRY_PREFIX)] = f"{host}:{node['status_port']}"
     return nodes
 
 
-def read_nodes(addresses: Sequence[str], pd: PdHttp) -> dict[str, NodeMetrics]:
+def read_node_metrics(addresses: Sequence[str], pd: PdHttp) -> dict[str, NodeMetrics]:
     """Fetch each TiDB node's metrics. They are empty for a node that does not respond."""
 
     def read(address: str) -> NodeMetrics:
@@ -83,12 +90,12 @@ def read_nodes(addresses: Sequence[str], pd: PdHttp) -> dict[str, NodeMetrics]:
 def parse_node_metrics(metrics: str) -> NodeMetrics:
     """Parse the required metrics from a node's ``/metrics`` page, excluding TiDB's internal requests."""
     values: Counter[str] = Counter()
-    for metric, listed, number in _LINE.findall(f"\n{metrics}"):
-        name, labels = _NAMES[metric], dict(_LABEL.findall(listed))
+    for metric, listed, number in _METRIC_LINE.findall(f"\n{metrics}"):
+        name, labels = _METRIC_SHORT_NAMES[metric], dict(_LABEL.findall(listed))
         if name in ("sum", "count"):
-            if labels.get("type") not in _KINDS or labels.get("scope") == "true":
+            if labels.get("type") not in _TIKV_REQUEST_NAMES or labels.get("scope") == "true":
                 continue
-            name = f"{labels.get('store')}.{_KINDS[labels['type']]}.{name}"
+            name = f"{labels.get('store')}.{_TIKV_REQUEST_NAMES[labels['type']]}.{name}"
         elif labels.get("type", "wait") != "wait":  # of PD's commands, only the waits for timestamps
             continue
         with suppress(ValueError):
@@ -96,7 +103,7 @@ def parse_node_metrics(metrics: str) -> NodeMetrics:
     return values
 
 
-def growth_of(first: Mapping[str, NodeMetrics], last: Mapping[str, NodeMetrics]) -> Growth:
+def node_metric_deltas(first: Mapping[str, NodeMetrics], last: Mapping[str, NodeMetrics]) -> NodeMetricDeltas:
     """Compute the metric deltas between two readings of all nodes."""
     counters: dict[str, float] = {}
     sums: Counter[str] = Counter()
@@ -115,10 +122,10 @@ def growth_of(first: Mapping[str, NodeMetrics], last: Mapping[str, NodeMetrics])
     # The summary lacks the time of reads by key. Scans are left out, because TiDB's statistics need many of their own.
     counters["store_read_s"] = sum(seconds for name, seconds in requests.items() if name.endswith("get.sum"))
     counters |= {name: sums[name] for name in ("all_timestamps_s", "all_timestamps")}
-    return Growth(counters, requests, f"the metrics of TiDB at {', '.join(missing)}" if missing else "")
+    return NodeMetricDeltas(counters, requests, f"the metrics of TiDB at {', '.join(missing)}" if missing else "")
 
 
-def with_requests(store: Store, requests: NodeMetrics) -> Store:
+def with_tidb_request_times(store: Store, requests: NodeMetrics) -> Store:
     """Return the store with TiDB's request times for it added to its metrics."""
     prefix = f"{store.id}."
     own = {f"tidb.{name.removeprefix(prefix)}": round(n, 6) for name, n in requests.items() if name.startswith(prefix)}

@@ -29,18 +29,18 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.databases.mysql.driver import MysqlDriver
-    from ycsbpy.databases.sql.layout import Layout
+    from ycsbpy.databases.sql.layout import TableLayout
     from ycsbpy.jobs.job import Job, Notify
 
-__all__ = ["check_pre_split", "check_server_splits", "pre_split"]
+__all__ = ["check_pre_split", "check_server_can_split", "pre_split"]
 
-_STORES = (
+_STORE_COUNT_QUERY = (
     "SELECT COUNT(*) FROM information_schema.tikv_store_status "
     "WHERE store_state_name = 'Up' AND COALESCE(CAST(label AS CHAR), '') NOT LIKE '%tiflash%'"
 )
 _QUERY_TIMEOUT_S = 15.0
 """The query timeout, in addition to the time that TiDB waits for PD to scatter Regions."""
-_ROW_IDS = 2**63
+_ROW_ID_RANGE = 2**63
 """The range over which ``SHARD_ROW_ID_BITS`` spreads the hidden row ids."""
 _ROW_BYTES = 300
 """A rough size of a scenario's row, for ``--pre-split auto``."""
@@ -65,7 +65,7 @@ def check_pre_split(job: Job) -> None:
         )
 
 
-def check_server_splits(driver: MysqlDriver) -> None:
+def check_server_can_split(driver: MysqlDriver) -> None:
     if not driver.is_tidb:
         raise NotSupportedError(f"presplit: needs TiKV or TiDB, and the server is {driver.describe()['server']}")
 
@@ -78,17 +78,20 @@ async def pre_split(job: Job, driver: MysqlDriver, warn: Notify) -> str:
     layout = await driver.catalog().refresh_layout(job.workload.table)
     if not layout.key.is_primary:
         return "the table is not split, because its primary key does not begin with YCSB_KEY"
-    wanted = job.settings.pre_split or suggested_regions(job.workload, await _stores(driver))
+    wanted = job.settings.pre_split or suggested_regions(job.workload, await _count_stores(driver))
     keys = region_boundaries(job.workload, wanted)
-    table, splits = driver.dialect.qualified(layout.name), _splits(layout, keys, job.config.integer("recordcount"))
-    if len(splits) > 1 and not _spreads_rows(layout):
+    table, splits = (
+        driver.dialect.qualified(layout.name),
+        _split_clauses(layout, keys, job.config.integer("recordcount")),
+    )
+    if len(splits) > 1 and not _has_sharded_row_ids(layout):
         warn(f"with {NONCLUSTERED} and without SHARD_ROW_ID_BITS, a load still writes its rows to one Region at a time")
     return await _split(driver, {table: splits}, planned=len(splits) * len(keys) + 1)
 
 
 async def _split_scenario(job: Job, driver: MysqlDriver, key_ranges: Mapping[str, Sequence[int]]) -> str:
     """Split each table evenly by its primary key."""
-    splits, planned, stores = {}, 0, await _stores(driver)
+    splits, planned, stores = {}, 0, await _count_stores(driver)
     for table, limits in key_ranges.items():
         keys = math.prod(limits)
         suggested = min(regions_for_size(keys * _ROW_BYTES, stores), MAX_PRE_SPLIT // len(key_ranges))
@@ -119,9 +122,9 @@ async def _split(driver: MysqlDriver, splits_by_table: Mapping[str, Sequence[str
         statements += [f"SPLIT TABLE {table} {split}" for split in splits]
     try:
         async with asyncio.timeout(SCATTER_S + _QUERY_TIMEOUT_S):
-            rows = [*await driver.rows_after(statements, f"SHOW TABLE {tables[0]} REGIONS")]
+            rows = [*await driver.execute_then_query(statements, f"SHOW TABLE {tables[0]} REGIONS")]
             for table in tables[1:]:
-                rows += await driver.rows_after([], f"SHOW TABLE {table} REGIONS")
+                rows += await driver.execute_then_query([], f"SHOW TABLE {table} REGIONS")
     except TimeoutError:
         return (
             f"TiDB has not split {what} within {SCATTER_S + _QUERY_TIMEOUT_S:g} s, so the load begins without waiting"
@@ -129,34 +132,34 @@ async def _split(driver: MysqlDriver, splits_by_table: Mapping[str, Sequence[str
     except ClusterError as error:
         return f"{what} may not be split: {error}"
     regions = {number: _Region(store, bool(moves)) for number, _, _, _, store, _, moves, *_ in rows}
-    return _result(list(regions.values()), planned, what)
+    return _describe_split(list(regions.values()), planned, what)
 
 
-async def _stores(driver: MysqlDriver) -> int:
+async def _count_stores(driver: MysqlDriver) -> int:
     try:
         async with asyncio.timeout(_QUERY_TIMEOUT_S):
-            ((count,),) = await driver.rows_after([], _STORES)
+            ((count,),) = await driver.execute_then_query([], _STORE_COUNT_QUERY)
     except (ClusterError, TimeoutError):
         return USUAL_STORES
     return int(count) or USUAL_STORES
 
 
-def _spreads_rows(layout: Layout) -> bool:
-    return any("SHARD_ROW_ID_BITS" in trait for trait in layout.design.traits)
+def _has_sharded_row_ids(layout: TableLayout) -> bool:
+    return any("SHARD_ROW_ID_BITS" in trait for trait in layout.design.custom_features)
 
 
-def _splits(layout: Layout, keys: Sequence[bytes], records: int) -> list[str]:
+def _split_clauses(layout: TableLayout, keys: Sequence[bytes], records: int) -> list[str]:
     """Return the clause after the table name for each required ``SPLIT TABLE`` statement."""
     if not keys:
         return []
     by_keys = "BY " + ", ".join(f"(x'{key.hex()}')" for key in keys)
-    if NONCLUSTERED not in layout.design.traits:
+    if NONCLUSTERED not in layout.design.custom_features:
         return [by_keys]
-    row_ids, parts = _ROW_IDS if _spreads_rows(layout) else records, len(keys) + 1
+    row_ids, parts = _ROW_ID_RANGE if _has_sharded_row_ids(layout) else records, len(keys) + 1
     return [f"INDEX `PRIMARY` {by_keys}", "BY " + ", ".join(f"({part * row_ids // parts})" for part in range(1, parts))]
 
 
-def _result(regions: Sequence[_Region], planned: int, what: str = "the table") -> str:
+def _describe_split(regions: Sequence[_Region], planned: int, what: str = "the table") -> str:
     """Describe the Regions that exist after the split, in one line."""
     made = counted(len(regions), "Region") + (f" instead of {planned:,}" if len(regions) < planned else "")
     if moving := sum(region.is_moving for region in regions):

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
 __all__ = ["RegionWatcher", "count_regions"]
 
-_PAUSE_S, _TABLES_A_SECOND = 2.0, 5
-_LAST_WAIT_S = 1.0
+_POLL_INTERVAL_S, _MAX_TABLE_POLLS_PER_SECOND = 2.0, 5
+_STOP_TIMEOUT_S = 1.0
 _MAX_POINTS = 240
 
 
@@ -52,7 +52,7 @@ class RegionWatcher:
     def __init__(self, pd: PdHttp, table_ids: Collection[int]) -> None:
         self._counts: Thinned[RegionCounts] = Thinned(_MAX_POINTS)
         self._ended = threading.Event()
-        self._thread = threading.Thread(target=self._follow, args=(pd, table_ids), name="regions", daemon=True)
+        self._thread = threading.Thread(target=self._poll_loop, args=(pd, table_ids), name="regions", daemon=True)
         self._thread.start()
 
     def close(self) -> None:
@@ -61,13 +61,13 @@ class RegionWatcher:
     def end(self) -> None:
         """Poll one last time, and stop the thread."""
         self.close()
-        self._thread.join(_LAST_WAIT_S)
+        self._thread.join(_STOP_TIMEOUT_S)
 
     def counts(self, origin_s: float) -> tuple[RegionCounts, ...]:
         """Return the recorded Region counts, with times relative to the phase start ``origin_s``."""
         return tuple(replace(each, second=round(max(0.0, each.second - origin_s), 1)) for each in [*self._counts])
 
-    def _follow(self, pd: PdHttp, table_ids: Collection[int]) -> None:
+    def _poll_loop(self, pd: PdHttp, table_ids: Collection[int]) -> None:
         is_last = False
         while table_ids:
             with suppress(ClusterError):  # PD outages are reported as events
@@ -76,4 +76,4 @@ class RegionWatcher:
                     self._counts.add(now)
             if is_last:
                 return
-            is_last = self._ended.wait(max(_PAUSE_S, len(table_ids) / _TABLES_A_SECOND))
+            is_last = self._ended.wait(max(_POLL_INTERVAL_S, len(table_ids) / _MAX_TABLE_POLLS_PER_SECOND))

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.settings import KEY
+from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.statement_words import CUT, normalize_statement
@@ -24,18 +24,18 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
 __all__ = [
-    "Row",
+    "SummaryRow",
     "counters_of",
-    "grown",
+    "parse_rows",
     "plans_query",
-    "query",
-    "reads_many",
-    "rows_of",
+    "reads_many_rows",
+    "row_deltas",
     "scanned_table",
+    "summary_query",
     "why_uncacheable",
 ]
 
-_MEANS = {
+_MEAN_COLUMNS = {
     "reading_ns": "avg_process_time + avg_wait_time",
     "writing_ns": "avg_prewrite_time + avg_commit_time",
     "timestamp_ns": "avg_pd_time",
@@ -49,34 +49,39 @@ _MEANS = {
     "written_keys": "avg_write_keys",
     "conflicts": "avg_txn_retry",
 }
-_SUMS = {"executions": "exec_count", "errors": "sum_errors", "ns": "sum_latency", "retry_ns": "sum_exec_retry_time"}
-_OF_PLAN_CACHE = {"plan_misses": "exec_count - plan_cache_hits", "uncacheable": "plan_cache_unqualified"}
-_REASON = "plan_cache_unqualified_last_reason"
-_NOT_IN_OLD_VERSIONS = ("avg_queued_rc_time", "plan_cache_unqualified", _REASON)
-_RECENT = (
+_SUM_COLUMNS = {
+    "executions": "exec_count",
+    "errors": "sum_errors",
+    "ns": "sum_latency",
+    "retry_ns": "sum_exec_retry_time",
+}
+_PLAN_CACHE_COLUMNS = {"plan_misses": "exec_count - plan_cache_hits", "uncacheable": "plan_cache_unqualified"}
+_UNCACHEABLE_REASON_COLUMN = "plan_cache_unqualified_last_reason"
+_OPTIONAL_COLUMNS = ("avg_queued_rc_time", "plan_cache_unqualified", _UNCACHEABLE_REASON_COLUMN)
+_RECENT_WINDOWS_SQL = (
     "FROM information_schema.cluster_statements_summary_history "
     "WHERE summary_end_time > NOW() - INTERVAL {seconds:.0f} SECOND AND summary_begin_time < NOW() + INTERVAL 1 DAY"
 )
 """The FROM and WHERE clauses for recent summary windows. Without the upper bound, a persistent summary returns only one
 hour."""
-_CUT_BY_TIDB = re.compile(r"\(len:\d+\)$")
-_PLANS_OF_DIGEST = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
+_TRUNCATION_SUFFIX = re.compile(r"\(len:\d+\)$")
+_PLANS_PER_DIGEST = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
 """The estimated number of cached plans per statement, by text pattern. Each ``IN`` list length and ``LIMIT`` value has
 its own plan."""
 
-_MANY_ROWS = 200
+_LARGE_READ_ROWS = 200
 _FULL_SCAN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
-_NO_RECORDS = re.compile(f"^$|information_schema|{NOTES}")
-_WRITING = ("insert", "replace", "update", "delete")
-_BEGINNING = ("begin", "start")
-_BY_FUNCTION = {"sleep (": Activity.SLEEP, "get_lock (": Activity.ADVISORY_LOCK}
+_INTERNAL_TABLES = re.compile(f"^$|information_schema|{NOTES}")
+_WRITE_VERBS = ("insert", "replace", "update", "delete")
+_BEGIN_VERBS = ("begin", "start")
+_ACTIVITY_BY_FUNCTION = {"sleep (": Activity.SLEEP, "get_lock (": Activity.ADVISORY_LOCK}
 _MIN_COMMITS = 3
-_LONGER_THAN_COMMITS, _MIN_LOCK_WAIT_NS = 2, 20_000_000
+_MIN_LOCK_WAIT_TO_COMMIT_RATIO, _MIN_LOCK_WAIT_NS = 2, 20_000_000
 
 
-class Row(NamedTuple):
-    """The summary statistics of one statement and plan. ``sums`` has the keys of ``_SUMS``, ``_MEANS`` and
-    ``_OF_PLAN_CACHE``."""
+class SummaryRow(NamedTuple):
+    """The summary statistics of one statement and plan. ``sums`` has the keys of ``_SUM_COLUMNS``, ``_MEAN_COLUMNS`` and
+    ``_PLAN_CACHE_COLUMNS``."""
 
     digest: str
     plan_digest: str
@@ -92,46 +97,57 @@ class Row(NamedTuple):
         return self.text.lstrip("( ").partition(" ")[0]
 
     @property
-    def is_on_records(self) -> bool:
-        return self.verb in ("select", "with", *_WRITING) and not _NO_RECORDS.search(self.tables)
+    def accesses_user_tables(self) -> bool:
+        return self.verb in ("select", "with", *_WRITE_VERBS) and not _INTERNAL_TABLES.search(self.tables)
 
 
-def query(seconds: float, columns: Collection[str]) -> str:
+def summary_query(seconds: float, columns: Collection[str]) -> str:
     """Build the query for the summary windows that overlap the last ``seconds``. ``columns`` lists the columns that
     this TiDB version has."""
-    wanted = (*_SUMS.values(), *_MEANS.values(), *_OF_PLAN_CACHE.values(), _REASON)
-    cells = ("NULL" if name in _NOT_IN_OLD_VERSIONS and name not in columns else name for name in wanted)
+    wanted = (
+        *_SUM_COLUMNS.values(),
+        *_MEAN_COLUMNS.values(),
+        *_PLAN_CACHE_COLUMNS.values(),
+        _UNCACHEABLE_REASON_COLUMN,
+    )
+    cells = ("NULL" if name in _OPTIONAL_COLUMNS and name not in columns else name for name in wanted)
     return (
         "SELECT CONCAT_WS(' ', instance, summary_begin_time, first_seen, schema_name, digest, plan_digest), "
         "digest, plan_digest, LEFT(digest_text, 12000), table_names, schema_name <=> LOWER(DATABASE()), "
-        f"backoff_types, {', '.join(cells)} {_RECENT.format(seconds=seconds)} AND digest <> ''"
+        f"backoff_types, {', '.join(cells)} {_RECENT_WINDOWS_SQL.format(seconds=seconds)} AND digest <> ''"
     )
 
 
 def plans_query(seconds: float, digests: str) -> str:
-    return f"SELECT digest, plan_digest, plan {_RECENT.format(seconds=seconds)} AND digest IN ({digests})"
+    return f"SELECT digest, plan_digest, plan {_RECENT_WINDOWS_SQL.format(seconds=seconds)} AND digest IN ({digests})"
 
 
-def rows_of(response: Iterable[Sequence[Any]]) -> dict[str, Row]:
+def parse_rows(response: Iterable[Sequence[Any]]) -> dict[str, SummaryRow]:
     """Parse the summary query's result into rows. A row's key changes if TiDB evicts the statement or restarts."""
-    rows: dict[str, Row] = {}
+    rows: dict[str, SummaryRow] = {}
     for key, digest, plan, text, tables, is_ours, backoffs, *cells, reason in response:
-        sums = dict(zip((*_SUMS, *_MEANS, *_OF_PLAN_CACHE), (float(cell or 0) for cell in cells), strict=True))
-        sums |= {name: sums[name] * sums["executions"] for name in _MEANS}
-        empty = Row(digest, plan or "", text, tables or "", bool(is_ours), backoffs or "", reason or "", Counter())
+        sums = dict(
+            zip(
+                (*_SUM_COLUMNS, *_MEAN_COLUMNS, *_PLAN_CACHE_COLUMNS), (float(cell or 0) for cell in cells), strict=True
+            )
+        )
+        sums |= {name: sums[name] * sums["executions"] for name in _MEAN_COLUMNS}
+        empty = SummaryRow(
+            digest, plan or "", text, tables or "", bool(is_ours), backoffs or "", reason or "", Counter()
+        )
         rows.setdefault(key, empty).sums.update(sums)  # a commit has a row for each statement that came before it
     return rows
 
 
-def grown(first: Mapping[str, Row], last: Mapping[str, Row]) -> list[Row]:
+def row_deltas(first: Mapping[str, SummaryRow], last: Mapping[str, SummaryRow]) -> list[SummaryRow]:
     """Return the per-row deltas between two readings, omitting rows without new executions."""
     rows = (row._replace(sums=row.sums - first[key].sums) if key in first else row for key, row in last.items())
     return [row for row in rows if row.sums["executions"]]
 
 
-def reads_many(row: Row) -> bool:
+def reads_many_rows(row: SummaryRow) -> bool:
     """Return whether a statement reads enough rows per execution to check its plan for a full scan."""
-    return row.sums["read_rows"] >= _MANY_ROWS * row.sums["executions"]
+    return row.sums["read_rows"] >= _LARGE_READ_ROWS * row.sums["executions"]
 
 
 def scanned_table(plan: str, tables: str) -> str:
@@ -143,7 +159,7 @@ def scanned_table(plan: str, tables: str) -> str:
 
 
 def counters_of(
-    rows: Sequence[Row], statements: Collection[str], table: str, plans: Mapping[tuple[str, str], str]
+    rows: Sequence[SummaryRow], statements: Collection[str], table: str, plans: Mapping[tuple[str, str], str]
 ) -> dict[str, float]:
     """Compute counters for the scenario's ``statements``, or, if there are none, for the YCSB statements on ``table``.
 
@@ -151,90 +167,104 @@ def counters_of(
     """
     counters: defaultdict[str, float] = defaultdict(float)
     for row in rows:
-        if row.is_on_records:
+        if row.accesses_user_tables:
             counters["requests"] += row.sums["executions"]
-            counters["writes"] += row.sums["executions"] * (row.verb in _WRITING)
-    ours = _with_subjects(rows, statements, table)
+            counters["writes"] += row.sums["executions"] * (row.verb in _WRITE_VERBS)
+    ours = _select_workload_rows(rows, statements, table)
     if not ours:
         return {}
-    for subject, row in ours:
-        _add_counts(counters, subject, row, scanned_table(plans.get((row.digest, row.plan_digest), ""), row.tables))
-    for subject, text in {(subject, row.text) for subject, row in ours if row.is_on_records}:
-        counters[f"plans:{subject}"] += max(count for form, count in _PLANS_OF_DIGEST.items() if re.search(form, text))
+    for statement_key, row in ours:
+        _add_counts(
+            counters, statement_key, row, scanned_table(plans.get((row.digest, row.plan_digest), ""), row.tables)
+        )
+    for statement_key, text in {(statement_key, row.text) for statement_key, row in ours if row.accesses_user_tables}:
+        counters[f"plans:{statement_key}"] += max(
+            count for form, count in _PLANS_PER_DIGEST.items() if re.search(form, text)
+        )
     commit_ns = sum(row.sums["writing_ns"] + row.sums["timestamp_ns"] for _, row in ours) / (counters["commits"] or 1)
-    for subject, row in ours:
-        for activity, ns in _times_of(row, commit_ns if counters["commits"] >= _MIN_COMMITS else None).items():
-            counters[f"{activity}_s:{subject}"] += ns / NS_PER_SECOND
+    for statement_key, row in ours:
+        for activity, ns in _latency_by_activity(
+            row, commit_ns if counters["commits"] >= _MIN_COMMITS else None
+        ).items():
+            counters[f"{activity}_s:{statement_key}"] += ns / NS_PER_SECOND
     # In transactions, a statement fails by a deadlock and a commit by a write conflict.
-    has_transactions = any(row.verb in _BEGINNING for _, row in ours)
+    has_transactions = any(row.verb in _BEGIN_VERBS for _, row in ours)
     lost = sum(row.sums["errors"] for _, row in ours if row.verb == "commit" or not has_transactions)
     return {name: round(value, 6) for name, value in counters.items() if value} | {"serialization_failures": lost}
 
 
-def why_uncacheable(rows: Sequence[Row], statements: Collection[str], table: str) -> dict[str, str]:
+def why_uncacheable(rows: Sequence[SummaryRow], statements: Collection[str], table: str) -> dict[str, str]:
     """Return TiDB's reason for each workload statement whose plan it cannot cache. Quoted values are redacted."""
-    ours = [(subject, row) for subject, row in _with_subjects(rows, statements, table) if row.sums["uncacheable"]]
-    return {subject: printable(re.sub(r"^'.*'", "a value", row.why_uncacheable)) for subject, row in ours}
+    ours = [
+        (statement_key, row)
+        for statement_key, row in _select_workload_rows(rows, statements, table)
+        if row.sums["uncacheable"]
+    ]
+    return {statement_key: printable(re.sub(r"^'.*'", "a value", row.why_uncacheable)) for statement_key, row in ours}
 
 
-def _with_subjects(rows: Sequence[Row], statements: Collection[str], table: str) -> list[tuple[str, Row]]:
+def _select_workload_rows(
+    rows: Sequence[SummaryRow], statements: Collection[str], table: str
+) -> list[tuple[str, SummaryRow]]:
     """Select the workload's summary rows, each with the normalised text that identifies it in the diagnosis. Other
     applications' SQL is dropped."""
     known = set(map(normalize_statement, statements))
-    cut = {normalize_statement(text) for text in statements if text.endswith(CUT)}
+    truncated = {normalize_statement(text) for text in statements if text.endswith(CUT)}
     rows, ours = [row for row in rows if row.is_in_our_database], []
     for row in rows:
-        words = _match_workload_statement(row.text, known, cut)
-        if row.verb in _BEGINNING:
+        words = _match_workload_statement(row.text, known, truncated)
+        if row.verb in _BEGIN_VERBS:
             ours += [("begin", row)] * ("commit" in known or "rollback" in known)
         elif words in known:
             ours.append((words, row))
-        elif row.is_on_records and (OTHER_STATEMENTS in statements if statements else _is_of_driver(row, table)):
+        elif row.accesses_user_tables and (
+            OTHER_STATEMENTS in statements if statements else _is_ycsb_statement(row, table)
+        ):
             ours.append((row.verb, row))
     if not statements and any(row.text.endswith("for update") for _, row in ours):
         ours += [(row.verb, row) for row in rows if row.verb in ("begin", "commit")]
     return ours
 
 
-def _match_workload_statement(text: str, known: Collection[str], cut: Collection[str]) -> str:
+def _match_workload_statement(text: str, known: Collection[str], truncated: Collection[str]) -> str:
     """Return the normalised workload statement that a summary text matches, or else the normalised text itself.
 
     Either text may be truncated, even within a word. They then match by prefix, if exactly one workload statement has
     that prefix.
     """
-    words = normalize_statement(_CUT_BY_TIDB.sub("", text))
-    fitting = {ours for ours in cut if " " in ours and words.startswith(ours.rpartition(" ")[0])}
-    if _CUT_BY_TIDB.search(text):
+    words = normalize_statement(_TRUNCATION_SUFFIX.sub("", text))
+    fitting = {ours for ours in truncated if " " in ours and words.startswith(ours.rpartition(" ")[0])}
+    if _TRUNCATION_SUFFIX.search(text):
         fitting |= {ours for ours in known if ours.startswith(words.rpartition(" ")[0])}
     return fitting.pop() if len(fitting) == 1 and words not in known else words
 
 
-def _is_of_driver(row: Row, table: str) -> bool:
-    return KEY.lower() in row.text and row.tables.endswith(f".{table}")
+def _is_ycsb_statement(row: SummaryRow, table: str) -> bool:
+    return KEY_COLUMN.lower() in row.text and row.tables.endswith(f".{table}")
 
 
-def _add_counts(counters: defaultdict[str, float], subject: str, row: Row, scanned: str) -> None:
+def _add_counts(counters: defaultdict[str, float], statement_key: str, row: SummaryRow, scanned: str) -> None:
     sums = row.sums
-    counters[f"executions:{subject}"] += sums["executions"]
+    counters[f"executions:{statement_key}"] += sums["executions"]
     counters["changed_rows"] += sums["changed_rows"]
     counters["conflicts"] += sums["conflicts"]
     counters["inserts"] += sums["executions"] * (row.verb in ("insert", "replace"))
-    for name in _OF_PLAN_CACHE if row.is_on_records else ():
-        counters[f"{name}:{subject}"] += sums[name]
+    for name in _PLAN_CACHE_COLUMNS if row.accesses_user_tables else ():
+        counters[f"{name}:{statement_key}"] += sums[name]
     if sums["writing_ns"]:
         counters["commits"] += sums["executions"]
         counters["written_keys"] += sums["written_keys"]
-    if row.verb in _BEGINNING or sums["timestamp_ns"]:
+    if row.verb in _BEGIN_VERBS or sums["timestamp_ns"]:
         counters["timestamps"] += sums["executions"]
-    if sums["versions"] - sums["read_rows"] >= _MANY_ROWS * sums["executions"]:
-        counters[f"skipped_rows:{subject}"] += sums["versions"] - sums["read_rows"]
-    if reads_many(row):
-        counters[f"read_rows:{subject}"] += sums["read_rows"]
+    if sums["versions"] - sums["read_rows"] >= _LARGE_READ_ROWS * sums["executions"]:
+        counters[f"skipped_rows:{statement_key}"] += sums["versions"] - sums["read_rows"]
+    if reads_many_rows(row):
+        counters[f"read_rows:{statement_key}"] += sums["read_rows"]
         counters[f"scanned_rows:{scanned}" if scanned else "indexed_rows"] += sums["read_rows"]
         counters[f"full_scans:{scanned}"] += sums["executions"] * bool(scanned)
 
 
-def _times_of(row: Row, commit_ns: float | None) -> Mapping[Activity, float]:
+def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Activity, float]:
     """Break a summary row's latency down by activity. ``commit_ns`` is the workload's mean commit time, if there were
     enough commits."""
     sums = row.sums
@@ -244,11 +274,15 @@ def _times_of(row: Row, commit_ns: float | None) -> Mapping[Activity, float]:
         (Activity.QUOTA, sums["quota_ns"]),
         (Activity.ROW_LOCK, sums["retry_ns"] + repeated * sums["ns"] + sums["resolving_ns"]),
         (Activity.ROW_LOCK if met_locks else Activity.BACKOFF, sums["commit_backoff_ns"]),
-        (Activity.TIMESTAMP, sums["ns"] if row.verb in _BEGINNING else sums["timestamp_ns"]),
+        (Activity.TIMESTAMP, sums["ns"] if row.verb in _BEGIN_VERBS else sums["timestamp_ns"]),
         (Activity.STORE_WRITE, max(0.0, sums["writing_ns"] - sums["commit_backoff_ns"] - sums["resolving_ns"])),
         (Activity.BACKOFF, sums["backoff_ns"]),
         (Activity.STORE_READ, sums["reading_ns"]),
-        *((activity, sums["ns"]) for call, activity in _BY_FUNCTION.items() if call in row.text.replace("`", "")),
+        *(
+            (activity, sums["ns"])
+            for call, activity in _ACTIVITY_BY_FUNCTION.items()
+            if call in row.text.replace("`", "")
+        ),
     ]
     times: defaultdict[Activity, float] = defaultdict(float)
     for activity, ns in claims:
@@ -256,10 +290,10 @@ def _times_of(row: Row, commit_ns: float | None) -> Mapping[Activity, float]:
     left_ns = sums["ns"] - sum(times.values())
     # TiDB counts a lock wait only if the blocker has committed. Infer the other waits: an uncontended lock costs less
     # than a commit.
-    takes_locks = not sums["writing_ns"] and (row.verb in _WRITING or " for update" in row.text)
+    takes_locks = not sums["writing_ns"] and (row.verb in _WRITE_VERBS or " for update" in row.text)
     if takes_locks and commit_ns is not None:
         usual_ns = commit_ns * sums["executions"]
-        if left_ns >= max(_LONGER_THAN_COMMITS * usual_ns, _MIN_LOCK_WAIT_NS * sums["executions"]):
+        if left_ns >= max(_MIN_LOCK_WAIT_TO_COMMIT_RATIO * usual_ns, _MIN_LOCK_WAIT_NS * sums["executions"]):
             times[Activity.ROW_LOCK] += left_ns - usual_ns
             left_ns = usual_ns
     times[Activity.RUNNING] += left_ns

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import printable
-from ycsbpy.databases.tikv.data_kind import other_kind
-from ycsbpy.databases.tikv.deletion import keys_of
-from ycsbpy.databases.tikv.errors import Failure, Proof
-from ycsbpy.databases.tikv.leftovers import clean_up
+from ycsbpy.databases.tikv.data_kind import wrong_data_kind_error
+from ycsbpy.databases.tikv.deletion import open_key_deleter
+from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure
+from ycsbpy.databases.tikv.leftovers import reclaim_space
 from ycsbpy.databases.tikv.region_calls import CallFailed
 from ycsbpy.databases.tikv.storage_api import check_api_version
 from ycsbpy.drivers.base import SyncDriver
@@ -41,22 +41,24 @@ The key ``TABLE`` holds the manifest, ``TABLE/load-…`` a load's checkpoint, an
 names contain no colon.
 """
 
-_PROGRESS = re.compile(r"load-[0-9a-f]{16}")
-_PAGE = 64
-_SAMPLE = 4
-_ROWS = RowCodec(["first"], any_names=True)
+_CHECKPOINT_NAME = re.compile(r"load-[0-9a-f]{16}")
+_PAGE_KEYS = 64
+_SIZE_SAMPLE_KEYS = 4
+_ROW_CODEC = RowCodec(["first"], any_names=True)
 
 
 class TikvCatalog(Catalog):
     """Manages tables and their metadata through any TiKV driver.
 
-    If the driver's scans return no keys, only the metadata entries that ``known`` names are found.
+    If the driver's scans return no keys, only the metadata entries that ``known_names`` names are found.
     """
 
-    def __init__(self, driver: Driver | SyncDriver, config: Config, known: Callable[[], Sequence[str]] = tuple) -> None:
+    def __init__(
+        self, driver: Driver | SyncDriver, config: Config, known_names: Callable[[], Sequence[str]] = tuple
+    ) -> None:
         self._driver = driver
         self._config = config
-        self._known = known
+        self._known_names = known_names
 
     async def notes(self, table: str) -> dict[str, str]:
         manifest, progress, others = await asyncio.gather(
@@ -65,28 +67,30 @@ class TikvCatalog(Catalog):
         return {name: text for name, text in {"": manifest, **progress, **others}.items() if text}
 
     async def _read(self, table: str, name: str) -> str:
-        return _text(
-            self._raise_on_failure(await self._call(self._driver.read, METADATA_TABLE, _key(table, name), None)).row
+        return _entry_text(
+            self._raise_on_failure(
+                await self._call(self._driver.read, METADATA_TABLE, _entry_key(table, name), None)
+            ).row
         )
 
     async def _scan(self, table: str, prefix: str) -> dict[str, str]:
-        start, texts = _bytes(prefix), {}
+        start, texts = _encode(prefix), {}
         while True:
-            found = await self._call(self._driver.scan, METADATA_TABLE, start, _PAGE, None)
+            found = await self._call(self._driver.scan, METADATA_TABLE, start, _PAGE_KEYS, None)
             if self._raise_on_failure(found).keys is None:
-                return {name: await self._read(table, name) for name in self._known()}
+                return {name: await self._read(table, name) for name in self._known_names()}
             keys = found.keys or ()
             for key, row in zip(keys, found.rows or (), strict=True):
-                if name := _name(table, key):
-                    texts[name] = _text(row)
-            if len(keys) < _PAGE or not _name(table, keys[-1]) or not keys[-1].startswith(_bytes(prefix)):
+                if name := _entry_name(table, key):
+                    texts[name] = _entry_text(row)
+            if len(keys) < _PAGE_KEYS or not _entry_name(table, keys[-1]) or not keys[-1].startswith(_encode(prefix)):
                 return texts
             start = keys[-1] + b"\0"
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         self._raise_on_failure(
             await self._call(
-                self._driver.insert, METADATA_TABLE, _key(table, name), {self._first_field(): text.encode()}
+                self._driver.insert, METADATA_TABLE, _entry_key(table, name), {self._first_field(): text.encode()}
             )
         )
 
@@ -94,7 +98,7 @@ class TikvCatalog(Catalog):
         return f"{self._config.text('fieldnameprefix')}0"
 
     async def delete_note(self, table: str, name: str) -> None:
-        self._raise_on_failure(await self._call(self._driver.delete, METADATA_TABLE, _key(table, name)))
+        self._raise_on_failure(await self._call(self._driver.delete, METADATA_TABLE, _entry_key(table, name)))
 
     async def forget(self, table: str) -> None:
         """Delete all metadata of a table. Uses range deletes, because transactional deletes leave old versions
@@ -102,13 +106,13 @@ class TikvCatalog(Catalog):
         skip, manifest = len(METADATA_TABLE) + 1, _full_metadata_key(table)
 
         async def select_entries(found: list[bytes]) -> list[bytes]:
-            return [key for key in found if key == manifest or _name(table, key[skip:])]
+            return [key for key in found if key == manifest or _entry_name(table, key[skip:])]
 
         with _as_cluster_error():
-            async with keys_of(self._settings()) as keys:
-                await keys.delete(*_range(_full_metadata_key(f"{table}/load-")), select_entries)
+            async with open_key_deleter(self._settings()) as keys:
+                await keys.delete(*_prefix_range(_full_metadata_key(f"{table}/load-")), select_entries)
                 await keys.delete(manifest, manifest + b"\0", select_entries)
-                await keys.delete(*_range(_full_metadata_key(f"{table}:")), select_entries)
+                await keys.delete(*_prefix_range(_full_metadata_key(f"{table}:")), select_entries)
 
     async def is_empty(self, table: str) -> bool:
         found = await self._call(self._driver.scan, table, b"", 1, None)
@@ -117,25 +121,28 @@ class TikvCatalog(Catalog):
         return not self._raise_on_failure(found).rows
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
-        settings, prefix, sizes = self._settings(), _bytes(f"{table}:"), list[int]()
+        settings, prefix, sizes = self._settings(), _encode(f"{table}:"), list[int]()
         with _as_cluster_error():
-            async with keys_of(settings) as keys:
+            async with open_key_deleter(settings) as keys:
 
                 async def rows(wanted: Sequence[bytes]) -> Mapping[bytes, Row | None]:
                     values = await keys.values([prefix + key for key in wanted])
-                    return {key[len(prefix) :]: _row(value, self._first_field()) for key, value in values.items()}
+                    return {
+                        key[len(prefix) :]: _placeholder_row(value, self._first_field())
+                        for key, value in values.items()
+                    }
 
                 async def choose(page: list[bytes]) -> list[bytes]:
-                    own = [key[len(prefix) :] for key in page if not keys.is_other_kind(key)]
+                    own = [key[len(prefix) :] for key in page if not keys.is_non_table_key(key)]
                     chosen = [prefix + key for key in await selection.choose(own, rows)]
                     if chosen and not sizes:
-                        sizes.extend(map(len, (await keys.values(chosen[:_SAMPLE])).values()))
+                        sizes.extend(map(len, (await keys.values(chosen[:_SIZE_SAMPLE_KEYS])).values()))
                     return chosen
 
-                deleted = await keys.delete(*_range(prefix + selection.start), choose, selection.say)
+                deleted = await keys.delete(*_prefix_range(prefix + selection.start), choose, selection.say)
         if not deleted.keys and not await self._read(table, ""):
-            await _check_other_kind(table, settings, prefix + selection.start)
-        return await clean_up(deleted, max(sizes, default=0), settings, selection.say)
+            await _check_data_mode(table, settings, prefix + selection.start)
+        return await reclaim_space(deleted, max(sizes, default=0), settings, selection.say)
 
     async def _call(self, method: Callable[..., Any], *arguments: object) -> Result:
         if isinstance(self._driver, SyncDriver):
@@ -149,7 +156,7 @@ class TikvCatalog(Catalog):
         if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
             return result
         # An API V2 cluster accepts V1 at open if the table's name begins like TiDB's keys, so check again here.
-        check_api_version(Failure(result.error, Proof.NOTHING, result.detail), self._settings())
+        check_api_version(Failure(result.error, ApplyGuarantee.NOTHING, result.detail), self._settings())
         raise ClusterError(": ".join(filter(None, (result.error, result.detail))))
 
     def _settings(self) -> TikvSettings:
@@ -159,20 +166,20 @@ class TikvCatalog(Catalog):
         return settings
 
 
-async def _check_other_kind(table: str, tikv: TikvSettings, prefix: bytes) -> None:
+async def _check_data_mode(table: str, tikv: TikvSettings, prefix: bytes) -> None:
     """Raise ``PropertyError`` if the table has raw data in txn mode, or the reverse.
 
     Errors are ignored, because not every cluster allows both modes.
     """
     other, is_there = "raw" if tikv.type == "txn" else "txn", False
     with suppress(CallFailed, ClusterError, PropertyError):
-        async with keys_of(replace(tikv, type=other, cf="default")) as keys:
-            async for _, _, page in keys.pages(*_range(prefix)):
+        async with open_key_deleter(replace(tikv, type=other, cf="default")) as keys:
+            async for _, _, page in keys.pages(*_prefix_range(prefix)):
                 if page:
-                    is_there = any(b":" not in key[len(prefix) :] and not keys.is_other_kind(key) for key in page)
+                    is_there = any(b":" not in key[len(prefix) :] and not keys.is_non_table_key(key) for key in page)
                     break
     if is_there:
-        raise other_kind(table, other)
+        raise wrong_data_kind_error(table, other)
 
 
 @contextmanager
@@ -184,42 +191,42 @@ def _as_cluster_error() -> Iterator[None]:
         raise ClusterError(": ".join(filter(None, (failure.name, printable(failure.detail))))) from None
 
 
-def _key(table: str, name: str) -> bytes:
+def _entry_key(table: str, name: str) -> bytes:
     if not name:
-        return _bytes(table)
-    return _bytes(f"{table}/{name}" if _PROGRESS.fullmatch(name) else f"{table}:{name}")
+        return _encode(table)
+    return _encode(f"{table}/{name}" if _CHECKPOINT_NAME.fullmatch(name) else f"{table}:{name}")
 
 
-def _name(table: str, key: bytes) -> str:
+def _entry_name(table: str, key: bytes) -> str:
     """Return the name of the metadata entry with this key. The name is empty for the manifest and for other tables."""
-    name = key[len(_bytes(table)) + 1 :].decode(errors="replace")
-    return name if _key(table, name) == key else ""
+    name = key[len(_encode(table)) + 1 :].decode(errors="replace")
+    return name if _entry_key(table, name) == key else ""
 
 
-def _text(row: Row | None) -> str:
+def _entry_text(row: Row | None) -> str:
     return next(iter((row or {}).values()), b"").decode(errors="replace")
 
 
-def _row(value: bytes, first_field: str) -> Row | None:
+def _placeholder_row(value: bytes, first_field: str) -> Row | None:
     """Return a placeholder row if ``value`` has ycsbpy's row encoding, otherwise ``None``.
 
     Only the encoding can be checked, because columns have no names. An empty row does not count: it is one zero byte,
     which could also be an application's value.
     """
     try:
-        _ROWS.decode(value)
+        _ROW_CODEC.decode(value)
     except ValueError:
         return None
     return {first_field: value} if len(value) > 1 else None
 
 
-def _range(prefix: bytes) -> tuple[bytes, bytes]:
+def _prefix_range(prefix: bytes) -> tuple[bytes, bytes]:
     return prefix, prefix[:-1] + bytes([prefix[-1] + 1])
 
 
 def _full_metadata_key(name: str) -> bytes:
-    return _bytes(f"{METADATA_TABLE}:{name}")
+    return _encode(f"{METADATA_TABLE}:{name}")
 
 
-def _bytes(text: str) -> bytes:
+def _encode(text: str) -> bytes:
     return text.encode(errors="surrogateescape")

@@ -15,14 +15,14 @@ from ycsbpy.errors import PropertyError
 from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.tikv.raw_calls import RawCalls
+    from ycsbpy.databases.tikv.raw_calls import RawKvClient
 
-__all__ = ["check_data_kind", "is_version", "other_kind"]
+__all__ = ["check_data_kind", "is_mvcc_key", "wrong_data_kind_error"]
 
 _TIMESTAMP_BYTES = 8
 
 
-async def check_data_kind(calls: RawCalls, table: str, deadline: float, *, is_txn: bool) -> None:
+async def check_data_kind(calls: RawKvClient, table: str, deadline: float, *, is_txn: bool) -> None:
     """Raise ``PropertyError`` if the table's first Region has raw data in txn mode, or the reverse.
 
     ``calls`` must use API V1 and the default column family. If the store does not respond, the table is accepted.
@@ -31,15 +31,15 @@ async def check_data_kind(calls: RawCalls, table: str, deadline: float, *, is_tx
     try:
         if is_txn:
             key = await calls.first_key(start, end, deadline)
-            if key is not None and not is_version(key):
-                raise other_kind(table, "raw")
+            if key is not None and not is_mvcc_key(key):
+                raise wrong_data_kind_error(table, "raw")
         elif await calls.first_key(memcomparable(start), memcomparable(end), deadline, family="write") is not None:
-            raise other_kind(table, "txn")
+            raise wrong_data_kind_error(table, "txn")
     except CallFailed:
         return
 
 
-def other_kind(table: str, kind: str) -> PropertyError:
+def wrong_data_kind_error(table: str, kind: str) -> PropertyError:
     """Build the error for a table whose data mode, ``raw`` or ``txn``, differs from ``tikv.type``."""
     how = "with" if kind == "txn" else "without"
     reason = f"the table {printable(table)} was written {how} transactions; write tikv.type={kind} or use another table"
@@ -48,7 +48,7 @@ def other_kind(table: str, kind: str) -> PropertyError:
     return PropertyError("tikv.type", reason)
 
 
-def is_version(key: bytes) -> bool:
+def is_mvcc_key(key: bytes) -> bool:
     """Return whether a raw key is an MVCC key: a memcomparable key followed by a timestamp.
 
     Transactions store long values under such keys, which can fall into the raw range of a table with a short name.

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 from ycsbpy.cluster.benchmark_feed import BenchmarkFeed, playground_at
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import format_value, printable
-from ycsbpy.databases.tikv.disk_space import check_free_space, disks_watched
+from ycsbpy.databases.tikv.disk_space import check_free_space, watch_disks
 from ycsbpy.databases.tikv.driver import TikvDriver
-from ycsbpy.databases.tikv.find_cluster import Cluster, cluster_for
-from ycsbpy.databases.tikv.guard import Guard
+from ycsbpy.databases.tikv.find_cluster import Cluster, find_or_start_cluster
+from ycsbpy.databases.tikv.guard import ClusterGuard
 from ycsbpy.databases.tikv.pre_split import check_pre_split, pre_split
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.registry import DriverChoice
@@ -38,8 +38,8 @@ if TYPE_CHECKING:
 
 __all__ = ["TikvDatabase"]
 
-_PYTHON = DriverChoice("python", TikvPythonDriver)
-_USUAL_ROW_BYTES = 8 * 2**20
+_PYTHON_DRIVER = DriverChoice("python", TikvPythonDriver)
+_DEFAULT_MAX_ENTRY_BYTES = 8 * 2**20
 """TiKV's default ``raftstore.raft-entry-max-size``."""
 
 
@@ -69,9 +69,9 @@ class TikvDatabase(Database):
         return super()._new_driver(config)
 
     def reconfigure(self, config: Config) -> bool:
-        return self._take(config, self._explicit_settings or TikvSettings.from_config(self.placed(config)))
+        return self._apply_settings(config, self._explicit_settings or TikvSettings.from_config(self.placed(config)))
 
-    def _take(self, config: Config, settings: TikvSettings) -> bool:
+    def _apply_settings(self, config: Config, settings: TikvSettings) -> bool:
         """Apply a new configuration and TiKV settings. Return whether the driver must be recreated."""
         has_changed, self.tikv = settings != self.tikv, settings
         if has_changed:
@@ -88,7 +88,7 @@ class TikvDatabase(Database):
     def check_job(self, job: Job, warn: Notify) -> None:
         if job.splits:
             check_pre_split(job.workload, self.choice.driver_class)
-        if (settings := settings_of(job.workload)) and settings.largest_record > _USUAL_ROW_BYTES:
+        if (settings := settings_of(job.workload)) and settings.largest_record > _DEFAULT_MAX_ENTRY_BYTES:
             mib = format_value(round(settings.largest_record / 2**20, 1))
             warn(f"records have up to {mib} MiB; TiKV rejects those above 8 MiB unless raft-entry-max-size is raised")
 
@@ -103,27 +103,29 @@ class TikvDatabase(Database):
         return config if self._discovered_pd is None else config.with_value("tikv.pd", *self._discovered_pd)
 
     def for_other_loop(self) -> Database:
-        return self if self._explicit_settings is None else TikvDatabase(_PYTHON, self.config, settings=self.tikv)
+        return (
+            self if self._explicit_settings is None else TikvDatabase(_PYTHON_DRIVER, self.config, settings=self.tikv)
+        )
 
     # -- reading
 
     @asynccontextmanager
     async def found(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
-        async with cluster_for(self.config, self.tikv, notify, may_start=may_start) as cluster:
+        async with find_or_start_cluster(self.config, self.tikv, notify, may_start=may_start) as cluster:
             self.cluster_info, self.is_fresh = cluster.info, cluster.fresh
             self._discovered_pd = cluster.info["pd"], cluster.info["kind"]
-            self._take(self.config, self._explicit_settings or cluster.tikv)
+            self._apply_settings(self.config, self._explicit_settings or cluster.tikv)
             yield
 
     def _cluster(self) -> Cluster:
         return Cluster(self.cluster_info, self.config, self.tikv, self.is_fresh)
 
-    def _guard(self, notify: Notify) -> Guard:
-        return Guard(self._cluster(), lambda problem: notify(f"warning: {problem}"), notify=notify)
+    def _guard(self, notify: Notify) -> ClusterGuard:
+        return ClusterGuard(self._cluster(), lambda problem: notify(f"warning: {problem}"), notify=notify)
 
     @asynccontextmanager
     async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: Intent) -> AsyncIterator[None]:
-        job, guard = running.job, Guard(self._cluster(), running.report, driver, running.notify)
+        job, guard = running.job, ClusterGuard(self._cluster(), running.report, driver, running.notify)
         if job.writes:
             guard.check_writes(intent.table)
         await guard.check_raw_keys(intent.table, splits=job.splits)
@@ -131,7 +133,7 @@ class TikvDatabase(Database):
             sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
             await guard.check_ttl(intent.table, by_workload=sets_ttl)
         if intent.loads:
-            async with disks_watched(running, guard, self.tikv):
+            async with watch_disks(running, guard, self.tikv):
                 yield
             return
         if intent.writes:
@@ -178,7 +180,7 @@ class TikvDatabase(Database):
         driver = TikvPythonDriver.from_settings(replace(self.tikv, replica_read="leader"), config)
         async with opened(driver, notify):
             driver.use_reserve()
-            yield driver, _without_colon(self.config)
+            yield driver, _split_table_at_colon(self.config)
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.splits_table:
@@ -215,7 +217,7 @@ class TikvDatabase(Database):
             yield Observers(observer, feed)
 
 
-def _without_colon(config: Config) -> Config:
+def _split_table_at_colon(config: Config) -> Config:
     """Rewrite go-ycsb's table ``a:b`` as table ``a`` with ``b:`` before the ``keyprefix``, which gives the same
     keys."""
     outer, colon, inner = config.text("table").partition(":")

@@ -16,13 +16,13 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.tikv.data_kind import is_version
+from ycsbpy.databases.tikv.data_kind import is_mvcc_key
 from ycsbpy.databases.tikv.errors import key_failure
-from ycsbpy.databases.tikv.keyspace import KeyCodec, is_of_tidb
+from ycsbpy.databases.tikv.keyspace import KeyCodec, is_tidb_key
 from ycsbpy.databases.tikv.pd_client import PdClient, credentials
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import new_calls
-from ycsbpy.databases.tikv.region_calls import Call, CallFailed, KeysSplitError
+from ycsbpy.databases.tikv.region_calls import CallFailed, KeysSplitError, StoreRpc
 from ycsbpy.databases.tikv.txn.client import TxnClient
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto.memcomparable import memcomparable
@@ -32,25 +32,25 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.pd_directory import RegionRoute
-    from ycsbpy.databases.tikv.raw_calls import RawCalls
-    from ycsbpy.databases.tikv.region_calls import RegionCalls
+    from ycsbpy.databases.tikv.raw_calls import RawKvClient
+    from ycsbpy.databases.tikv.region_calls import RegionClient
 
-    _Choose = Callable[[list[bytes]], Awaitable[list[bytes]]]
+    _SelectKeys = Callable[[list[bytes]], Awaitable[list[bytes]]]
     _Ranges = deque[tuple[bytes, bytes]]
 
-__all__ = ["Deleted", "Keys", "keys_of"]
+__all__ = ["DeletionStats", "KeyDeleter", "open_key_deleter"]
 
-PAGE = 10_000
+PAGE_KEYS = 10_000
 CONCURRENT_REGIONS = 16
-_BY_NAME = 256
-_PAUSE_S = 0.1
-_QUIET_MS = 2000
-_PLAIN_BYTES = 8
+_KEYS_PER_REQUEST = 256
+_LOCK_POLL_INTERVAL_S = 0.1
+_NOTIFY_THRESHOLD_MS = 2000
+_UNENCODED_PREFIX_BYTES = 8
 """The number of leading bytes that memcomparable encoding leaves unchanged."""
 
 
 @dataclass(slots=True)
-class Deleted:
+class DeletionStats:
     """The statistics of a finished key deletion.
 
     ``start`` and ``end`` are in PD's key encoding. ``stores`` maps the ID of each store with a replica of the range to
@@ -60,19 +60,19 @@ class Deleted:
     start: bytes
     end: bytes
     keys: int = 0
-    with_versions: int = 0
+    keys_with_versions: int = 0
     """The number of keys that were only marked as deleted, so that their old versions remain."""
     regions: int = 0
     stores: dict[int, str] = field(default_factory=dict)
 
 
-class Keys(ABC):
+class KeyDeleter(ABC):
     """Scans and deletes either the raw or the transactional keys of a cluster.
 
     Keys are passed without the keyspace prefix. All methods raise ``CallFailed``.
     """
 
-    def __init__(self, regions: RegionCalls, settings: TikvSettings) -> None:
+    def __init__(self, regions: RegionClient, settings: TikvSettings) -> None:
         self._regions = regions
         self._codec = regions.codec
         self._settings = settings
@@ -80,54 +80,54 @@ class Keys(ABC):
     async def pages(self, start: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes]]]:
         """Scan a range. Yield the start, the end and the keys of each page."""
         skip = len(self._codec.prefix)
-        async for first, behind, keys, _ in self._pages(self._codec.key(start), self._codec.key(end)):
-            yield first[skip:], behind[skip:], keys
+        async for first, page_end, keys, _ in self._pages(self._codec.key(start), self._codec.key(end)):
+            yield first[skip:], page_end[skip:], keys
 
     async def _pages(self, at: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes, list[bytes], RegionRoute]]:
         """Yield the start, end, keys and Region of each page of a range. The bounds include the keyspace prefix."""
         skip = len(self._codec.prefix)
         while at < end:
             keys, region = await self._scan(at, end)
-            behind = keys[-1] + b"\0" if len(keys) >= PAGE else min(end, region.end or end)
-            yield at, behind, [key[skip:] for key in keys] if skip else keys, region
-            at = behind
+            page_end = keys[-1] + b"\0" if len(keys) >= PAGE_KEYS else min(end, region.end or end)
+            yield at, page_end, [key[skip:] for key in keys] if skip else keys, region
+            at = page_end
 
     async def delete(
-        self, start: bytes, end: bytes, choose: _Choose, notify: Callable[[str], None] = lambda _: None
-    ) -> Deleted:
+        self, start: bytes, end: bytes, choose: _SelectKeys, notify: Callable[[str], None] = lambda _: None
+    ) -> DeletionStats:
         """Delete the keys that ``choose`` selects from each page of a range. Long waits are reported to ``notify``."""
         start, end = self._codec.key(start), self._codec.key(end)
-        done = Deleted(self._codec.to_pd(start), self._codec.to_pd(end))
-        parts = deque([part async for part in self._regions.divide(start, end)])
+        stats = DeletionStats(self._codec.to_pd(start), self._codec.to_pd(end))
+        parts = deque([part async for part in self._regions.split_range(start, end)])
         await self._resolve_locks(parts.copy(), notify)
-        delete_part = partial(self._delete_part, choose, done)
+        delete_part = partial(self._delete_part, choose, stats)
         # Delete the first selected keys first: after a failure, the table counts as intact if they still exist.
-        while parts and not done.keys:
+        while parts and not stats.keys:
             await delete_part(*parts.popleft())
-        await _concurrently(delete_part, parts)
-        return done
+        await _run_concurrently(delete_part, parts)
+        return stats
 
-    async def _delete_part(self, choose: _Choose, done: Deleted, start: bytes, end: bytes) -> None:
+    async def _delete_part(self, choose: _SelectKeys, stats: DeletionStats, start: bytes, end: bytes) -> None:
         deleted_to = start
-        async for first, behind, keys, region in self._pages(start, end):
+        async for first, page_end, keys, region in self._pages(start, end):
             chosen = await choose(keys)
-            ends_region = behind in (end, region.end)
-            if len(chosen) != len(keys) or not await self._may_delete_range(first, behind, keys):
+            ends_region = page_end in (end, region.end)
+            if len(chosen) != len(keys) or not await self._may_delete_range(first, page_end, keys):
                 if deleted_to < first:
                     await self._delete_range(deleted_to, first)
-                for at in range(0, len(chosen), _BY_NAME):
-                    await self._delete_keys(chosen[at : at + _BY_NAME])
+                for at in range(0, len(chosen), _KEYS_PER_REQUEST):
+                    await self._delete_keys(chosen[at : at + _KEYS_PER_REQUEST])
                 if self._codec.is_txn or self._codec.api_version:
-                    done.with_versions += len(chosen)
-                deleted_to = behind
+                    stats.keys_with_versions += len(chosen)
+                deleted_to = page_end
             elif ends_region:
-                await self._delete_range(deleted_to, behind)
-                deleted_to = behind
-            done.keys += len(chosen)
-            done.regions += ends_region
-            done.stores |= region.addresses
+                await self._delete_range(deleted_to, page_end)
+                deleted_to = page_end
+            stats.keys += len(chosen)
+            stats.regions += ends_region
+            stats.stores |= region.addresses
 
-    def is_other_kind(self, key: bytes) -> bool:
+    def is_non_table_key(self, key: bytes) -> bool:
         """Return whether a scanned key belongs to no table: an MVCC key in a raw scan, or one of TiDB's keys."""
         return False
 
@@ -149,11 +149,11 @@ class Keys(ABC):
     async def _delete_keys(self, keys: Sequence[bytes]) -> None: ...
 
     @abstractmethod
-    def _range_call(self, start: bytes, end: bytes) -> Call[Any]: ...
+    def _range_call(self, start: bytes, end: bytes) -> StoreRpc[Any]: ...
 
     async def _delete_range(self, start: bytes, end: bytes) -> None:
         call = self._range_call(start, end)
-        call.last = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 64 if end[-1] else b"")  # just before the end
+        call.last_key = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 64 if end[-1] else b"")  # just before the end
         try:
             await self._regions.run(call, start, self._deadline())
         except KeysSplitError as split:  # a store deletes only within one Region
@@ -164,23 +164,23 @@ class Keys(ABC):
         return asyncio.get_running_loop().time() + self._settings.timeout_seconds
 
 
-class _RawKeys(Keys):
-    def __init__(self, calls: RawCalls, settings: TikvSettings) -> None:
+class _RawKeyDeleter(KeyDeleter):
+    def __init__(self, calls: RawKvClient, settings: TikvSettings) -> None:
         super().__init__(calls, settings)
         self._calls = calls
         self._family = "" if settings.cf == "default" else settings.cf
 
-    def is_other_kind(self, key: bytes) -> bool:
-        return not self._codec.api_version and is_version(key)
+    def is_non_table_key(self, key: bytes) -> bool:
+        return not self._codec.api_version and is_mvcc_key(key)
 
     async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
         return await self._calls.get_many(keys, self._deadline())
 
     async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
         def request() -> kvrpcpb.RawScanRequest:
-            return kvrpcpb.RawScanRequest(start_key=start, end_key=end, limit=PAGE, key_only=True, cf=self._family)
+            return kvrpcpb.RawScanRequest(start_key=start, end_key=end, limit=PAGE_KEYS, key_only=True, cf=self._family)
 
-        call = Call("RawScan", kvrpcpb.RawScanResponse, request)
+        call = StoreRpc("RawScan", kvrpcpb.RawScanResponse, request)
         response, region = await self._calls.run_with_region(call, start, self._deadline())
         return [pair.key or _locked_key(pair) for pair in response.kvs], region
 
@@ -190,21 +190,21 @@ class _RawKeys(Keys):
     async def _delete_keys(self, keys: Sequence[bytes]) -> None:
         await self._calls.delete_many(keys, self._deadline())
 
-    def _range_call(self, start: bytes, end: bytes) -> Call[Any]:
+    def _range_call(self, start: bytes, end: bytes) -> StoreRpc[Any]:
         def request() -> kvrpcpb.RawDeleteRangeRequest:
             return kvrpcpb.RawDeleteRangeRequest(start_key=start, end_key=end, cf=self._family)
 
-        return Call("RawDeleteRange", kvrpcpb.RawDeleteRangeResponse, request)
+        return StoreRpc("RawDeleteRange", kvrpcpb.RawDeleteRangeResponse, request)
 
 
-class _TransactionalKeys(Keys):
-    def __init__(self, client: TxnClient, raw: Keys, settings: TikvSettings) -> None:
+class _TxnKeyDeleter(KeyDeleter):
+    def __init__(self, client: TxnClient, raw: KeyDeleter, settings: TikvSettings) -> None:
         super().__init__(client.regions, settings)
         self._client = client
         self._raw = raw
 
-    def is_other_kind(self, key: bytes) -> bool:
-        return is_of_tidb(key)
+    def is_non_table_key(self, key: bytes) -> bool:
+        return is_tidb_key(key)
 
     async def values(self, keys: Sequence[bytes]) -> Mapping[bytes, bytes]:
         return await (await self._client.begin(self._deadline())).get_many(keys)
@@ -214,14 +214,14 @@ class _TransactionalKeys(Keys):
         now = await self._client.timestamps.next(deadline)
 
         def request() -> kvrpcpb.ScanRequest:
-            return kvrpcpb.ScanRequest(start_key=start, end_key=end, limit=PAGE, key_only=True, version=now)
+            return kvrpcpb.ScanRequest(start_key=start, end_key=end, limit=PAGE_KEYS, key_only=True, version=now)
 
         while True:
-            call = Call("KvScan", kvrpcpb.ScanResponse, request)
+            call = StoreRpc("KvScan", kvrpcpb.ScanResponse, request)
             response, region = await self._regions.run_with_region(call, start, deadline)
             if not response.HasField("error"):
                 return [pair.key or _locked_key(pair) for pair in response.pairs], region
-            await self._wait_for(response.error, now, deadline)
+            await self._wait_for_lock(response.error, now, deadline)
 
     async def _may_delete_range(self, start: bytes, end: bytes, keys: list[bytes]) -> bool:
         """Return whether the range has neither raw keys nor locks, so that it can be deleted as a whole.
@@ -229,9 +229,9 @@ class _TransactionalKeys(Keys):
         A range delete clears all column families, including raw keys. Removing a lock that way would hold back the
         Region's resolved timestamp.
         """
-        if not self._codec.api_version and b":" in start[:_PLAIN_BYTES]:
+        if not self._codec.api_version and b":" in start[:_UNENCODED_PREFIX_BYTES]:
             async for _, _, stored in self._raw.pages(memcomparable(start), memcomparable(end)):
-                if not all(map(is_version, stored)):
+                if not all(map(is_mvcc_key, stored)):
                     return False
         response, _ = await self._scan_locks(start, end, await self._client.timestamps.next(self._deadline()))
         return not response.HasField("error") and not response.locks
@@ -250,28 +250,32 @@ class _TransactionalKeys(Keys):
             while start < end:
                 response, region = await self._scan_locks(start, end, now)
                 for lock in response.locks:
-                    while (pause_ms := await self._resolve(lock, now)) and loop.time() + _PAUSE_S <= deadline:
-                        if pause_ms > _QUIET_MS and not has_notified:
+                    while (
+                        pause_ms := await self._resolve(lock, now)
+                    ) and loop.time() + _LOCK_POLL_INTERVAL_S <= deadline:
+                        if pause_ms > _NOTIFY_THRESHOLD_MS and not has_notified:
                             has_notified = True
                             notify(f"waiting for a transaction's lock, which expires in {pause_ms / 1000:.0f} s …")
-                        await asyncio.sleep(_PAUSE_S)
-                start = response.locks[-1].key + b"\0" if len(response.locks) >= _BY_NAME else region.end or end
+                        await asyncio.sleep(_LOCK_POLL_INTERVAL_S)
+                start = (
+                    response.locks[-1].key + b"\0" if len(response.locks) >= _KEYS_PER_REQUEST else region.end or end
+                )
 
-        await _concurrently(resolve_part, parts)
+        await _run_concurrently(resolve_part, parts)
 
     async def _scan_locks(self, start: bytes, end: bytes, now: int) -> tuple[kvrpcpb.ScanLockResponse, RegionRoute]:
         def request() -> kvrpcpb.ScanLockRequest:
-            return kvrpcpb.ScanLockRequest(start_key=start, end_key=end, limit=_BY_NAME, max_version=now)
+            return kvrpcpb.ScanLockRequest(start_key=start, end_key=end, limit=_KEYS_PER_REQUEST, max_version=now)
 
-        call = Call("KvScanLock", kvrpcpb.ScanLockResponse, request)
+        call = StoreRpc("KvScanLock", kvrpcpb.ScanLockResponse, request)
         return await self._regions.run_with_region(call, start, self._deadline())
 
-    async def _wait_for(self, error: kvrpcpb.KeyError, now: int, deadline: float) -> None:
+    async def _wait_for_lock(self, error: kvrpcpb.KeyError, now: int, deadline: float) -> None:
         """Resolve the lock in a key error, or sleep briefly if its transaction is still running."""
-        if not error.HasField("locked") or asyncio.get_running_loop().time() + _PAUSE_S > deadline:
+        if not error.HasField("locked") or asyncio.get_running_loop().time() + _LOCK_POLL_INTERVAL_S > deadline:
             raise CallFailed([key_failure(error)])
         if await self._resolve(error.locked, now):
-            await asyncio.sleep(_PAUSE_S)
+            await asyncio.sleep(_LOCK_POLL_INTERVAL_S)
 
     async def _resolve(self, lock: kvrpcpb.LockInfo, now: int) -> int:
         """Resolve a lock and return 0. If its transaction is still running, return the milliseconds until it
@@ -284,15 +288,15 @@ class _TransactionalKeys(Keys):
             transaction.delete(key)
         await transaction.commit()
 
-    def _range_call(self, start: bytes, end: bytes) -> Call[Any]:
-        return Call(
+    def _range_call(self, start: bytes, end: bytes) -> StoreRpc[Any]:
+        return StoreRpc(
             "KvDeleteRange",
             kvrpcpb.DeleteRangeResponse,
             lambda: kvrpcpb.DeleteRangeRequest(start_key=start, end_key=end),
         )
 
 
-async def _concurrently(work: Callable[[bytes, bytes], Awaitable[None]], parts: _Ranges) -> None:
+async def _run_concurrently(work: Callable[[bytes, bytes], Awaitable[None]], parts: _Ranges) -> None:
     """Run ``work`` on the queued key ranges, several at a time.
 
     After an error, no new range is started. Running ones are awaited, because a cancelled transaction would leave
@@ -318,8 +322,8 @@ def _locked_key(pair: kvrpcpb.KvPair) -> bytes:
 
 
 @asynccontextmanager
-async def keys_of(settings: TikvSettings) -> AsyncIterator[Keys]:
-    """Connect, and yield a raw or transactional ``Keys``. Raises ``ClusterError`` if the keyspace is unknown."""
+async def open_key_deleter(settings: TikvSettings) -> AsyncIterator[KeyDeleter]:
+    """Connect, and yield a raw or transactional ``KeyDeleter``. Raises ``ClusterError`` if the keyspace is unknown."""
     async with AsyncExitStack() as stack:
         pd, codec = stack.enter_context(closing(PdClient(settings))), KeyCodec()
         if settings.apiversion == "V2":
@@ -327,11 +331,11 @@ async def keys_of(settings: TikvSettings) -> AsyncIterator[Keys]:
             codec = KeyCodec(kvrpcpb.V2, number)
         calls = new_calls(settings, codec, directory=PdDirectory(settings, codec, pd))
         stack.push_async_callback(calls.close)
-        keys: Keys = _RawKeys(calls, settings)
+        keys: KeyDeleter = _RawKeyDeleter(calls, settings)
         if settings.type == "txn":
             codec = KeyCodec(codec.api_version, codec.keyspace_id, is_txn=True)
             client = TxnClient(PdDirectory(settings, codec, pd), codec, credentials(settings), pd)
             client.regions.may_use_reserve = True  # deleting is how a full store gets space
             stack.push_async_callback(client.close)
-            keys = _TransactionalKeys(client, keys, settings)
+            keys = _TxnKeyDeleter(client, keys, settings)
         yield keys

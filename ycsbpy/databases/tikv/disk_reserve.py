@@ -17,45 +17,45 @@ if TYPE_CHECKING:
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.databases.tikv.pd_directory import Disk
 
-__all__ = ["MIN_RESERVE_FRACTION", "NO_RESERVE", "Reserve", "reserve_of", "reserves_of"]
+__all__ = ["MIN_RESERVE_FRACTION", "NO_RESERVE", "DiskReserve", "compute_reserve", "fetch_reserves"]
 
 MIN_RESERVE_FRACTION = 0.05
 """The minimum disk reserve as a fraction of capacity, unless the reserve is disabled."""
-_DEFAULT = 5 * GIB
+_DEFAULT_RESERVE_BYTES = 5 * GIB
 _HTTP_TIMEOUT_S = 2.0
-_AT_ONCE = 32
+_MAX_CONCURRENT_REQUESTS = 32
 
 
-class Reserve(NamedTuple):
+class DiskReserve(NamedTuple):
     """A store's reserved disk space in bytes, and the source of that value."""
 
     size: int
     origin: str = "storage.reserve-space"
 
-    def limit(self, *, is_txn: bool) -> int:
+    def write_threshold(self, *, is_txn: bool) -> int:
         """Return the free space at or below which the store rejects transactional or raw writes."""
         return self.size if is_txn else self.size // 2
 
 
-NO_RESERVE = Reserve(0)
+NO_RESERVE = DiskReserve(0)
 
 
-def reserve_of(disk: Disk, setting: str = "") -> Reserve:
+def compute_reserve(disk: Disk, setting: str = "") -> DiskReserve:
     """Compute a store's disk reserve from ``storage.reserve-space``, or from TiKV's default if that is unknown."""
     size, minimum = size_in_bytes(setting), int(disk.capacity * MIN_RESERVE_FRACTION)
     if size is None:
-        return Reserve(max(_DEFAULT, minimum), "assuming the default of storage.reserve-space")
+        return DiskReserve(max(_DEFAULT_RESERVE_BYTES, minimum), "assuming the default of storage.reserve-space")
     if 0 < size < minimum:
-        return Reserve(minimum, "5 % of its capacity")
-    return Reserve(size)
+        return DiskReserve(minimum, "5 % of its capacity")
+    return DiskReserve(size)
 
 
-def reserves_of(disks: Sequence[Disk], tls: TlsFiles | None) -> dict[int, Reserve]:
+def fetch_reserves(disks: Sequence[Disk], tls: TlsFiles | None) -> dict[int, DiskReserve]:
     """Fetch each store's disk reserve from its status port."""
 
-    def fetch(disk: Disk) -> Reserve:
+    def fetch(disk: Disk) -> DiskReserve:
         settings = settings_of_store(disk.address, disk.status_address, tls, _HTTP_TIMEOUT_S)
-        return reserve_of(disk, settings.get("storage.reserve-space", ""))
+        return compute_reserve(disk, settings.get("storage.reserve-space", ""))
 
-    with ThreadPoolExecutor(_AT_ONCE) as pool:
+    with ThreadPoolExecutor(_MAX_CONCURRENT_REQUESTS) as pool:
         return dict(zip((disk.store for disk in disks), pool.map(fetch, disks), strict=True))

@@ -6,7 +6,13 @@ import asyncio
 from contextlib import asynccontextmanager, closing, suppress
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.tikv.disk_reserve import MIN_RESERVE_FRACTION, NO_RESERVE, Reserve, reserve_of, reserves_of
+from ycsbpy.databases.tikv.disk_reserve import (
+    MIN_RESERVE_FRACTION,
+    NO_RESERVE,
+    DiskReserve,
+    compute_reserve,
+    fetch_reserves,
+)
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.measure.progress import NullObserver, Observers
@@ -19,25 +25,25 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Mapping, Sequence
 
     from ycsbpy.config import TikvSettings
-    from ycsbpy.databases.tikv.guard import Guard
+    from ycsbpy.databases.tikv.guard import ClusterGuard
     from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Progress
 
-__all__ = ["DiskWatch", "check_free_space", "disks_watched"]
+__all__ = ["DiskWatch", "check_free_space", "watch_disks"]
 
 POLL_S = 1.0
-_SMALL = 0.1
+_SMALL_LOAD_FRACTION = 0.1
 """The fraction of usable disk space below which a load is small. A small load may use half of that space, even on an
 almost full disk."""
-_AHEAD_S = 12
+_LOOKAHEAD_S = 12
 """How far ahead disk usage is predicted. A store reports to PD every ten seconds."""
-_MEASURES_S = 60
+_DISK_MEASURE_INTERVAL_S = 60
 """The interval at which some TiKV versions measure disk usage. In between, they report the old value."""
-_COPIES = 2
+_WRITE_AMPLIFICATION = 2
 """The number of times that a store writes each record: to the Raft log, and to the data files."""
-_STORES_A_POLL = 20
-_USUAL_REPLICAS = 3
+_STORES_PER_POLL = 20
+_DEFAULT_REPLICAS = 3
 _DISK_FULL_ADVICE = "add space, or restart the stores with a smaller storage.reserve-space"
 
 
@@ -49,91 +55,94 @@ class DiskWatch(NullObserver):
     """
 
     def __init__(
-        self, size: int, reserves: Mapping[int, Reserve] | None = None, *, is_txn: bool = False, is_forced: bool = False
+        self,
+        size: int,
+        reserves: Mapping[int, DiskReserve] | None = None,
+        *,
+        is_txn: bool = False,
+        is_forced: bool = False,
     ) -> None:
         self.size = size
         self._reserves = reserves or {}
         self._is_txn = is_txn
         self._is_forced = is_forced
-        self._floors: dict[int, float] = {}
-        self._last: dict[int, int] = {}
+        self._min_free_by_store: dict[int, float] = {}
+        self._last_available: dict[int, int] = {}
         self._changed_s: dict[int, float] = {}
         self._now_s = 0.0
-        self._bytes_a_second = 0.0
+        self._bytes_per_second = 0.0
         self.has_rate = asyncio.Event()
 
     def progress(self, progress: Progress) -> None:
         if progress.planned and progress.elapsed_ns:
             self._now_s = progress.elapsed_ns / 1e9
-            self._bytes_a_second = self.size * progress.ended / progress.planned / self._now_s
+            self._bytes_per_second = self.size * progress.ended / progress.planned / self._now_s
             self.has_rate.set()
 
-    def almost_full(self, disks: Sequence[Disk]) -> str:
+    def low_space_message(self, disks: Sequence[Disk]) -> str:
         """Return a message if a store could run too low on disk space before its next report, else an empty string."""
         for disk in disks:
-            fall = self._last.get(disk.store, 0) - disk.available  # also by other programs
-            self._last[disk.store] = disk.available
+            fall = self._last_available.get(disk.store, 0) - disk.available  # also by other programs
+            self._last_available[disk.store] = disk.available
             if fall:
                 self._changed_s[disk.store] = self._now_s
-            age_s = min(self._now_s - self._changed_s.get(disk.store, 0.0), _MEASURES_S)
-            copies = _COPIES * disk.sharers
-            ahead = max(self._bytes_a_second * (age_s + _AHEAD_S) * copies, 2 * fall)
+            age_s = min(self._now_s - self._changed_s.get(disk.store, 0.0), _DISK_MEASURE_INTERVAL_S)
+            copies = _WRITE_AMPLIFICATION * disk.sharers
+            ahead = max(self._bytes_per_second * (age_s + _LOOKAHEAD_S) * copies, 2 * fall)
             ahead = min(ahead, self.size * copies or ahead)
-            if disk.available - ahead <= self.floor(disk):
-                line = f"{_free(disk)}, and {self.must_stay_free(disk)}"
-                if disk.available > self.floor(disk):
-                    line += (
-                        f"; with its Raft log, the load could write {_size(ahead)} there before PD's next statistics"
-                    )
+            if disk.available - ahead <= self.min_free_bytes(disk):
+                line = f"{_format_free_space(disk)}, and {self.describe_min_free(disk)}"
+                if disk.available > self.min_free_bytes(disk):
+                    line += f"; with its Raft log, the load could write {_format_size(ahead)} there before PD's next statistics"
                 return line
         return ""
 
-    def floor(self, disk: Disk) -> float:
+    def min_free_bytes(self, disk: Disk) -> float:
         """Return the space that the load must leave free on a disk. The value is fixed when the disk is first seen."""
-        return self._floors.setdefault(disk.store, self._floor(disk))
+        return self._min_free_by_store.setdefault(disk.store, self._compute_min_free(disk))
 
-    def must_stay_free(self, disk: Disk) -> str:
+    def describe_min_free(self, disk: Disk) -> str:
         """Describe how much space must stay free on a disk, and why."""
-        floor, reserve = self.floor(disk), self._reserve(disk)
+        floor, reserve = self.min_free_bytes(disk), self._reserve(disk)
         if floor == reserve.size:
             reason = f"TiKV's reserve: {reserve.origin}"
         elif floor == disk.capacity * MIN_RESERVE_FRACTION:
             reason = "5 % of the capacity"
         else:
             reason = "this load may use half of the space that was left for it"
-        return f"{_size(floor)} must stay free ({reason})"
+        return f"{_format_size(floor)} must stay free ({reason})"
 
-    def _reserve(self, disk: Disk) -> Reserve:
+    def _reserve(self, disk: Disk) -> DiskReserve:
         return self._reserves.get(disk.store) or max(self._reserves.values(), default=NO_RESERVE)
 
-    def _floor(self, disk: Disk) -> float:
+    def _compute_min_free(self, disk: Disk) -> float:
         reserve = self._reserve(disk)
         usual, limit = max(reserve.size, disk.capacity * MIN_RESERVE_FRACTION), reserve.size
         if self._is_forced or disk.available <= reserve.size:  # otherwise the transactions of others must go on
-            limit = reserve.limit(is_txn=self._is_txn)
+            limit = reserve.write_threshold(is_txn=self._is_txn)
         if self._is_forced and disk.available <= limit:
             limit = 0
         usable = disk.available - limit
-        if self._is_forced or self.size * disk.sharers < usable * _SMALL:
+        if self._is_forced or self.size * disk.sharers < usable * _SMALL_LOAD_FRACTION:
             return min(usual, limit + usable / 2)
         return usual
 
 
-async def check_free_space(guard: Guard, tikv: TikvSettings) -> None:
+async def check_free_space(guard: ClusterGuard, tikv: TikvSettings) -> None:
     """Reject the command if most stores are too full to write. If fewer are full, the others take over as leaders."""
     if guard.cluster.is_embedded:
         return
     with closing(guard.directory()) as directory:
         disks: list[Disk] = await asyncio.to_thread(answer_or, directory.disks, [])
-    low = [disk for disk in disks if disk.available <= reserve_of(disk).size]
+    low = [disk for disk in disks if disk.available <= compute_reserve(disk).size]
     if len(low) > len(disks) / 2:
-        full = _refusing(low, await asyncio.to_thread(reserves_of, low, tikv.tls_files), tikv)
+        full = _describe_full_stores(low, await asyncio.to_thread(fetch_reserves, low, tikv.tls_files), tikv)
         if len(full) > len(disks) / 2:
             guard.refuse(full[0], _DISK_FULL_ADVICE)
 
 
 @asynccontextmanager
-async def disks_watched(running: RunningJob, guard: Guard, tikv: TikvSettings) -> AsyncIterator[None]:
+async def watch_disks(running: RunningJob, guard: ClusterGuard, tikv: TikvSettings) -> AsyncIterator[None]:
     """Reject a load that cannot fit on the disks. Inside the ``with`` block, stop the load before a store is full."""
     job = running.job
     size = round(job.workload.load_bytes() * (1 - job.config.number("value.compressibility")))
@@ -143,69 +152,71 @@ async def disks_watched(running: RunningJob, guard: Guard, tikv: TikvSettings) -
         except ClusterError as error:
             disks = []
             running.warn(f"the free space of the stores is unknown: {error}")
-        reserves = {} if guard.cluster.is_embedded else await asyncio.to_thread(reserves_of, disks, tikv.tls_files)
+        reserves = {} if guard.cluster.is_embedded else await asyncio.to_thread(fetch_reserves, disks, tikv.tls_files)
         watch = DiskWatch(size, reserves, is_txn=tikv.type == "txn", is_forced=guard.is_forced)
-        if full := _refusing(disks, reserves, tikv):
+        if full := _describe_full_stores(disks, reserves, tikv):
             guard.refuse(full[0], _DISK_FULL_ADVICE)
-        elif danger := await asyncio.to_thread(_too_large, watch, disks, tikv) or watch.almost_full(disks):
+        elif danger := await asyncio.to_thread(_too_large_message, watch, disks, tikv) or watch.low_space_message(
+            disks
+        ):
             guard.refuse(danger, "load fewer records, or add space")
         running.observer = Observers(running.observer, watch)
-        watching = asyncio.create_task(_watch(running, directory, watch))
+        watching = asyncio.create_task(_poll_disks(running, directory, watch))
         try:
             yield
         finally:
             watching.cancel()
 
 
-def _refusing(disks: Sequence[Disk], reserves: Mapping[int, Reserve], tikv: TikvSettings) -> list[str]:
+def _describe_full_stores(disks: Sequence[Disk], reserves: Mapping[int, DiskReserve], tikv: TikvSettings) -> list[str]:
     """Return a message for each store that is already too full to accept the job's writes."""
     lines, is_txn = [], tikv.type == "txn"
     for disk in disks:
         reserve = reserves.get(disk.store, NO_RESERVE)
-        if reserve.size and disk.available <= reserve.limit(is_txn=is_txn):
+        if reserve.size and disk.available <= reserve.write_threshold(is_txn=is_txn):
             refused = "transactions below its" if is_txn else "all writes below half of its"
             lines.append(
-                f"{_free(disk)}, and TiKV rejects {refused} reserve of {_size(reserve.size)} ({reserve.origin})"
+                f"{_format_free_space(disk)}, and TiKV rejects {refused} reserve of {_format_size(reserve.size)} ({reserve.origin})"
             )
     return lines
 
 
-def _too_large(watch: DiskWatch, disks: Sequence[Disk], tikv: TikvSettings) -> str:
+def _too_large_message(watch: DiskWatch, disks: Sequence[Disk], tikv: TikvSettings) -> str:
     size = watch.size
-    free = [max(0, disk.available - watch.floor(disk)) // disk.sharers for disk in disks]
+    free = [max(0, disk.available - watch.min_free_bytes(disk)) // disk.sharers for disk in disks]
     if all(size <= each for each in free):
         return ""
     wanted = answer_or(lambda: wanted_voters(PdHttp(tikv.pd, tls=tikv.tls_files)), 0)
-    replicas = min(wanted or _USUAL_REPLICAS, len(disks))
+    replicas = min(wanted or _DEFAULT_REPLICAS, len(disks))
     usable = sum(min(size, each) for each in free)  # a store holds at most one replica of each record
     if size * replicas <= usable:
         return ""
-    needed = f"about {_size(size * replicas)} ({counted(replicas, 'replica')} of {_size(size)})"
+    needed = f"about {_format_size(size * replicas)} ({counted(replicas, 'replica')} of {_format_size(size)})"
     fullest = disks[free.index(min(free))]
-    example = f"{_free(fullest)}, and {watch.must_stay_free(fullest)}"
-    return f"this load needs {needed}, but the stores have only {_size(usable)} for it: {example}"
+    example = f"{_format_free_space(fullest)}, and {watch.describe_min_free(fullest)}"
+    return f"this load needs {needed}, but the stores have only {_format_size(usable)} for it: {example}"
 
 
-async def _watch(running: RunningJob, directory: PdDirectory, watch: DiskWatch) -> None:
+async def _poll_disks(running: RunningJob, directory: PdDirectory, watch: DiskWatch) -> None:
     with suppress(TimeoutError):  # a small disk is full within seconds, so poll as soon as the rate is known
         await asyncio.wait_for(watch.has_rate.wait(), 5 * POLL_S)
     disks: list[Disk] = []
     while True:
         with suppress(ClusterError):  # the load itself reports what is wrong with PD
             disks = await asyncio.to_thread(directory.disks)
-        if danger := watch.almost_full(disks):
+        if danger := watch.low_space_message(disks):
             break
-        await asyncio.sleep(POLL_S * max(1, len(disks) / _STORES_A_POLL))
+        await asyncio.sleep(POLL_S * max(1, len(disks) / _STORES_PER_POLL))
     if not running.stop.reason and not running.ran:
         running.report(make_problem(Kind.DISK_ALMOST_FULL, danger, ClusterError.exit_code))
         running.stop.request(LOW_DISK)
 
 
-def _free(disk: Disk) -> str:
-    return f"store {disk.store} has {_size(disk.available)} of {_size(disk.capacity)} free"
+def _format_free_space(disk: Disk) -> str:
+    return f"store {disk.store} has {_format_size(disk.available)} of {_format_size(disk.capacity)} free"
 
 
-def _size(count: float) -> str:
+def _format_size(count: float) -> str:
     units = ("B", "KiB", "MiB", "GiB", "TiB", "PiB")
     power = min(len(units) - 1, max(0, int(count).bit_length() - 1) // 10)
     return f"{count / 1024**power:,.1f} {units[power]}"

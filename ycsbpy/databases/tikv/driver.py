@@ -29,7 +29,7 @@ from ycsbpy._native.workload import RowResults
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.tls import explain_connection_error
-from ycsbpy.databases.tikv.errors import Failure, Proof, snake_case
+from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, snake_case
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.storage_api import check_api_version
@@ -62,12 +62,12 @@ _MISSING = Result(Outcome.NOT_FOUND)
 _OK = Outcome.OK
 _DONE = Result(_OK)
 _READ, _UPDATE, _INSERT = OpKind.READ, OpKind.UPDATE, OpKind.INSERT  # enum lookups are slow
-_FAILURES = (AccessError, DriverError, TypeError)
+_OPERATION_ERRORS = (AccessError, DriverError, TypeError)
 """The exceptions that become a failed ``Result``.
 
 ``DriverError`` (closed driver) and ``TypeError`` (key or value is not ``bytes``) are raised before anything is sent.
 """
-_HOPELESS = frozenset(
+_PERMANENT_FAILURES = frozenset(
     {
         "pd_unreachable",
         "not_bootstrapped",
@@ -83,14 +83,14 @@ _HOPELESS = frozenset(
 _LEADER_FAILURES = frozenset({"store_unreachable", "connection_lost", "timeout", "store_silent", "not_leader"})
 """Failures at ``open`` that a leader election can fix."""
 
-_SENTENCES = {
+_OPEN_ERROR_MESSAGES = {
     "pd_unreachable": "no PD responds at {pd}",
     "not_bootstrapped": "the cluster of PD {pd} is not bootstrapped: no TiKV store has joined it yet",
     "store_unreachable": "PD at {pd} responds, but a TiKV store cannot be reached",
     "timeout": "the cluster of PD {pd} did not respond in time",
 }
 
-Work = Callable[[Calls], Awaitable[list[Result]]]
+OperationBody = Callable[[Calls], Awaitable[list[Result]]]
 
 
 def _expiring_insert(driver: TikvDriver) -> Callable[..., Awaitable[Result]] | None:
@@ -117,7 +117,7 @@ class TikvDriver(Driver):
         self.field_names = fields
         self._table = table
         self._codec = RowCodec(fields, any_names=True)
-        self._row_read = RowResults(fields, found=_DONE, missing=_MISSING, bad_row=_bad_row).of
+        self._decode_read = RowResults(fields, found=_DONE, missing=_MISSING, bad_row=_bad_row).of
         self._is_txn = settings.type == "txn"
         self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).counted_as(kind))
         self._clock = SystemClock() if clock is None else clock
@@ -187,16 +187,16 @@ class TikvDriver(Driver):
             async with asyncio.timeout(OPEN_SECONDS) as limit:
                 while (failure := await self._try_to_connect()) is not None:
                     check_api_version(failure, self.settings)
-                    if not awaits_election and await self._awaits_election(failure):
+                    if not awaits_election and await self._should_await_election(failure):
                         awaits_election = True
                         limit.reschedule(began + max(OPEN_SECONDS, self.settings.timeout_seconds))
                     late = not awaits_election and self._clock.now_ns() - started > RETRY_SECONDS * NS_PER_SECOND
-                    if late or failure.name in _HOPELESS:
+                    if late or failure.name in _PERMANENT_FAILURES:
                         raise self._cluster_error(failure)
                     await asyncio.sleep(_PAUSE_SECONDS)
         except TimeoutError:
             await self._disconnect()
-            raise self._cluster_error(failure or Failure("timeout", Proof.NOTHING)) from None
+            raise self._cluster_error(failure or Failure("timeout", ApplyGuarantee.NOTHING)) from None
 
     async def _try_to_connect(self) -> Failure | None:
         try:
@@ -209,7 +209,7 @@ class TikvDriver(Driver):
             return self.failure(error)
         return None
 
-    async def _awaits_election(self, failure: Failure) -> bool:
+    async def _should_await_election(self, failure: Failure) -> bool:
         """Return whether an election can replace the failed store as leader. If so, notify the user of the wait."""
         if failure.name not in _LEADER_FAILURES:
             return False
@@ -226,7 +226,7 @@ class TikvDriver(Driver):
         return bool(store)
 
     def _cluster_error(self, failure: Failure) -> ClusterError:
-        sentence = _SENTENCES.get(failure.name, f"the cluster of PD {{pd}} cannot be used: {failure.name}")
+        sentence = _OPEN_ERROR_MESSAGES.get(failure.name, f"the cluster of PD {{pd}} cannot be used: {failure.name}")
         line = sentence.format(pd=",".join(self.settings.pd))
         if failure.name == "not_bootstrapped":  # the text of PD's error adds nothing
             return ClusterError(line)
@@ -266,15 +266,15 @@ class TikvDriver(Driver):
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         try:
-            return self._row_read(await self._access(table, _READ).get(key), fields)
-        except _FAILURES as error:
+            return self._decode_read(await self._access(table, _READ).get(key), fields)
+        except _OPERATION_ERRORS as error:
             return _result_of_error(error)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         try:
             pairs = await self._access(table, OpKind.SCAN).scan(start_key, b"", count)
             rows = [self._codec.decode(value, fields) for _, value in pairs]
-        except _FAILURES as error:
+        except _OPERATION_ERRORS as error:
             return _result_of_error(error)
         except ValueError as error:
             return _bad_row(error)
@@ -287,7 +287,7 @@ class TikvDriver(Driver):
             if self._is_txn:
                 return await self._run_single(table, _INSERT, partial(_put, key, value, ttl))
             await self._access(table, _INSERT).put(key, value, ttl=ttl)
-        except _FAILURES as error:
+        except _OPERATION_ERRORS as error:
             return _result_of_error(error)
         return _DONE
 
@@ -309,7 +309,7 @@ class TikvDriver(Driver):
 
         async def modify(calls: Calls) -> Result:
             old = await calls.get(key, to_write=True)
-            read = self._row_read(old, fields)
+            read = self._decode_read(old, fields)
             if old is None or read.outcome is not _OK:
                 return read
             return (await self._merge(calls, key, old, values))._replace(row=read.row)
@@ -336,9 +336,9 @@ class TikvDriver(Driver):
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         try:
             stored = await self._access(table, OpKind.BATCH_READ).get_many([row.key for row in rows])
-        except _FAILURES as error:
+        except _OPERATION_ERRORS as error:
             return [_result_of_error(error)] * len(rows)
-        return [self._row_read(stored.get(row.key), row.fields) for row in rows]
+        return [self._decode_read(stored.get(row.key), row.fields) for row in rows]
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         async def insert(calls: Calls) -> Result:
@@ -367,7 +367,7 @@ class TikvDriver(Driver):
 
         async def modify(calls: Calls) -> list[Result]:
             stored = await calls.get_many([row.key for row in rows], to_write=True)
-            reads = [self._row_read(stored.get(row.key), row.fields) for row in rows]
+            reads = [self._decode_read(stored.get(row.key), row.fields) for row in rows]
             existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is _OK]
             return modified(reads, await self._update_all(calls, existing, stored))
 
@@ -408,7 +408,7 @@ class TikvDriver(Driver):
         if not self._is_txn:
             try:
                 return await work(self._access(table, kind))
-            except _FAILURES as error:
+            except _OPERATION_ERRORS as error:
                 return _result_of_error(error)
 
         async def work_with_list(calls: Calls) -> list[Result]:
@@ -416,15 +416,15 @@ class TikvDriver(Driver):
 
         return (await self._run_operation(table, kind, work_with_list, 1))[0]
 
-    async def _run_operation(self, table: str, kind: OpKind, work: Work, count: int) -> list[Result]:
+    async def _run_operation(self, table: str, kind: OpKind, work: OperationBody, count: int) -> list[Result]:
         """Run one operation on ``count`` records, in a transaction if configured. Return a result for each record."""
         try:
             access = self._access(table, kind)
-            return await (self._transact(access, work, count) if self._is_txn else work(access))
-        except _FAILURES as error:
+            return await (self._run_transaction(access, work, count) if self._is_txn else work(access))
+        except _OPERATION_ERRORS as error:
             return [_result_of_error(error)] * count
 
-    async def _transact(self, access: Access, work: Work, count: int) -> list[Result]:
+    async def _run_transaction(self, access: Access, work: OperationBody, count: int) -> list[Result]:
         settings = self.settings
         deadline, retries = time.monotonic() + settings.timeout_seconds, settings.txn_retries
         while True:

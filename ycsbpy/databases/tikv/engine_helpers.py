@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.tikv.lock_answers import LockRequestDispatcher
-from ycsbpy.databases.tikv.lookups import Lookups
+from ycsbpy.databases.tikv.lookups import PdLookupThread
 from ycsbpy.drivers.native_path import NativeEngine
 from ycsbpy.drivers.rowcodec import table_range
 
@@ -29,7 +29,7 @@ class TikvEngine(NativeEngine):
         self._locks = (
             LockRequestDispatcher(engine, driver.lock_resolver(), driver.settings.timeout_seconds) if is_txn else None
         )
-        self._lookups = Lookups(engine, driver.directory(), needs_timestamps=is_txn)
+        self._lookups = PdLookupThread(engine, driver.directory(), needs_timestamps=is_txn)
 
     def connect(self, seconds: float) -> None:
         self._lookups.load(self._start, self._end)

@@ -3,7 +3,7 @@
 A write that ended with an error is ``FAILED`` only if it certainly did not take effect and never will. Otherwise it is
 ``UNKNOWN``. This depends on two things.
 
-*What the error proves about its own attempt* (``Proof``). A store rejects most requests before proposing them to Raft,
+*What the error proves about its own attempt* (``ApplyGuarantee``). A store rejects most requests before proposing them to Raft,
 or while applying the entry, with the same result on every replica. A rejected attempt will not take effect. But
 ``stale_command`` (the leader changed) and ``region_not_found`` (the peer was removed) are also returned for requests
 that were already proposed, and the next leader may commit their entries. A broken connection proves nothing.
@@ -36,23 +36,23 @@ __all__ = [
     "REGION_ERRORS",
     "UNREACHABLE_PD",
     "WRITE_CONFLICT",
+    "ApplyGuarantee",
     "Failure",
-    "Proof",
-    "failed",
     "failure_by_status",
     "key_failure",
     "region_failure",
+    "result_from_failures",
     "snake_case",
     "store_failure",
 ]
 
 
-class Proof(enum.IntEnum):
+class ApplyGuarantee(enum.IntEnum):
     """How certainly an error shows that a write was not applied."""
 
     NOTHING = 0
     """The write may have been applied, or may still be applied."""
-    ATTEMPT_DEAD = 1
+    NOT_APPLIED = 1
     """The attempt was never sent, or was refused and will not be applied."""
     REQUEST_REFUSED = 2
     """The request itself is invalid, so every attempt was refused."""
@@ -62,57 +62,59 @@ class Failure(NamedTuple):
     """The error of one attempt: a stable name, what it proves about a write, and the original message."""
 
     name: str
-    proof: Proof
+    guarantee: ApplyGuarantee
     detail: str = ""
 
 
-LOST_ATTEMPT = Failure("lost", Proof.NOTHING, "the result of an earlier attempt is unknown")
+LOST_ATTEMPT = Failure("lost", ApplyGuarantee.NOTHING, "the result of an earlier attempt is unknown")
 """A placeholder for earlier attempts whose results are unknown."""
 
-UNREACHABLE_PD = Failure("pd_unreachable", Proof.ATTEMPT_DEAD)
+UNREACHABLE_PD = Failure("pd_unreachable", ApplyGuarantee.NOT_APPLIED)
 """The failure of a request that was not sent, because PD did not respond to the Region or store lookup."""
 
 
 LOCK_LOST = Failure(
-    "lock_lost", Proof.ATTEMPT_DEAD, "a store has lost a lock of the transaction, and another one has used the key"
+    "lock_lost",
+    ApplyGuarantee.NOT_APPLIED,
+    "a store has lost a lock of the transaction, and another one has used the key",
 )
 """The failure for a lost pessimistic lock. TiKV keeps these locks only in the leader's memory."""
 
-REGION_ERRORS: Mapping[str, Proof] = {
+REGION_ERRORS: Mapping[str, ApplyGuarantee] = {
     # Checked before the request is proposed. The last three of the first group are checked again when the entry is
     # applied, with the same result on every replica.
-    "not_leader": Proof.ATTEMPT_DEAD,
-    "store_not_match": Proof.ATTEMPT_DEAD,
-    "mismatch_peer_id": Proof.ATTEMPT_DEAD,
-    "region_not_initialized": Proof.ATTEMPT_DEAD,
-    "is_witness": Proof.ATTEMPT_DEAD,
-    "server_is_busy": Proof.ATTEMPT_DEAD,  # the queue was full, or the deadline passed in the queue
-    "disk_full": Proof.ATTEMPT_DEAD,
-    "max_timestamp_not_synced": Proof.ATTEMPT_DEAD,
-    "recovery_in_progress": Proof.ATTEMPT_DEAD,
-    "proposal_in_merging_mode": Proof.ATTEMPT_DEAD,
-    "flashback_in_progress": Proof.ATTEMPT_DEAD,
-    "flashback_not_prepared": Proof.ATTEMPT_DEAD,
-    "epoch_not_match": Proof.ATTEMPT_DEAD,
-    "key_not_in_region": Proof.ATTEMPT_DEAD,
-    "raft_entry_too_large": Proof.REQUEST_REFUSED,
+    "not_leader": ApplyGuarantee.NOT_APPLIED,
+    "store_not_match": ApplyGuarantee.NOT_APPLIED,
+    "mismatch_peer_id": ApplyGuarantee.NOT_APPLIED,
+    "region_not_initialized": ApplyGuarantee.NOT_APPLIED,
+    "is_witness": ApplyGuarantee.NOT_APPLIED,
+    "server_is_busy": ApplyGuarantee.NOT_APPLIED,  # the queue was full, or the deadline passed in the queue
+    "disk_full": ApplyGuarantee.NOT_APPLIED,
+    "max_timestamp_not_synced": ApplyGuarantee.NOT_APPLIED,
+    "recovery_in_progress": ApplyGuarantee.NOT_APPLIED,
+    "proposal_in_merging_mode": ApplyGuarantee.NOT_APPLIED,
+    "flashback_in_progress": ApplyGuarantee.NOT_APPLIED,
+    "flashback_not_prepared": ApplyGuarantee.NOT_APPLIED,
+    "epoch_not_match": ApplyGuarantee.NOT_APPLIED,
+    "key_not_in_region": ApplyGuarantee.NOT_APPLIED,
+    "raft_entry_too_large": ApplyGuarantee.REQUEST_REFUSED,
     # Also returned for requests that were already proposed, whose entries may still be committed.
-    "stale_command": Proof.NOTHING,
-    "region_not_found": Proof.NOTHING,
-    "undetermined_result": Proof.NOTHING,
+    "stale_command": ApplyGuarantee.NOTHING,
+    "region_not_found": ApplyGuarantee.NOTHING,
+    "undetermined_result": ApplyGuarantee.NOTHING,
     # Returned for reads; writes should never receive them.
-    "read_index_not_ready": Proof.NOTHING,
-    "data_is_not_ready": Proof.NOTHING,
-    "bucket_version_not_match": Proof.NOTHING,
+    "read_index_not_ready": ApplyGuarantee.NOTHING,
+    "data_is_not_ready": ApplyGuarantee.NOTHING,
+    "bucket_version_not_match": ApplyGuarantee.NOTHING,
 }
 """Maps each field of ``errorpb.Error`` to whether the write may have been applied. Unlisted fields prove nothing."""
 
 
-def _texts(*known: tuple[str, str]) -> Sequence[tuple[re.Pattern[str], str]]:
+def _compile_patterns(*known: tuple[str, str]) -> Sequence[tuple[re.Pattern[str], str]]:
     return tuple((re.compile(pattern, re.IGNORECASE | re.ASCII), name) for pattern, name in known)
 
 
-_REGION_MESSAGES = _texts(
+_REGION_MESSAGES = _compile_patterns(
     (r"raft: proposal dropped", "proposal_dropped"),  # usually because leadership is being transferred
     (r"discard due to", "request_discarded"),  # the Region's queue was closed
     (r"deadline is exceeded", "deadline_exceeded"),  # newer versions return `server_is_busy`
@@ -121,11 +123,11 @@ _REGION_MESSAGES = _texts(
 log. These attempts will not take effect. Other errors with only a message (from the disk, the engine or a dropped
 callback) may have occurred later."""
 
-_NEVER_PROPOSED = "region is not found"
+_NEVER_PROPOSED_MESSAGE = "region is not found"
 """The ``region_not_found`` message for requests that were still queued when the peer was removed, usually by a merge.
 Other requests get "region N not found"."""
 
-_STORE_ERRORS = _texts(
+_STORE_ERRORS = _compile_patterns(
     (r"max key size exceeded|KeyTooLarge", "key_too_large"),
     (r"invalid cf name|InvalidCf", "invalid_cf"),
     (r"cf is deprecated", "invalid_cf"),
@@ -136,11 +138,11 @@ _STORE_ERRORS = _texts(
 """Patterns in a response's ``error`` which mean that the request is invalid. Other errors may occur after the write was
 applied."""
 
-GRPC_STATUSES: Mapping[str, Proof] = {
+GRPC_STATUSES: Mapping[str, ApplyGuarantee] = {
     # The gRPC layer returns this before any handler runs. A broken connection can cause any of the other codes.
-    "unimplemented": Proof.ATTEMPT_DEAD,
-    "unauthenticated": Proof.ATTEMPT_DEAD,
-    "permission_denied": Proof.ATTEMPT_DEAD,
+    "unimplemented": ApplyGuarantee.NOT_APPLIED,
+    "unauthenticated": ApplyGuarantee.NOT_APPLIED,
+    "permission_denied": ApplyGuarantee.NOT_APPLIED,
 }
 
 CONNECT_FAILED = re.compile(
@@ -158,56 +160,56 @@ def region_failure(kind: str, detail: str = "") -> Failure:
     if not kind:
         for pattern, name in _REGION_MESSAGES:
             if pattern.search(detail):
-                return Failure(name, Proof.ATTEMPT_DEAD, detail)
-    if kind == "region_not_found" and detail == _NEVER_PROPOSED:
-        return Failure(kind, Proof.ATTEMPT_DEAD, detail)
-    return Failure(kind or "region_error", REGION_ERRORS.get(kind, Proof.NOTHING), detail)
+                return Failure(name, ApplyGuarantee.NOT_APPLIED, detail)
+    if kind == "region_not_found" and detail == _NEVER_PROPOSED_MESSAGE:
+        return Failure(kind, ApplyGuarantee.NOT_APPLIED, detail)
+    return Failure(kind or "region_error", REGION_ERRORS.get(kind, ApplyGuarantee.NOTHING), detail)
 
 
 def store_failure(text: str) -> Failure:
     """Classify the text in a response's ``error`` field."""
     for pattern, name in _STORE_ERRORS:
         if pattern.search(text):
-            return Failure(name, Proof.REQUEST_REFUSED, text)
-    return Failure("store_error", Proof.NOTHING, text)
+            return Failure(name, ApplyGuarantee.REQUEST_REFUSED, text)
+    return Failure("store_error", ApplyGuarantee.NOTHING, text)
 
 
 def key_failure(error: kvrpcpb.KeyError) -> Failure:
     """Classify a transaction's ``KeyError``. A request that received one had no effect."""
     text = error.retryable or error.abort
     rejection = store_failure(error.abort)
-    if rejection.proof is Proof.REQUEST_REFUSED:
+    if rejection.guarantee is ApplyGuarantee.REQUEST_REFUSED:
         return rejection
     if error.HasField("conflict"):
         detail = text or "another transaction has changed the same record"
-        return Failure(WRITE_CONFLICT, Proof.ATTEMPT_DEAD, detail)
+        return Failure(WRITE_CONFLICT, ApplyGuarantee.NOT_APPLIED, detail)
     if "PessimisticLockNotFound" in error.abort:
         return LOCK_LOST
     if text or error.HasField("txn_lock_not_found"):
         detail = text or "another client has rolled back the transaction"
-        return Failure("txn_aborted", Proof.ATTEMPT_DEAD, detail)
+        return Failure("txn_aborted", ApplyGuarantee.NOT_APPLIED, detail)
     kind = next((field.name for field, _ in error.ListFields()), "key_error")
-    return Failure(kind, Proof.ATTEMPT_DEAD, " ".join(str(error).split()))
+    return Failure(kind, ApplyGuarantee.NOT_APPLIED, " ".join(str(error).split()))
 
 
 def failure_by_status(status: str, message: str) -> Failure:
     """Classify a gRPC status. ``status`` is the code's name in any spelling (``Unavailable``, ``UNAVAILABLE``)."""
     code = snake_case(status)
     if code == "unavailable" and CONNECT_FAILED.search(message):
-        return Failure("store_unreachable", Proof.ATTEMPT_DEAD, message)
+        return Failure("store_unreachable", ApplyGuarantee.NOT_APPLIED, message)
     if code == "deadline_exceeded" or (code == "cancelled" and _TIMED_OUT.search(message)):
-        return Failure("timeout", Proof.NOTHING, message)
+        return Failure("timeout", ApplyGuarantee.NOTHING, message)
     if code == "unavailable":
-        return Failure("connection_lost", Proof.NOTHING, message)
+        return Failure("connection_lost", ApplyGuarantee.NOTHING, message)
     if _TOO_LARGE.search(message):
-        return Failure("message_too_large", Proof.NOTHING, message)
-    return Failure(f"grpc_{code}", GRPC_STATUSES.get(code, Proof.NOTHING), message)
+        return Failure("message_too_large", ApplyGuarantee.NOTHING, message)
+    return Failure(f"grpc_{code}", GRPC_STATUSES.get(code, ApplyGuarantee.NOTHING), message)
 
 
-def failed(attempts: Sequence[Failure], *, write: bool) -> Result:
+def result_from_failures(attempts: Sequence[Failure], *, write: bool) -> Result:
     """Build the ``FAILED`` or ``UNKNOWN`` result of an operation from the failures of all its attempts, in order."""
     last = attempts[-1]
-    certain = last.proof is Proof.REQUEST_REFUSED or all(attempt.proof for attempt in attempts)
+    certain = last.guarantee is ApplyGuarantee.REQUEST_REFUSED or all(attempt.guarantee for attempt in attempts)
     outcome = Outcome.UNKNOWN if write and not certain else Outcome.FAILED
     return Result(outcome, error=last.name, detail=last.detail)
 

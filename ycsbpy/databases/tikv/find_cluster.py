@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import TikvSettings
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["Cluster", "cluster_for"]
+__all__ = ["Cluster", "find_or_start_cluster"]
 
 
 @dataclass(slots=True)
@@ -38,7 +38,7 @@ class Cluster:
 
 
 @asynccontextmanager
-async def cluster_for(
+async def find_or_start_cluster(
     config: Config, tikv: TikvSettings, notify: Notify, *, may_start: bool = True
 ) -> AsyncIterator[Cluster]:
     """Find the cluster that the user names or that runs on this machine, or start one for the job."""

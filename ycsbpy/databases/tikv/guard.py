@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 from ycsbpy.cluster.benchmark_feed import playground_at
 from ycsbpy.config import Rank
 from ycsbpy.databases.tikv.driver import TikvDriver
-from ycsbpy.databases.tikv.keyspace import TABLES_OF_TIDB, KeyCodec
+from ycsbpy.databases.tikv.keyspace import TIDB_RESERVED_TABLES, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import new_calls
-from ycsbpy.databases.tikv.storage_api import refuses_ttl
-from ycsbpy.databases.tikv.transaction_signs import transaction_signs
+from ycsbpy.databases.tikv.storage_api import is_ttl_disabled
+from ycsbpy.databases.tikv.transaction_signs import detect_txn_data
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.problems import Kind, Problem, make_problem
 
@@ -24,18 +24,18 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.find_cluster import Cluster
     from ycsbpy.drivers.base import DriverBase
 
-__all__ = ["OWN_CLUSTERS", "Guard"]
+__all__ = ["OWN_CLUSTERS_ENV_VAR", "ClusterGuard"]
 
-OWN_CLUSTERS = "YCSBPY_OWN_CLUSTERS"
+OWN_CLUSTERS_ENV_VAR = "YCSBPY_OWN_CLUSTERS"
 """The environment variable that lists the PD addresses of clusters to treat as the user's playgrounds."""
 
 _CHECK_TIMEOUT_S, _WARN_ONLY_TIMEOUT_S = 10.0, 1.0
 """The minimum timeout for a safety check's requests, and the timeout when the check would only warn."""
-_QUIET_S = 3.0
+_NOTIFY_AFTER_S = 3.0
 
 
 @dataclass(frozen=True, slots=True)
-class Guard:
+class ClusterGuard:
     """The safety checks for one cluster. A failed check raises ``UsageError``; allowed risks are passed to ``warn``."""
 
     cluster: Cluster
@@ -69,7 +69,7 @@ class Guard:
         TiKV's resolved-ts worker mistakes such raw writes for parts of transactions, and panics.
         """
         tikv = self.cluster.tikv
-        if (name := table.partition(":")[0]) in TABLES_OF_TIDB:
+        if (name := table.partition(":")[0]) in TIDB_RESERVED_TABLES:
             self.refuse(f'TiDB keeps its schema in the keys that begin with "{name}:"', "choose another table")
         if tikv.cf != "default" and not (self.cluster.is_embedded and self.is_users_playground()):
             danger = f"tikv.cf={tikv.cf}: raw writes to this column family crash TiKV's stores"
@@ -89,12 +89,14 @@ class Guard:
             _WARN_ONLY_TIMEOUT_S if may_mix or self.is_forced else max(_CHECK_TIMEOUT_S, tikv.timeout_seconds)
         )  # for elections
         # The embedded stores of release 0.1 raised the safe point without any transaction, and playgrounds keep it.
-        is_sign = not (self.cluster.is_embedded and self.is_users_playground())
+        trusts_safe_point = not (self.cluster.is_embedded and self.is_users_playground())
         near = f"{table}:".encode(errors="replace")
         waiting = f"waiting up to {seconds:g} s for Regions that may have transactional data …"
-        timer = asyncio.get_running_loop().call_later(_QUIET_S, self.notify, waiting)
+        timer = asyncio.get_running_loop().call_later(_NOTIFY_AFTER_S, self.notify, waiting)
         try:
-            signs = await transaction_signs(tikv, near, seconds, by_safe_point=is_sign, directory=self.directory())
+            signs = await detect_txn_data(
+                tikv, near, seconds, by_safe_point=trusts_safe_point, directory=self.directory()
+            )
         finally:
             timer.cancel()
         if signs.found:
@@ -115,7 +117,7 @@ class Guard:
             return
         calls = new_calls(tikv, KeyCodec(), directory=self.directory())
         try:
-            if await refuses_ttl(calls, f"{table}:".encode(errors="replace"), _CHECK_TIMEOUT_S):
+            if await is_ttl_disabled(calls, f"{table}:".encode(errors="replace"), _CHECK_TIMEOUT_S):
                 writer = "this workload writes" if by_workload else f"tikv.ttl={tikv.ttl} writes"
                 raise UsageError(
                     f"{writer} with a time to live, which this cluster does not have; it needs a new cluster with "
@@ -127,6 +129,6 @@ class Guard:
     def is_users_playground(self) -> bool:
         """Return whether the cluster is this user's playground, or was started for this command."""
         pd = self.cluster.tikv.pd
-        if self.cluster.fresh or set(pd) <= set(os.environ.get(OWN_CLUSTERS, "").split(",")):
+        if self.cluster.fresh or set(pd) <= set(os.environ.get(OWN_CLUSTERS_ENV_VAR, "").split(",")):
             return True
         return all(playground_at([address, address.replace("localhost:", "127.0.0.1:")]) for address in pd)

@@ -19,9 +19,9 @@ from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 __all__ = [
     "DEFAULT_KEYSPACE",
     "MAX_KEYSPACE",
-    "TABLES_OF_TIDB",
+    "TIDB_RESERVED_TABLES",
     "KeyCodec",
-    "is_of_tidb",
+    "is_tidb_key",
 ]
 
 DEFAULT_KEYSPACE = "DEFAULT"
@@ -29,17 +29,17 @@ DEFAULT_KEYSPACE = "DEFAULT"
 
 MAX_KEYSPACE = 2**24 - 1
 
-TABLES_OF_TIDB = ("mDB", "mDiff")
+TIDB_RESERVED_TABLES = ("mDB", "mDiff")
 """Table names whose key prefixes collide with TiDB's schema keys, such as ``mDB:1``."""
-_OF_TIDB = re.compile(rb"m(?:.{8}\xff)*.{8}[\xf7-\xfe]\0{7}[SsHhLl]|t[\x7f\x80].{7}_[ri]", re.DOTALL)
+_TIDB_KEY_PATTERN = re.compile(rb"m(?:.{8}\xff)*.{8}[\xf7-\xfe]\0{7}[SsHhLl]|t[\x7f\x80].{7}_[ri]", re.DOTALL)
 """Matches TiDB's keys: metadata (``m``, an encoded name, a type), and rows and indexes (``t``, a table ID, a type)."""
 
 _V2 = 2
 
 
-def is_of_tidb(key: bytes) -> bool:
+def is_tidb_key(key: bytes) -> bool:
     """Return whether a transactional key, without its keyspace prefix, belongs to TiDB."""
-    return _OF_TIDB.match(key) is not None
+    return _TIDB_KEY_PATTERN.match(key) is not None
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,45 +26,45 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.config import TikvSettings
-    from ycsbpy.databases.tikv.deletion import Deleted
+    from ycsbpy.databases.tikv.deletion import DeletionStats
 
-__all__ = ["clean_up"]
+__all__ = ["reclaim_space"]
 
-_DATA = b"z"
+_DATA_PREFIX = b"z"
 """The prefix of all data in a store's RocksDB."""
-_WORTH_COMPACTING = 10_000_000
+_MIN_COMPACTION_BYTES = 10_000_000
 """The minimum table size that justifies a compaction, which also flushes the stores' memtables."""
-_KEY_BYTES = 1000
+_TOMBSTONE_COST_BYTES = 1000
 """The minimum size assumed for a deleted key when deciding on a compaction, because every tombstone slows down
 scans."""
-_QUIET_S = 1.0
-_NOTICEABLE = 0.1
-_REPORTS_S, _MEASURES_S = 12, 60
+_NOTIFY_AFTER_S = 1.0
+_SIGNIFICANT_SPACE_FRACTION = 0.1
+_STORE_REPORT_WAIT_S, _DISK_MEASURE_INTERVAL_S = 12, 60
 """The time to wait for a store's report to PD (sent every 10 s), and for its next disk measurement in some versions."""
 
 
-async def clean_up(
-    deleted: Deleted, value_bytes: int, settings: TikvSettings, notify: Callable[[str], None]
+async def reclaim_space(
+    deleted: DeletionStats, value_bytes: int, settings: TikvSettings, notify: Callable[[str], None]
 ) -> list[str]:
     """Compact a deleted range if worthwhile, and return notices about what remains.
 
     ``value_bytes`` is the approximate size of one deleted value.
     """
     lines = []
-    if (deleted.keys - deleted.with_versions) * max(value_bytes, _KEY_BYTES) >= _WORTH_COMPACTING:
+    if (deleted.keys - deleted.keys_with_versions) * max(value_bytes, _TOMBSTONE_COST_BYTES) >= _MIN_COMPACTION_BYTES:
         waiting = f"compacting the table's range on {counted(len(deleted.stores), 'store')} …"
-        timer = asyncio.get_running_loop().call_later(_QUIET_S, notify, waiting)
+        timer = asyncio.get_running_loop().call_later(_NOTIFY_AFTER_S, notify, waiting)
         try:
             failures = await _compact(deleted, settings)
         finally:
             timer.cancel()
-        lines += _about_space(failures)
+        lines += _compaction_notices(failures)
         if "" in failures.values():
-            await _let_pd_learn(deleted.keys * value_bytes, settings, notify)
-    if deleted.with_versions:
+            await _wait_for_disk_stats(deleted.keys * value_bytes, settings, notify)
+    if deleted.keys_with_versions:
         reason = "API V2 keeps them" if settings.type == "raw" else "other keys or locks were between them"
         lines.append(
-            f"the old versions of {counted(deleted.with_versions, 'key')} stay on the disks ({reason}) "
+            f"the old versions of {counted(deleted.keys_with_versions, 'key')} stay on the disks ({reason}) "
             "until TiDB or another client advances the GC safe point"
         )
     if deleted.keys and deleted.regions > 1:
@@ -78,22 +78,22 @@ async def clean_up(
     return lines
 
 
-async def _let_pd_learn(size: int, settings: TikvSettings, notify: Callable[[str], None]) -> None:
+async def _wait_for_disk_stats(size: int, settings: TikvSettings, notify: Callable[[str], None]) -> None:
     """Wait until PD shows the freed disk space, if the amount is significant, so that the next load can use it."""
     with closing(PdDirectory(settings)) as directory, suppress(ClusterError):
         before = await asyncio.to_thread(directory.disks)
-        stale = {disk for disk in before if size > disk.available * _NOTICEABLE}
+        stale = {disk for disk in before if size > disk.available * _SIGNIFICANT_SPACE_FRACTION}
         if not stale:
             return
-        notify(f"waiting up to {_REPORTS_S + _MEASURES_S} s until PD knows the free space …")
-        await asyncio.sleep(_REPORTS_S)
-        for _ in range(_MEASURES_S):
+        notify(f"waiting up to {_STORE_REPORT_WAIT_S + _DISK_MEASURE_INTERVAL_S} s until PD knows the free space …")
+        await asyncio.sleep(_STORE_REPORT_WAIT_S)
+        for _ in range(_DISK_MEASURE_INTERVAL_S):
             if stale.isdisjoint(await asyncio.to_thread(directory.disks)):
                 return
             await asyncio.sleep(1)
 
 
-def _about_space(failures: dict[int, str]) -> list[str]:
+def _compaction_notices(failures: dict[int, str]) -> list[str]:
     lines = []
     for store, failure in failures.items():
         if failure == "timeout":
@@ -108,22 +108,22 @@ def _about_space(failures: dict[int, str]) -> list[str]:
     return lines
 
 
-async def _compact(deleted: Deleted, settings: TikvSettings) -> dict[int, str]:
+async def _compact(deleted: DeletionStats, settings: TikvSettings) -> dict[int, str]:
     """Compact the deleted range on all its stores. Return each store's error name, which is empty on success.
 
     After a ``timeout``, the store continues compacting.
     """
     families = ("default", "write") if settings.type == "txn" else (settings.cf,)
-    ranges = dict.fromkeys(families, (_DATA + deleted.start, _DATA + deleted.end))
+    ranges = dict.fromkeys(families, (_DATA_PREFIX + deleted.start, _DATA_PREFIX + deleted.end))
     # These two are small, but write-ahead logs stay until they are flushed too.
     ranges |= dict.fromkeys(("lock", "raft"), (b"", b""))
 
-    async def on_store(address: str) -> str:
+    async def compact_store(address: str) -> str:
         async with connect(address, credentials(settings)) as channel:
-            failures = await asyncio.gather(*(of_family(channel, family) for family in ranges))
+            failures = await asyncio.gather(*(compact_family(channel, family) for family in ranges))
         return max(failures)
 
-    async def of_family(channel: grpc.aio.Channel, family: str) -> str:
+    async def compact_family(channel: grpc.aio.Channel, family: str) -> str:
         from_key, to_key = ranges[family]
         request = debugpb.CompactRequest(
             db=debugpb.KV,
@@ -140,4 +140,4 @@ async def _compact(deleted: Deleted, settings: TikvSettings) -> dict[int, str]:
             return failure_by_status(error.code().name, error.details() or "").name
         return ""
 
-    return dict(zip(deleted.stores, await asyncio.gather(*map(on_store, deleted.stores.values())), strict=True))
+    return dict(zip(deleted.stores, await asyncio.gather(*map(compact_store, deleted.stores.values())), strict=True))

@@ -10,7 +10,7 @@ import asyncio
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from ycsbpy.databases.tikv.errors import Failure, Proof, failed
+from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, result_from_failures
 from ycsbpy.databases.tikv.region_calls import CallFailed
 from ycsbpy.drivers.access import CONFLICTS, Access, AccessError, AutoCommit, Pair, Transaction, unsupported_call_error
 from ycsbpy.drivers.rowcodec import table_range
@@ -23,7 +23,7 @@ __all__ = ["LibraryTransaction", "RawAccess", "RawLibrary", "TxnAccess", "TxnLib
 
 ResultT = TypeVar("ResultT")
 
-_SAME_FOR_ALL = frozenset({"ttl_not_enabled", "invalid_cf", "api_version_not_matched", "invalid_key_mode"})
+_REGION_INDEPENDENT_ERRORS = frozenset({"ttl_not_enabled", "invalid_cf", "api_version_not_matched", "invalid_key_mode"})
 
 
 class RawLibrary(Protocol):
@@ -62,19 +62,19 @@ class TxnLibrary(Protocol):
         """Begin a transaction. With ``is_latest``, it only reads the latest values, and needs no timestamp."""
 
 
-class _Table:
+class _TableKeys:
     """Adds and removes a table's key prefix."""
 
     def __init__(self, name: str) -> None:
         self.prefix, self._end = table_range(name, b"")
 
-    def keys(self, keys: Iterable[bytes]) -> list[bytes]:
+    def full_keys(self, keys: Iterable[bytes]) -> list[bytes]:
         return [self.prefix + key for key in keys]
 
-    def range(self, start: bytes, end: bytes) -> tuple[bytes, bytes]:
+    def full_range(self, start: bytes, end: bytes) -> tuple[bytes, bytes]:
         return self.prefix + start, self.prefix + end if end else self._end
 
-    def found(self, pairs: Iterable[Pair]) -> list[Pair]:
+    def strip_prefix(self, pairs: Iterable[Pair]) -> list[Pair]:
         return [(key[len(self.prefix) :], value) for key, value in pairs]
 
 
@@ -83,7 +83,7 @@ class RawAccess(Access):
 
     def __init__(self, library: RawLibrary, table: str, seconds: float, *, atomic: bool) -> None:
         self._library = library
-        self._table = _Table(table)
+        self._table = _TableKeys(table)
         self._seconds = seconds
         self._atomic = atomic
 
@@ -94,17 +94,17 @@ class RawAccess(Access):
         return await _await_result(self._library.get(self._table.prefix + key, self._deadline()))
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
-        found = await _await_result(self._library.get_many(self._table.keys(keys), self._deadline()))
-        return dict(self._table.found(found.items()))
+        found = await _await_result(self._library.get_many(self._table.full_keys(keys), self._deadline()))
+        return dict(self._table.strip_prefix(found.items()))
 
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
-        start, end = self._table.range(start, end)
+        start, end = self._table.full_range(start, end)
         if count < 1 or start >= end:
             return []
         scan = self._library.scan(start, end, count, self._deadline(), reverse=reverse, keys_only=keys_only)
-        return self._table.found(await _await_result(scan))
+        return self._table.strip_prefix(await _await_result(scan))
 
     async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
         put = self._library.put(
@@ -114,7 +114,7 @@ class RawAccess(Access):
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         whole = {self._table.prefix + key: _require_bytes(value) for key, value in pairs.items()}
-        await _write_all(self._library.put_many(whole, self._deadline(), ttl=ttl, atomic=self._atomic))
+        await _await_batch_write(self._library.put_many(whole, self._deadline(), ttl=ttl, atomic=self._atomic))
 
     async def delete(self, key: bytes) -> None:
         await _await_result(
@@ -122,7 +122,9 @@ class RawAccess(Access):
         )
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        await _write_all(self._library.delete_many(self._table.keys(keys), self._deadline(), atomic=self._atomic))
+        await _await_batch_write(
+            self._library.delete_many(self._table.full_keys(keys), self._deadline(), atomic=self._atomic)
+        )
 
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
@@ -151,7 +153,7 @@ class TxnAccess(AutoCommit):
     ) -> None:
         """``conflicts`` names the errors after which a transaction can be retried."""
         super().__init__(seconds)
-        self.table = _Table(table)
+        self.table = _TableKeys(table)
         self.conflicts = conflicts
         self._library = library
         self._read_timestamps = read_timestamps
@@ -180,7 +182,7 @@ class _Transaction(Transaction):
         self._has_ended = False
 
     @asynccontextmanager
-    async def _turn(self) -> AsyncIterator[LibraryTransaction]:
+    async def _exclusive_use(self) -> AsyncIterator[LibraryTransaction]:
         async with self._lock:
             if self._has_ended:
                 raise unsupported_call_error("ended")
@@ -190,28 +192,28 @@ class _Transaction(Transaction):
                 )
                 yield self._inner
             except CallFailed as failure:
-                error = _error(failure.failures, write=self._has_ended)
+                error = _to_access_error(failure.failures, write=self._has_ended)
                 result = error.result
                 error.is_conflict = result.outcome is Outcome.FAILED and result.error in self._access.conflicts
                 raise error from None
 
     async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        async with self._turn() as inner:
+        async with self._exclusive_use() as inner:
             return await (inner.get_for_update if to_write else inner.get)(self._table.prefix + key)
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
-        async with self._turn() as inner:
-            found = await (inner.get_many_for_update if to_write else inner.get_many)(self._table.keys(keys))
-        return dict(self._table.found(found.items()))
+        async with self._exclusive_use() as inner:
+            found = await (inner.get_many_for_update if to_write else inner.get_many)(self._table.full_keys(keys))
+        return dict(self._table.strip_prefix(found.items()))
 
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
-        start, end = self._table.range(start, end)
+        start, end = self._table.full_range(start, end)
         if count < 1 or start >= end:
             return []
-        async with self._turn() as inner:
-            return self._table.found(await inner.scan(start, end, count, reverse=reverse, keys_only=keys_only))
+        async with self._exclusive_use() as inner:
+            return self._table.strip_prefix(await inner.scan(start, end, count, reverse=reverse, keys_only=keys_only))
 
     async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
         await self.put_many({key: value}, ttl=ttl)
@@ -219,7 +221,7 @@ class _Transaction(Transaction):
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         if ttl:
             raise unsupported_call_error("ttl")
-        async with self._turn() as inner:
+        async with self._exclusive_use() as inner:
             for key, value in pairs.items():
                 await _await_if_needed(inner.put(self._table.prefix + key, _require_bytes(value)))
 
@@ -227,12 +229,12 @@ class _Transaction(Transaction):
         await self.delete_many([key])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
-        async with self._turn() as inner:
-            for key in self._table.keys(keys):
+        async with self._exclusive_use() as inner:
+            for key in self._table.full_keys(keys):
                 await _await_if_needed(inner.delete(key))
 
     async def commit(self) -> None:
-        async with self._turn() as inner:
+        async with self._exclusive_use() as inner:
             self._has_ended = True
             await inner.commit()
 
@@ -254,8 +256,8 @@ def _require_bytes(value: object) -> bytes:
     return value
 
 
-def _error(failures: Sequence[Failure], *, write: bool) -> AccessError:
-    result = failed(failures, write=write)
+def _to_access_error(failures: Sequence[Failure], *, write: bool) -> AccessError:
+    result = result_from_failures(failures, write=write)
     return AccessError(result.outcome, result.error, result.detail)
 
 
@@ -263,10 +265,10 @@ async def _await_result(call: Awaitable[ResultT], *, write: bool = False) -> Res
     try:
         return await call
     except CallFailed as error:
-        raise _error(error.failures, write=write) from None
+        raise _to_access_error(error.failures, write=write) from None
 
 
-async def _write_all(call: Awaitable[None]) -> None:
+async def _await_batch_write(call: Awaitable[None]) -> None:
     """Await a raw write of several keys, and convert its error.
 
     The keys may span Regions, but the error comes from only one. So the write is ``FAILED`` only after an error that
@@ -276,6 +278,7 @@ async def _write_all(call: Awaitable[None]) -> None:
         await call
     except CallFailed as error:
         last = error.failures[-1]
-        raise _error(
-            [last] if last.name in _SAME_FOR_ALL else [last._replace(proof=Proof.NOTHING)], write=True
+        raise _to_access_error(
+            [last] if last.name in _REGION_INDEPENDENT_ERRORS else [last._replace(guarantee=ApplyGuarantee.NOTHING)],
+            write=True,
         ) from None

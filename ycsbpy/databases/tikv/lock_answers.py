@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 
 __all__ = ["LockRequestDispatcher"]
 
-_WAIT_NS = 200_000_000
+_POLL_TIMEOUT_NS = 200_000_000
 
-Ticket = tuple[int, int, int, int]
+LockRequestId = tuple[int, int, int, int]
 
 
 class LockRequestDispatcher:
@@ -46,13 +46,13 @@ class LockRequestDispatcher:
 
     def _dispatch_loop(self) -> None:
         while self._engine.running:
-            request = self._engine.take_lock_query(_WAIT_NS)
+            request = self._engine.take_lock_query(_POLL_TIMEOUT_NS)
             if request is not None:
                 self._dispatch(*request)
 
     def _dispatch(
         self,
-        ticket: Ticket,
+        ticket: LockRequestId,
         start_ts: int,
         lock: bytes,
         is_write: bool,
@@ -63,23 +63,23 @@ class LockRequestDispatcher:
         seconds = (deadline_ns - time.monotonic_ns()) / NS_PER_SECOND
         with self._reporting_failures(ticket):
             if not lock:
-                settled = self._resolver.settle(start_ts, primary, keys, seconds=self._seconds)
+                settled = self._resolver.resolve_commit(start_ts, primary, keys, seconds=self._seconds)
                 settled.add_done_callback(partial(self._report_commit_ts, ticket))
             elif seconds > 0:  # otherwise the operation has ended
                 resolved = self._resolver.resolve(lock, start_ts, is_write=is_write, seconds=seconds)
                 resolved.add_done_callback(partial(self._report_lock_state, ticket))
 
-    def _report_lock_state(self, ticket: Ticket, found: Future[LockResolution]) -> None:
+    def _report_lock_state(self, ticket: LockRequestId, found: Future[LockResolution]) -> None:
         with self._reporting_failures(ticket):
             resolution = found.result()
             self._engine.complete_lock_query(ticket, resolution.state, pause_ns=resolution.pause_ms * 1_000_000)
 
-    def _report_commit_ts(self, ticket: Ticket, found: Future[int]) -> None:
+    def _report_commit_ts(self, ticket: LockRequestId, found: Future[int]) -> None:
         with self._reporting_failures(ticket):
             self._engine.complete_lock_query(ticket, 0, commit_ts=found.result())
 
     @contextmanager
-    def _reporting_failures(self, ticket: Ticket) -> Iterator[None]:
+    def _reporting_failures(self, ticket: LockRequestId) -> Iterator[None]:
         """Report any exception in the block to the engine, so that the operation does not wait for its timeout."""
         try:
             yield

@@ -66,7 +66,7 @@ class LockResolver(Protocol):
         """
         ...
 
-    def settle(self, start_ts: int, primary: bytes, keys: Sequence[bytes], *, seconds: float) -> Future[int]:
+    def resolve_commit(self, start_ts: int, primary: bytes, keys: Sequence[bytes], *, seconds: float) -> Future[int]:
         """Determine whether the engine's transaction ``start_ts`` was committed, and roll it back otherwise.
 
         In both cases, its remaining locks are removed. ``keys`` are all keys that the transaction writes, including

@@ -16,12 +16,12 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import Engine
     from ycsbpy.databases.tikv.pd_directory import PdDirectory
 
-__all__ = ["Lookups"]
+__all__ = ["PdLookupThread"]
 
 _POLL_TIMEOUT_NS = 200_000_000
 
 
-class Lookups:
+class PdLookupThread:
     """A thread that performs the PD lookups of one native engine. Owns the directory."""
 
     def __init__(self, engine: Engine, directory: PdDirectory, *, needs_timestamps: bool = False) -> None:
@@ -32,7 +32,7 @@ class Lookups:
 
     def load(self, start: bytes, end: bytes) -> None:
         """Preload the Regions of a key range and their leaders' addresses. If PD fails, the engine retries later."""
-        self._learn([(start, end)], [], is_pd_wanted=self._needs_timestamps)
+        self._update_routes([(start, end)], [], needs_pd_leader=self._needs_timestamps)
 
     def start(self) -> None:
         """Start serving lookups until the engine stops. The engine must already be running."""
@@ -50,14 +50,16 @@ class Lookups:
 
     def _serve_lookups(self) -> None:
         while self._engine.running:
-            ranges, stores, is_pd_wanted = self._engine.pd_queries(_POLL_TIMEOUT_NS)
-            if ranges or stores or is_pd_wanted:
-                self._engine.on_response(self._learn(ranges, stores, is_pd_wanted=is_pd_wanted))
+            ranges, stores, needs_pd_leader = self._engine.pd_queries(_POLL_TIMEOUT_NS)
+            if ranges or stores or needs_pd_leader:
+                self._engine.on_response(self._update_routes(ranges, stores, needs_pd_leader=needs_pd_leader))
 
-    def _learn(self, ranges: Sequence[tuple[bytes, bytes]], stores: Iterable[int], *, is_pd_wanted: bool) -> str:
+    def _update_routes(
+        self, ranges: Sequence[tuple[bytes, bytes]], stores: Iterable[int], *, needs_pd_leader: bool
+    ) -> str:
         """Query PD and pass the responses to the engine. Return the error message, or an empty string."""
         try:
-            if is_pd_wanted:
+            if needs_pd_leader:
                 self._engine.set_pd_leader(*self._directory.find_leader_again())
             self._directory.scan(ranges, self._engine.learn)
             for store in {*stores, *self._engine.stores_without_address()}:

@@ -80,7 +80,7 @@ class TikvNativeDriver(TikvPythonDriver):
     reads_from_followers: ClassVar[bool] = True
 
     _caller: Caller | None = None
-    _serving: CallEngine | None = None
+    _call_engine: CallEngine | None = None
 
     @classmethod
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
@@ -149,14 +149,14 @@ class TikvNativeDriver(TikvPythonDriver):
             from ycsbpy._native.calls import Caller
 
             if self._pd is None:
-                raise self._not_open()
+                raise self._not_open_error()
             timeout_ns = round(self.settings.timeout_seconds * NS_PER_SECOND)
             self._caller = Caller(asyncio.get_running_loop(), contract, timeout_ns)
         return self._caller
 
     async def serve_with(self, engine: NativeEngine) -> None:
         """Send future calls from Python to ``engine``, and close the previous engine."""
-        before, self._serving = self._serving, CallEngine(engine, self.caller)
+        before, self._call_engine = self._call_engine, CallEngine(engine, self.caller)
         if before is not None:
             await before.close()
 
@@ -164,8 +164,8 @@ class TikvNativeDriver(TikvPythonDriver):
         from ycsbpy._native.calls import Access
 
         start, end = map(self.codec.key, table_range(table, b""))
-        if self._serving is None:
-            self._serving = CallEngine(TikvEngine(self.new_engine(self.caller), self, table), self.caller)
+        if self._call_engine is None:
+            self._call_engine = CallEngine(TikvEngine(self.new_engine(self.caller), self, table), self.caller)
         return Access(
             self.caller,
             start,
@@ -178,14 +178,14 @@ class TikvNativeDriver(TikvPythonDriver):
 
     async def _connect(self, key: bytes) -> None:
         await super()._connect(key)
-        await (self.calls if self._transactions is None else self._transactions.regions).disconnect()
+        await (self.calls if self._txn_client is None else self._txn_client.regions).disconnect()
 
     async def _disconnect(self) -> None:
-        if self._serving is not None:
-            await self._serving.close(at_once=self.caller.in_flight != 0)
+        if self._call_engine is not None:
+            await self._call_engine.close(at_once=self.caller.in_flight != 0)
         if self._caller is not None:
             self._caller.close("the driver was closed")
-        self._serving = self._caller = None
+        self._call_engine = self._caller = None
         await super()._disconnect()
 
     def describe(self) -> Mapping[str, str]:

@@ -1,7 +1,7 @@
 """A thread-safe gRPC client for PD, TiKV's placement driver.
 
 One ``PdClient`` serves all components of a job, and follows changes of PD's leader. Each component has its own
-``Calls``, so that it can cancel its calls without affecting the others.
+``PdCallGroup``, so that it can cancel its calls without affecting the others.
 
 Calls raise ``ClusterError`` with a one-line message if PD is unreachable or has no cluster.
 """
@@ -27,16 +27,16 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CHANNEL_OPTIONS",
-    "Calls",
+    "PdCallGroup",
     "PdClient",
     "PdResponseError",
     "UnimplementedError",
-    "Unread",
+    "UnparsedResponse",
     "credentials",
     "read_pem",
 ]
 
-ResponseT = TypeVar("ResponseT", bound="Message | Unread")
+ResponseT = TypeVar("ResponseT", bound="Message | UnparsedResponse")
 
 CHANNEL_OPTIONS = (
     ("grpc.max_receive_message_length", -1),
@@ -48,8 +48,8 @@ CHANNEL_OPTIONS = (
 )
 """Options for the channels to PD and to stores."""
 
-_CALL_S = 3.0
-_CLOSED = "the connection to PD has been closed"
+_CALL_TIMEOUT_S = 3.0
+_CLOSED_MESSAGE = "the connection to PD has been closed"
 
 
 class PdResponseError(ClusterError):
@@ -64,7 +64,7 @@ class UnimplementedError(ClusterError):
     """This version of PD does not implement the called method."""
 
 
-class Unread:
+class UnparsedResponse:
     """A PD response of which only the header is parsed."""
 
     def __init__(self, data: bytes) -> None:
@@ -76,7 +76,7 @@ class Unread:
         return cls(data)
 
 
-class Calls:
+class PdCallGroup:
     """A group of in-flight PD calls that can be cancelled together."""
 
     def __init__(self) -> None:
@@ -96,16 +96,16 @@ class Calls:
         """Start a call with ``begin``, which returns a ``grpc.Future``, and wait for the result."""
         with self._lock:
             if self._is_cancelled:
-                raise ClusterError(_CLOSED)
+                raise ClusterError(_CLOSED_MESSAGE)
             try:
                 call = begin()
             except ValueError as error:  # raised by grpcio if the channel was closed
-                raise ClusterError(_CLOSED) from error
+                raise ClusterError(_CLOSED_MESSAGE) from error
             self._running.add(call)
         try:
             return call.result()
         except grpc.FutureCancelledError:
-            raise ClusterError(_CLOSED) from None
+            raise ClusterError(_CLOSED_MESSAGE) from None
         finally:
             with self._lock:
                 self._running.discard(call)
@@ -133,7 +133,7 @@ class PdClient:
 
     def call(
         self,
-        calls: Calls,
+        calls: PdCallGroup,
         method: str,
         request: Any,
         response_class: type[ResponseT],
@@ -147,7 +147,7 @@ class PdClient:
                 request.header.cluster_id = self.cluster_id
                 response: Any = self._unary(calls, leader, f"/{service}/{method}", request, response_class, seconds)
             except grpc.RpcError as error:
-                text = f"PD's leader at {leader} does not respond to {method}: {self._text(error)}"
+                text = f"PD's leader at {leader} does not respond to {method}: {self._error_text(error)}"
                 if getattr(error, "code", lambda: None)() is grpc.StatusCode.UNIMPLEMENTED:
                     raise UnimplementedError(text) from None
                 self.forget_leader()
@@ -161,7 +161,7 @@ class PdClient:
             return parsed
         raise AssertionError
 
-    def find_leader(self, calls: Calls) -> str:
+    def find_leader(self, calls: PdCallGroup) -> str:
         """Return the address of PD's leader, querying the members if it is not cached."""
         with self._lock:
             leader, endpoints = self._leader, list(self._endpoints)
@@ -174,7 +174,7 @@ class PdClient:
                     calls, endpoint, "/pdpb.PD/GetMembers", pdpb.GetMembersRequest(), pdpb.GetMembersResponse
                 )
             except grpc.RpcError as error:
-                problems.append(f"{endpoint}: {self._text(error)}")
+                problems.append(f"{endpoint}: {self._error_text(error)}")
                 continue
             if self.cluster_id and response.header.cluster_id != self.cluster_id:
                 raise ClusterError(f"PD at {endpoint} belongs to another cluster ({response.header.cluster_id})")
@@ -197,7 +197,7 @@ class PdClient:
 
     def _unary(
         self,
-        calls: Calls,
+        calls: PdCallGroup,
         address: str,
         path: str,
         request: Message,
@@ -205,7 +205,7 @@ class PdClient:
         seconds: float | None = None,
     ) -> ResponseT:
         stub: Any = self._channel(address).unary_unary(path)
-        data = calls.result(lambda: stub.future(request.SerializeToString(), timeout=seconds or _CALL_S))
+        data = calls.result(lambda: stub.future(request.SerializeToString(), timeout=seconds or _CALL_TIMEOUT_S))
         try:
             parsed: Any = response_class.FromString(data)
         except DecodeError as error:
@@ -213,7 +213,7 @@ class PdClient:
         response: ResponseT = parsed
         return response
 
-    def _text(self, error: grpc.RpcError) -> str:
+    def _error_text(self, error: grpc.RpcError) -> str:
         with contextlib.suppress(AttributeError):
             address, problem = explain_connection_error(error.details() or "", tls=self._credentials is not None)
             return problem if address else f"{error.code().name}: {problem}"
@@ -222,7 +222,7 @@ class PdClient:
     def _channel(self, address: str) -> grpc.Channel:
         with self._lock:
             if self._is_closed:
-                raise ClusterError(_CLOSED)
+                raise ClusterError(_CLOSED_MESSAGE)
             channel = self._channels.get(address)
             if channel is None:
                 channel = self._channels[address] = self._new_channel(address)

@@ -17,7 +17,7 @@ from itertools import compress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
-from ycsbpy.databases.tikv.pd_client import Calls, PdClient, PdResponseError, UnimplementedError, Unread
+from ycsbpy.databases.tikv.pd_client import PdCallGroup, PdClient, PdResponseError, UnimplementedError, UnparsedResponse
 from ycsbpy.errors import ClusterError, PropertyError
 from ycsbpy.proto import keyspacepb_pb2 as keyspacepb
 from ycsbpy.proto import metapb_pb2 as metapb
@@ -33,20 +33,20 @@ __all__ = ["Disk", "PdDirectory", "Peer", "RegionRoute"]
 _STORE_TTL_S = 1.0
 """How long the address of a store is cached. PD is queried for each store at most once in this time, and only during
 lookups of Regions."""
-_PROBE_S = 1.0
+_PROBE_TIMEOUT_S = 1.0
 _CONCURRENT_CALLS = 32
-_PAGE = 1024
+_PAGE_REGIONS = 1024
 """The maximum number of Regions in one response from PD."""
-_FEW = 16
+_MAX_SEPARATE_SCANS = 16
 """The maximum number of ranges to query one by one if PD lacks ``BatchScanRegions``. With more, a single query spans
 all ranges."""
-_RETRIES = 8
+_SPLIT_RETRIES = 8
 """The number of times that PD retries a failed split, with backoff."""
 _SCATTER_GROUP = "ycsbpy"
 """The name of the scatter group. PD distributes a group's Regions evenly, independently of other Regions."""
-_LOCAL = ("127.", "localhost:", "[::1]:")
+_LOOPBACK_PREFIXES = ("127.", "localhost:", "[::1]:")
 _TOMBSTONE = 2
-_REMOVED = 3
+_NODE_STATE_REMOVED = 3
 
 
 class Peer(NamedTuple):
@@ -104,7 +104,7 @@ class PdDirectory:
         self._codec = codec or KeyCodec()
         self.client = client or PdClient(settings)
         self._owns_client = client is None
-        self._calls = Calls()
+        self._calls = PdCallGroup()
         self._call = partial(self.client.call, self._calls)
         self._lock = threading.Lock()
         self._stores: dict[int, _CachedAddress] = {}
@@ -137,7 +137,7 @@ class PdDirectory:
     def regions(self, start: bytes, end: bytes) -> list[RegionRoute]:
         """Return the first page of Regions in a key range, skipping those whose leader is unknown."""
         to_pd = self._codec.to_pd
-        request = pdpb.ScanRegionsRequest(start_key=to_pd(start), end_key=to_pd(end), limit=_PAGE)
+        request = pdpb.ScanRegionsRequest(start_key=to_pd(start), end_key=to_pd(end), limit=_PAGE_REGIONS)
         page = self._call("ScanRegions", request, pdpb.ScanRegionsResponse).regions
         addresses = {store.id: store.address for store in self.stores()}
         routes = (self._route_to(each.region, each.leader, addresses.get) for each in page if each.leader.id)
@@ -153,7 +153,7 @@ class PdDirectory:
             try:
                 return self._scan_batches(bounds, learn)
             except UnimplementedError:  # PD is older than 8.2
-                if len(bounds) > _FEW:
+                if len(bounds) > _MAX_SEPARATE_SCANS:
                     (first_start, _), (_, last_end) = bounds[0], bounds[-1]
                     bounds = [(first_start, last_end)]
         for start, end in bounds:
@@ -163,16 +163,18 @@ class PdDirectory:
     def _scan_batches(
         self, bounds: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]
     ) -> None:
-        for at in range(0, len(bounds), _PAGE):
+        for at in range(0, len(bounds), _PAGE_REGIONS):
             request = pdpb.BatchScanRegionsRequest()
-            request.ranges.extend(pdpb.KeyRange(start_key=start, end_key=end) for start, end in bounds[at : at + _PAGE])
-            learn(self._call("BatchScanRegions", request, Unread).data, 2)
+            request.ranges.extend(
+                pdpb.KeyRange(start_key=start, end_key=end) for start, end in bounds[at : at + _PAGE_REGIONS]
+            )
+            learn(self._call("BatchScanRegions", request, UnparsedResponse).data, 2)
 
     def _scan_pages(self, start: bytes, end: bytes, learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
-        count = _PAGE
-        while count >= _PAGE:
-            request = pdpb.ScanRegionsRequest(start_key=start, end_key=end, limit=_PAGE)
-            count, start = learn(self._call("ScanRegions", request, Unread).data, 4)
+        count = _PAGE_REGIONS
+        while count >= _PAGE_REGIONS:
+            request = pdpb.ScanRegionsRequest(start_key=start, end_key=end, limit=_PAGE_REGIONS)
+            count, start = learn(self._call("ScanRegions", request, UnparsedResponse).data, 4)
             if not start or (end and start >= end):
                 return
 
@@ -199,7 +201,7 @@ class PdDirectory:
         for store, stats in zip(stores, all_stats, strict=True):
             if stats.capacity and not store.state:
                 disks.append(Disk(store.id, stats.capacity, stats.available, 1, store.address, store.status_address))
-                if store.address.startswith(_LOCAL) and stats.available + stats.used_size != stats.capacity:
+                if store.address.startswith(_LOOPBACK_PREFIXES) and stats.available + stats.used_size != stats.capacity:
                     local[store.id] = stats.capacity
         sharers = Counter(local.values())
         return [disk._replace(sharers=sharers[disk.capacity]) if disk.store in local else disk for disk in disks]
@@ -230,7 +232,7 @@ class PdDirectory:
         """Return the ID and address of each store that does not accept connections."""
         stores = self.stores()
         with ThreadPoolExecutor(_CONCURRENT_CALLS) as pool:
-            reachable = list(pool.map(_takes_connections, (store.address for store in stores)))
+            reachable = list(pool.map(_accepts_connections, (store.address for store in stores)))
         return [(store.id, store.address) for store, reached in zip(stores, reachable, strict=True) if not reached]
 
     def replaceable_leader(self, key: bytes, *, must_be_gone: bool) -> int:
@@ -243,7 +245,7 @@ class PdDirectory:
             return 0
         leader = region.leader.store
         voters = {peer.store for peer in region.peers if peer.role != metapb.Learner}
-        alive = {store for store, address in region.addresses.items() if _takes_connections(address)}
+        alive = {store for store, address in region.addresses.items() if _accepts_connections(address)}
         if len(voters & alive - {leader}) <= len(voters) // 2 or (must_be_gone and leader in alive):
             return 0
         return leader
@@ -260,7 +262,7 @@ class PdDirectory:
         except PdResponseError:
             address = ""
         else:
-            gone = response.store.state == _TOMBSTONE or response.store.node_state == _REMOVED
+            gone = response.store.state == _TOMBSTONE or response.store.node_state == _NODE_STATE_REMOVED
             address = "" if gone else response.store.address
         with self._lock:
             self._stores[store_id] = _CachedAddress(address, fetched_at_s=now)
@@ -279,7 +281,7 @@ class PdDirectory:
     def split_regions(self, keys: Sequence[bytes], seconds: float) -> None:
         """Split Regions at these keys, except where a Region begins already. After ``seconds``, some splits may be
         missing."""
-        request = pdpb.SplitRegionsRequest(split_keys=map(self._codec.to_pd, keys), retry_limit=_RETRIES)
+        request = pdpb.SplitRegionsRequest(split_keys=map(self._codec.to_pd, keys), retry_limit=_SPLIT_RETRIES)
         self._call("SplitRegions", request, pdpb.SplitRegionsResponse, seconds=seconds)
 
     def scatter_regions(self, regions: Sequence[int], seconds: float) -> Sequence[int]:
@@ -297,9 +299,9 @@ class PdDirectory:
     def changing(self, regions: Sequence[int]) -> list[int]:
         """Return the IDs in ``regions`` for which a PD operator is still running."""
         with ThreadPoolExecutor(_CONCURRENT_CALLS) as pool:
-            return list(compress(regions, pool.map(self._is_changing, regions)))
+            return list(compress(regions, pool.map(self._has_running_operator, regions)))
 
-    def _is_changing(self, region: int) -> bool:
+    def _has_running_operator(self, region: int) -> bool:
         try:
             response = self._call("GetOperator", pdpb.GetOperatorRequest(region_id=region), pdpb.GetOperatorResponse)
         except PdResponseError:  # there is no operator
@@ -341,10 +343,10 @@ def _is_tiflash(label: metapb.StoreLabel) -> bool:
     return label.key == "engine" and label.value.startswith("tiflash")
 
 
-def _takes_connections(address: str) -> bool:
+def _accepts_connections(address: str) -> bool:
     host, _, port = address.rpartition(":")
     try:
-        socket.create_connection((host.strip("[]"), int(port)), _PROBE_S).close()
+        socket.create_connection((host.strip("[]"), int(port)), _PROBE_TIMEOUT_S).close()
     except (OSError, ValueError):
         return False
     return True

@@ -30,8 +30,8 @@ if TYPE_CHECKING:
 
 __all__ = ["check_pre_split", "pre_split", "split_and_scatter"]
 
-_OPERATORS_S = 10.0
-_PAUSE_S = 0.2
+_OPERATOR_TIMEOUT_S = 10.0
+_POLL_INTERVAL_S = 0.2
 _SCATTER_RETRIES = 6
 
 
@@ -82,7 +82,7 @@ def _split_by_operators(directory: PdDirectory, pd: PdHttp, codec: KeyCodec, bou
 
     ``SplitRegions`` would wait a minute for the missing replicas, and then give up.
     """
-    deadline, requested = time.monotonic() + _OPERATORS_S, set[int]()
+    deadline, requested = time.monotonic() + _OPERATOR_TIMEOUT_S, set[int]()
     while True:
         missing = defaultdict(list)
         for key, region in _locate(directory, boundaries):
@@ -94,7 +94,7 @@ def _split_by_operators(directory: PdDirectory, pd: PdHttp, codec: KeyCodec, bou
             with suppress(ClusterError):  # the Region has another operator
                 pd.start_operator("split-region", region_id, policy="usekey", keys=missing[region_id])
                 requested.add(region_id)
-        time.sleep(_PAUSE_S)
+        time.sleep(_POLL_INTERVAL_S)
 
 
 def split_and_scatter(
@@ -118,13 +118,13 @@ def split_and_scatter(
     for attempt in range(_SCATTER_RETRIES):  # PD refuses a new Region until its replicas have caught up
         if not refused or time.monotonic() > deadline:
             break
-        sleep(_PAUSE_S * 2**attempt)
+        sleep(_POLL_INTERVAL_S * 2**attempt)
         refused = directory.scatter_regions(refused, seconds)
     moving = regions
     while moving := directory.changing(moving):
         if time.monotonic() > deadline:
             return f"PD is still distributing {len(moving):,} of {counted(len(regions), 'Region')} of the table"
-        sleep(_PAUSE_S)
+        sleep(_POLL_INTERVAL_S)
     planned = len(boundaries) + 1
     only = f" instead of {planned:,} (PD does not split Regions that lack replicas)" if len(regions) < planned else ""
     result = "but PD refused to move some of them" if refused else "distributed over the stores"

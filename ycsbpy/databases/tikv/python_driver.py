@@ -13,15 +13,15 @@ from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.databases.tikv.data_kind import check_data_kind
 from ycsbpy.databases.tikv.driver import TikvDriver
-from ycsbpy.databases.tikv.errors import Failure, Proof, snake_case
+from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, snake_case
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.library_access import RawAccess, TxnAccess
 from ycsbpy.databases.tikv.pd_client import PdClient, credentials
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.raw_calls import CallFailed, RawCalls
+from ycsbpy.databases.tikv.raw_calls import CallFailed, RawKvClient
 from ycsbpy.databases.tikv.txn.client import TxnClient
 from ycsbpy.databases.tikv.txn.commit import CommitOptions
-from ycsbpy.databases.tikv.txn.lock_thread import LockThread
+from ycsbpy.databases.tikv.txn.lock_thread import LockResolverThread
 from ycsbpy.errors import DriverError
 from ycsbpy.version import __version__
 
@@ -43,12 +43,12 @@ _PROBE_SECONDS = 3.0
 
 def new_calls(
     settings: TikvSettings, codec: KeyCodec, connections: int = 1, directory: PdDirectory | None = None
-) -> RawCalls:
+) -> RawKvClient:
     """Create an unconnected raw KV client, which takes ownership of ``directory``.
 
     Raises ``DriverError`` if a certificate cannot be read.
     """
-    return RawCalls(
+    return RawKvClient(
         directory or PdDirectory(settings, codec),
         codec,
         credentials(settings),
@@ -77,8 +77,8 @@ class TikvPythonDriver(TikvDriver):
 
     def __init__(self, settings: TikvSettings, fields: Sequence[str], table: str, clock: Clock | None = None) -> None:
         super().__init__(settings, fields, table, clock)
-        self._calls: RawCalls | None = None
-        self._transactions: TxnClient | None = None
+        self._calls: RawKvClient | None = None
+        self._txn_client: TxnClient | None = None
         self._pd: PdClient | None = None
         self.codec = KeyCodec(_API_VERSIONS[settings.apiversion], is_txn=settings.type == "txn")
         """The key codec. Its keyspace ID is set by ``open``."""
@@ -100,8 +100,8 @@ class TikvPythonDriver(TikvDriver):
         deadline = asyncio.get_running_loop().time() + seconds
         try:
             if self.codec.is_txn:
-                self._transactions = self._new_transactions()
-                await (await self._transactions.begin(deadline)).get(key)
+                self._txn_client = self._new_txn_client()
+                await (await self._txn_client.begin(deadline)).get(key)
             else:
                 self._calls = new_calls(self.settings, self.codec, self.settings.conncount, self.directory())
                 await self._calls.get(key, deadline)
@@ -111,18 +111,18 @@ class TikvPythonDriver(TikvDriver):
 
     def use_reserve(self) -> None:
         """Allow transactions to write to almost full disks, as ``drop`` requires. The driver must be open."""
-        if self._transactions is not None:
-            self._transactions.regions.may_use_reserve = True
+        if self._txn_client is not None:
+            self._txn_client.regions.may_use_reserve = True
 
     def lock_resolver(self) -> LockResolver:
         """Create a lock resolver for the native engine. The caller must close it."""
-        return LockThread(self._new_transactions)
+        return LockResolverThread(self._new_txn_client)
 
     async def _disconnect(self) -> None:
         calls, self._calls = self._calls, None
         if calls is not None:
             await calls.close()
-        transactions, self._transactions = self._transactions, None
+        transactions, self._txn_client = self._txn_client, None
         if transactions is not None:
             await transactions.close()
         pd, self._pd = self._pd, None
@@ -134,18 +134,18 @@ class TikvPythonDriver(TikvDriver):
         return PdDirectory(self.settings, self.codec, self._pd)
 
     @property
-    def calls(self) -> RawCalls:
+    def calls(self) -> RawKvClient:
         """The raw KV client. Raises ``DriverError`` if the driver is not open."""
         if self._calls is None:
-            raise self._not_open()
+            raise self._not_open_error()
         return self._calls
 
-    def _not_open(self) -> DriverError:
+    def _not_open_error(self) -> DriverError:
         return DriverError(f"{self.name}: the driver is not open")
 
-    def _new_transactions(self) -> TxnClient:
+    def _new_txn_client(self) -> TxnClient:
         if self._pd is None:
-            raise self._not_open()
+            raise self._not_open_error()
         return TxnClient(
             self.directory(),
             self.codec,
@@ -157,11 +157,11 @@ class TikvPythonDriver(TikvDriver):
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
         seconds = self.settings.timeout_seconds
-        if self._transactions is None:
+        if self._txn_client is None:
             return RawAccess(self.calls, table, seconds, atomic=atomic)
-        return TxnAccess(self._transactions, table, seconds, read_timestamps=read_timestamps)
+        return TxnAccess(self._txn_client, table, seconds, read_timestamps=read_timestamps)
 
     def failure(self, error: Exception) -> Failure:
         if isinstance(error, CallFailed):
             return error.failures[-1]
-        return Failure(snake_case(type(error).__name__), Proof.NOTHING, str(error))
+        return Failure(snake_case(type(error).__name__), ApplyGuarantee.NOTHING, str(error))

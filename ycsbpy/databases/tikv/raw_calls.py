@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.tikv.errors import store_failure
-from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS, Call, CallFailed, RegionCalls
+from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS, CallFailed, RegionClient, StoreRpc
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
@@ -20,10 +20,10 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.keyspace import KeyCodec
     from ycsbpy.databases.tikv.pd_directory import PdDirectory
 
-__all__ = ["CallFailed", "RawCalls"]
+__all__ = ["CallFailed", "RawKvClient"]
 
 
-class RawCalls(RegionCalls):
+class RawKvClient(RegionClient):
     """A client for TiKV's raw API, bound to one event loop.
 
     Keys exclude the keyspace prefix. A ``deadline`` is a time on the event loop's clock.
@@ -48,48 +48,48 @@ class RawCalls(RegionCalls):
 
     async def get(self, key: bytes, deadline: float) -> bytes | None:
         """Return the value; ``None`` if the key does not exist."""
-        call = Call("RawGet", kvrpcpb.RawGetResponse, lambda: kvrpcpb.RawGetRequest(key=whole, cf=self._family))
-        whole = self.codec.key(key)
-        response = await self.run(call, whole, deadline)
+        call = StoreRpc("RawGet", kvrpcpb.RawGetResponse, lambda: kvrpcpb.RawGetRequest(key=full_key, cf=self._family))
+        full_key = self.codec.key(key)
+        response = await self.run(call, full_key, deadline)
         return None if response.not_found else response.value
 
     async def put(
         self, key: bytes, value: bytes, deadline: float, *, ttl: int | None = None, atomic: bool = False
     ) -> None:
         """Write a value."""
-        whole = self.codec.key(key)
+        full_key = self.codec.key(key)
 
         def request() -> kvrpcpb.RawPutRequest:
             return kvrpcpb.RawPutRequest(
-                key=whole, value=value, ttl=self._effective_ttl(ttl), cf=self._family, for_cas=atomic
+                key=full_key, value=value, ttl=self._effective_ttl(ttl), cf=self._family, for_cas=atomic
             )
 
-        await self.run(Call("RawPut", kvrpcpb.RawPutResponse, request, write=True), whole, deadline)
+        await self.run(StoreRpc("RawPut", kvrpcpb.RawPutResponse, request, write=True), full_key, deadline)
 
     async def delete(self, key: bytes, deadline: float, *, atomic: bool = False) -> None:
         """Delete a key. This also succeeds if the key does not exist."""
-        whole = self.codec.key(key)
+        full_key = self.codec.key(key)
 
         def request() -> kvrpcpb.RawDeleteRequest:
-            return kvrpcpb.RawDeleteRequest(key=whole, cf=self._family, for_cas=atomic)
+            return kvrpcpb.RawDeleteRequest(key=full_key, cf=self._family, for_cas=atomic)
 
-        await self.run(Call("RawDelete", kvrpcpb.RawDeleteResponse, request, write=True), whole, deadline)
+        await self.run(StoreRpc("RawDelete", kvrpcpb.RawDeleteResponse, request, write=True), full_key, deadline)
 
     async def get_many(self, keys: Iterable[bytes], deadline: float) -> dict[bytes, bytes]:
         """Return the values of the keys that exist."""
         values: dict[bytes, bytes] = {}
 
         async def get(group: Sequence[bytes]) -> None:
-            call = Call(
+            call = StoreRpc(
                 "RawBatchGet",
                 kvrpcpb.RawBatchGetResponse,
                 lambda: kvrpcpb.RawBatchGetRequest(keys=group, cf=self._family),
-                last=group[-1],
+                last_key=group[-1],
             )
             response = await self.run(call, group[0], deadline)
-            values.update(self._read(response.pairs))
+            values.update(self._unpack_pairs(response.pairs))
 
-        await self.by_region(map(self.codec.key, keys), get)
+        await self.run_per_region(map(self.codec.key, keys), get)
         return values
 
     async def put_many(
@@ -101,41 +101,41 @@ class RawCalls(RegionCalls):
 
         async def put(group: Sequence[bytes]) -> None:
             def request() -> kvrpcpb.RawBatchPutRequest:
-                made = kvrpcpb.RawBatchPutRequest(
+                message = kvrpcpb.RawBatchPutRequest(
                     cf=self._family, ttl=ttl_s, ttls=[ttl_s] if ttl_s else [], for_cas=atomic
                 )
-                made.pairs.extend(kvrpcpb.KvPair(key=key, value=values[key]) for key in group)
-                return made
+                message.pairs.extend(kvrpcpb.KvPair(key=key, value=values[key]) for key in group)
+                return message
 
-            call = Call("RawBatchPut", kvrpcpb.RawBatchPutResponse, request, write=True, last=group[-1])
+            call = StoreRpc("RawBatchPut", kvrpcpb.RawBatchPutResponse, request, write=True, last_key=group[-1])
             await self.run(call, group[0], deadline)
 
-        await self.by_region(values, put, size=lambda key: len(key) + len(values[key]))
+        await self.run_per_region(values, put, size=lambda key: len(key) + len(values[key]))
 
     async def delete_many(self, keys: Iterable[bytes], deadline: float, *, atomic: bool = False) -> None:
         """Delete all keys. If this fails, some may have been deleted."""
 
         async def delete(group: Sequence[bytes]) -> None:
-            call = Call(
+            call = StoreRpc(
                 "RawBatchDelete",
                 kvrpcpb.RawBatchDeleteResponse,
                 lambda: kvrpcpb.RawBatchDeleteRequest(keys=group, cf=self._family, for_cas=atomic),
                 write=True,
-                last=group[-1],
+                last_key=group[-1],
             )
             await self.run(call, group[0], deadline)
 
-        await self.by_region(map(self.codec.key, keys), delete)
+        await self.run_per_region(map(self.codec.key, keys), delete)
 
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, deadline: float, *, ttl: int | None = None
     ) -> tuple[bool, bytes | None]:
         """Write ``value`` if the current value is ``expected``. Return whether it was written, and the previous
         value."""
-        whole = self.codec.key(key)
+        full_key = self.codec.key(key)
         request = partial(
             kvrpcpb.RawCASRequest,
-            key=whole,
+            key=full_key,
             value=value,
             previous_not_exist=expected is None,
             previous_value=expected,
@@ -143,7 +143,7 @@ class RawCalls(RegionCalls):
             ttl=self._effective_ttl(ttl),
         )
         response = await self.run(
-            Call("RawCompareAndSwap", kvrpcpb.RawCASResponse, request, write=True), whole, deadline
+            StoreRpc("RawCompareAndSwap", kvrpcpb.RawCASResponse, request, write=True), full_key, deadline
         )
         return response.succeed, None if response.previous_not_exist else response.previous_value
 
@@ -163,9 +163,9 @@ class RawCalls(RegionCalls):
                 reverse=reverse,
                 key_only=keys_only,
             )
-            call = Call("RawScan", kvrpcpb.RawScanResponse, request)
+            call = StoreRpc("RawScan", kvrpcpb.RawScanResponse, request)
             response, rest = await self.run_scan(call, start, end, deadline, reverse=reverse)
-            pairs += self._read(response.kvs)
+            pairs += self._unpack_pairs(response.kvs)
             if len(response.kvs) == MAX_SCAN_ROWS:  # the Region may have more
                 last = response.kvs[-1].key
                 rest = (start, last) if reverse else (last + b"\0", end)
@@ -174,7 +174,7 @@ class RawCalls(RegionCalls):
 
     async def first_key(self, start: bytes, end: bytes, deadline: float, *, family: str = "") -> bytes | None:
         """Return the first key of a range in the Region of ``start``, in one of TiKV's column families."""
-        call = Call(
+        call = StoreRpc(
             "RawScan",
             kvrpcpb.RawScanResponse,
             lambda: kvrpcpb.RawScanRequest(start_key=start, end_key=end, limit=1, key_only=True, cf=family),
@@ -185,7 +185,7 @@ class RawCalls(RegionCalls):
     def _effective_ttl(self, ttl: int | None) -> int:
         return self._ttl if ttl is None else ttl
 
-    def _read(self, pairs: Iterable[kvrpcpb.KvPair]) -> Iterator[tuple[bytes, bytes]]:
+    def _unpack_pairs(self, pairs: Iterable[kvrpcpb.KvPair]) -> Iterator[tuple[bytes, bytes]]:
         """Yield the keys and values of a response. Raises ``CallFailed`` if one was unreadable, as from a damaged
         file."""
         for pair in pairs:

@@ -23,8 +23,8 @@ from google.protobuf.message import Message
 
 from ycsbpy.databases.tikv.errors import (
     UNREACHABLE_PD,
+    ApplyGuarantee,
     Failure,
-    Proof,
     failure_by_status,
     region_failure,
     store_failure,
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.keyspace import KeyCodec
     from ycsbpy.databases.tikv.pd_directory import PdDirectory, RegionRoute
 
-__all__ = ["MAX_SCAN_ROWS", "Call", "CallFailed", "KeysSplitError", "RegionCalls", "connect"]
+__all__ = ["MAX_SCAN_ROWS", "CallFailed", "KeysSplitError", "RegionClient", "StoreRpc", "connect"]
 
 ResponseT = TypeVar("ResponseT", bound=Message)
 
@@ -48,20 +48,20 @@ MAX_SCAN_ROWS = 10_240
 """The maximum number of rows in one scan request. For a transactional scan, a store preallocates memory for all rows,
 and crashes if that fails."""
 
-_FIRST_PAUSE_S = 0.002
+_INITIAL_BACKOFF_S = 0.002
 _MAX_BACKOFF_S = 0.5
-_BUSY = frozenset({"server_is_busy", "disk_full"})
+_BUSY_ERRORS = frozenset({"server_is_busy", "disk_full"})
 _BUSY_PAUSE_S = 0.1
-_LATE_S = 1.0
+_OVERDUE_AFTER_S = 1.0
 """The interval at which PD is polled for a new leader while a response is overdue."""
-_WRITE_S = 4.0
+_MIN_WRITE_WAIT_S = 4.0
 """The minimum time that a write waits for its response, even if the Region has a new leader."""
 _STALLED_STORE_FAILURE = Failure(
-    "store_silent", Proof.NOTHING, "the store did not respond, and another one is now the leader"
+    "store_silent", ApplyGuarantee.NOTHING, "the store did not respond, and another one is now the leader"
 )
-_GROUP = 512
+_MAX_GROUP_KEYS = 512
 """The maximum number of keys in one request."""
-_GROUP_BYTES = 2**20
+_MAX_GROUP_BYTES = 2**20
 """The maximum size of a multi-key request. A write is one Raft log entry, for which TiKV allows 8 MiB, and a
 transaction's entry contains each key several times."""
 
@@ -82,10 +82,10 @@ class KeysSplitError(Exception):
         self.end = end
 
 
-class Call(Generic[ResponseT]):
+class StoreRpc(Generic[ResponseT]):
     """One RPC to a TiKV store, with the failures of its attempts.
 
-    ``request`` builds the message, to which each attempt adds the Region context. ``last`` is the last key of a
+    ``request`` builds the message, to which each attempt adds the Region context. ``last_key`` is the last key of a
     multi-key request. A ``write`` is not retried if it may have been applied.
     """
 
@@ -96,10 +96,10 @@ class Call(Generic[ResponseT]):
         request: Callable[[], Any],
         *,
         write: bool = False,
-        last: bytes = b"",
+        last_key: bytes = b"",
     ) -> None:
-        self.last = last
-        self.below = b""
+        self.last_key = last_key
+        self.reverse_scan_end = b""
         """The exclusive upper bound of a reverse scan, which goes to the Region just below this key."""
         self.method = method
         self.response_class = response
@@ -111,7 +111,7 @@ class Call(Generic[ResponseT]):
     @property
     def may_have_run(self) -> bool:
         """Whether one of the failed attempts may have taken effect."""
-        return any(failure.proof is Proof.NOTHING for failure in self.failures)
+        return any(failure.guarantee is ApplyGuarantee.NOTHING for failure in self.failures)
 
 
 class _Attempt:
@@ -122,10 +122,10 @@ class _Attempt:
         self.key = key
         self.store_id = store_id
         self.waits_until = waits_until
-        self.is_given_up = False
+        self.is_abandoned = False
 
 
-class RegionCalls:
+class RegionClient:
     """Sends each request to the leader of its key's Region, with retries. Bound to one event loop.
 
     Keys include the keyspace prefix (``KeyCodec.key``). A ``deadline`` is a time on the event loop's clock.
@@ -145,14 +145,14 @@ class RegionCalls:
         self._starts: list[bytes] = []
         self._regions: dict[bytes, RegionRoute] = {}
         self._lookup: asyncio.Task[RegionRoute | None] | None = None
-        self._late: set[_Attempt] = set()
-        self._search: asyncio.Task[None] | None = None
+        self._overdue_attempts: set[_Attempt] = set()
+        self._leader_poll_task: asyncio.Task[None] | None = None
         self._connections = connections
         self._channels: dict[str, deque[grpc.aio.Channel]] = {}
 
     async def close(self) -> None:
         """Close all connections, including those to PD."""
-        for task in (self._lookup, self._search):
+        for task in (self._lookup, self._leader_poll_task):
             if task is not None:
                 task.cancel()
         await self.disconnect()
@@ -166,17 +166,17 @@ class RegionCalls:
 
     # ---- attempts
 
-    async def by_region(
+    async def run_per_region(
         self,
         keys: Iterable[bytes],
         call: Callable[[Sequence[bytes]], Awaitable[None]],
         *,
         size: Callable[[bytes], int] = len,
-        enough: int = _GROUP_BYTES,
+        target_bytes: int = _MAX_GROUP_BYTES,
     ) -> None:
         """Sort keys into groups that each lie in one Region, and run ``call`` on all groups concurrently.
 
-        ``size`` returns the bytes of a key with its value. A group ends when it reaches ``enough`` bytes, or before it
+        ``size`` returns the bytes of a key with its value. A group ends when it reaches ``target_bytes`` bytes, or before it
         would exceed the request limits. A group that turns out to span Regions is split.
         """
 
@@ -185,9 +185,9 @@ class RegionCalls:
                 await call(group)
             except KeysSplitError as error:
                 cut = bisect.bisect_left(group, error.end)
-                await all_of(group[:cut], group[cut:])
+                await run_groups(group[:cut], group[cut:])
 
-        async def all_of(*groups: Sequence[bytes]) -> None:
+        async def run_groups(*groups: Sequence[bytes]) -> None:
             """Wait for all groups, even if one fails, so that no write is still running when this raises."""
             for ended in await asyncio.gather(*map(call_group, groups), return_exceptions=True):
                 if ended is not None:
@@ -197,37 +197,42 @@ class RegionCalls:
         filled = 0
         for key in sorted(set(keys)):
             more = size(key)
-            if not groups or len(groups[-1]) == _GROUP or filled >= enough or filled + more > _GROUP_BYTES:
+            if (
+                not groups
+                or len(groups[-1]) == _MAX_GROUP_KEYS
+                or filled >= target_bytes
+                or filled + more > _MAX_GROUP_BYTES
+            ):
                 groups.append([])
                 filled = 0
             groups[-1].append(key)
             filled += more
-        await all_of(*groups)
+        await run_groups(*groups)
 
-    async def run(self, call: Call[ResponseT], key: bytes, deadline: float) -> ResponseT:
+    async def run(self, call: StoreRpc[ResponseT], key: bytes, deadline: float) -> ResponseT:
         response, _ = await self.run_with_region(call, key, deadline)
         return response
 
     async def run_scan(
-        self, call: Call[ResponseT], start: bytes, end: bytes, deadline: float, *, reverse: bool
+        self, call: StoreRpc[ResponseT], start: bytes, end: bytes, deadline: float, *, reverse: bool
     ) -> tuple[ResponseT, tuple[bytes, bytes]]:
         """Scan the first Region of a range, or the last with ``reverse``. Return the response and the remaining
         range."""
         if not reverse:
             response, region = await self.run_with_region(call, start, deadline)
             return response, (region.end or end, end)
-        call.below = end
+        call.reverse_scan_end = end
         near = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 8 if end[-1] else b"")
         response, region = await self.run_with_region(call, near, deadline)
         return response, (start, region.start)
 
     async def run_with_region(
-        self, call: Call[ResponseT], key: bytes, deadline: float
+        self, call: StoreRpc[ResponseT], key: bytes, deadline: float
     ) -> tuple[ResponseT, RegionRoute]:
         """Send a call with retries. Return the response and the Region that served it."""
         loop = asyncio.get_running_loop()
         failures = call.failures
-        pause = _FIRST_PAUSE_S
+        pause = _INITIAL_BACKOFF_S
         while True:
             outcome: ResponseT | Failure
             region: RegionRoute | None = None
@@ -235,34 +240,34 @@ class RegionCalls:
                 async with asyncio.timeout_at(deadline):
                     region = await self._locate(key)
                 if region is None:
-                    outcome = Failure("no_region", Proof.ATTEMPT_DEAD, "PD knows no leader of the Region")
-                elif call.below > region.end > b"":
+                    outcome = Failure("no_region", ApplyGuarantee.NOT_APPLIED, "PD knows no leader of the Region")
+                elif call.reverse_scan_end > region.end > b"":
                     key = region.end
                     continue
-                elif call.last >= region.end > b"":
+                elif call.last_key >= region.end > b"":
                     raise KeysSplitError(region.end)
                 else:
                     outcome = await self._attempt(call, key, region, deadline - loop.time())
             except PdResponseError as error:
-                outcome = Failure(error.name.lower(), Proof.ATTEMPT_DEAD, str(error))
+                outcome = Failure(error.name.lower(), ApplyGuarantee.NOT_APPLIED, str(error))
             except ClusterError as error:
                 outcome = UNREACHABLE_PD._replace(detail=str(error))
             except TimeoutError:  # while waiting for PD
-                outcome = Failure("timeout", Proof.ATTEMPT_DEAD)
+                outcome = Failure("timeout", ApplyGuarantee.NOT_APPLIED)
             if not isinstance(outcome, Failure):
                 assert region is not None
                 self.response_count += 1
                 return outcome, region
             failures.append(outcome)
-            final = outcome.proof is Proof.REQUEST_REFUSED or outcome.name in ("timeout", "store_error")
-            wait = (0.5 + random.random() / 2) * max(pause, _BUSY_PAUSE_S if outcome.name in _BUSY else 0.0)  # noqa: S311
-            if final or (call.write and outcome.proof is Proof.NOTHING) or loop.time() + wait >= deadline:
+            final = outcome.guarantee is ApplyGuarantee.REQUEST_REFUSED or outcome.name in ("timeout", "store_error")
+            wait = (0.5 + random.random() / 2) * max(pause, _BUSY_PAUSE_S if outcome.name in _BUSY_ERRORS else 0.0)  # noqa: S311
+            if final or (call.write and outcome.guarantee is ApplyGuarantee.NOTHING) or loop.time() + wait >= deadline:
                 raise CallFailed(failures)
             await asyncio.sleep(wait)
             pause = min(2 * pause, _MAX_BACKOFF_S)
 
     async def _attempt(
-        self, call: Call[ResponseT], key: bytes, region: RegionRoute, seconds: float
+        self, call: StoreRpc[ResponseT], key: bytes, region: RegionRoute, seconds: float
     ) -> ResponseT | Failure:
         peer_id, store_id, role = region.leader
         message = call.request()
@@ -286,19 +291,19 @@ class RegionCalls:
             request_serializer=lambda message: message.SerializeToString(),
             response_deserializer=call.response_class.FromString,
         )
-        waits_until = asyncio.get_running_loop().time() + (_WRITE_S if call.write else 0.0)
+        waits_until = asyncio.get_running_loop().time() + (_MIN_WRITE_WAIT_S if call.write else 0.0)
         try:
             response = await self._await_response(
                 _Attempt(stub(message, timeout=max(0.001, seconds)), key, store_id, waits_until)
             )
         except grpc.aio.AioRpcError as error:
-            self._forget(key)
+            self._evict_region(key)
             self._directory.forget_stores()
             return failure_by_status(error.code().name, error.details() or "")
         if response is None:
             return _STALLED_STORE_FAILURE
         if response.HasField("region_error"):
-            return self._learn(key, region, response.region_error)
+            return self._handle_region_error(key, region, response.region_error)
         text = getattr(response, "error", "")
         if text and isinstance(text, str):  # transactional responses have a KeyError here, for the caller
             return store_failure(text)
@@ -307,29 +312,29 @@ class RegionCalls:
 
     async def _await_response(self, attempt: _Attempt) -> Any:
         """Await an attempt's response. Return ``None`` if the attempt was abandoned because the leader changed."""
-        timer = asyncio.get_running_loop().call_later(_LATE_S, self._mark_overdue, attempt)
+        timer = asyncio.get_running_loop().call_later(_OVERDUE_AFTER_S, self._mark_overdue, attempt)
         try:
             return await attempt.rpc
         except asyncio.CancelledError:
             task = asyncio.current_task()
-            if not attempt.is_given_up or (task is not None and task.cancelling()):
+            if not attempt.is_abandoned or (task is not None and task.cancelling()):
                 raise
             return None
         finally:
             timer.cancel()
-            self._late.discard(attempt)
+            self._overdue_attempts.discard(attempt)
 
     def _mark_overdue(self, attempt: _Attempt) -> None:
-        self._late.add(attempt)
-        if self._search is None or self._search.done():
-            self._search = asyncio.create_task(self._find_new_leaders())
+        self._overdue_attempts.add(attempt)
+        if self._leader_poll_task is None or self._leader_poll_task.done():
+            self._leader_poll_task = asyncio.create_task(self._find_new_leaders())
 
     async def _find_new_leaders(self) -> None:
         """Poll PD while attempts are overdue, and abandon those whose Region has a new leader."""
         loop = asyncio.get_running_loop()
-        while self._late:
+        while self._overdue_attempts:
             queried = set()
-            for attempt in tuple(self._late):
+            for attempt in tuple(self._overdue_attempts):
                 region = self._cached_region(attempt.key)
                 if region is None or (region.leader.store == attempt.store_id and region.id not in queried):
                     with suppress(ClusterError):
@@ -339,23 +344,23 @@ class RegionCalls:
                     continue
                 queried.add(region.id)
                 if region.leader.store != attempt.store_id and loop.time() >= attempt.waits_until:
-                    attempt.is_given_up = True
+                    attempt.is_abandoned = True
                     attempt.rpc.cancel()
-            await asyncio.sleep(_LATE_S)
+            await asyncio.sleep(_OVERDUE_AFTER_S)
 
-    def _learn(self, key: bytes, region: RegionRoute, error: Any) -> Failure:
+    def _handle_region_error(self, key: bytes, region: RegionRoute, error: Any) -> Failure:
         """Classify a Region error and update the cache: switch to the hinted leader if known, else evict the Region."""
-        self._forget(key)
+        self._evict_region(key)
         if error.HasField("not_leader") and any(
             peer.id == error.not_leader.leader.id and peer.store in region.addresses for peer in region.peers
         ):
-            self._keep(region._replace(leader_id=error.not_leader.leader.id))
+            self._cache_region(region._replace(leader_id=error.not_leader.leader.id))
         kinds = [field.name for field, _ in error.ListFields() if field.name != "message"]
         return region_failure(kinds[0] if len(kinds) == 1 else "", error.message)
 
     # ---- Regions
 
-    async def divide(self, start: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes]]:
+    async def split_range(self, start: bytes, end: bytes) -> AsyncIterator[tuple[bytes, bytes]]:
         """Split a key range at Region boundaries, caching the Regions on the way.
 
         The parts cover the range exactly once, even if Regions change meanwhile.
@@ -363,7 +368,7 @@ class RegionCalls:
         while start < end:
             page = await asyncio.to_thread(self._directory.regions, start, end)
             for region in page:
-                self._keep(region)
+                self._cache_region(region)
             for part_end in sorted(region.end for region in page if start < region.end < end) or [end]:
                 yield start, part_end
                 start = part_end
@@ -403,16 +408,16 @@ class RegionCalls:
     async def _fetch_region(self, key: bytes) -> RegionRoute | None:
         region = await asyncio.to_thread(self._directory.region, key)
         if region is not None:
-            self._forget(key)
-            self._keep(region)
+            self._evict_region(key)
+            self._cache_region(region)
         return region
 
-    def _keep(self, region: RegionRoute) -> None:
+    def _cache_region(self, region: RegionRoute) -> None:
         if region.start not in self._regions:
             bisect.insort(self._starts, region.start)
         self._regions[region.start] = region
 
-    def _forget(self, key: bytes) -> None:
+    def _evict_region(self, key: bytes) -> None:
         known = self._cached_region(key)
         if known is not None:
             del self._starts[bisect.bisect_left(self._starts, known.start)]

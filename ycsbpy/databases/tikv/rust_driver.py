@@ -51,18 +51,18 @@ from ycsbpy.databases.tikv.errors import (
     LOST_ATTEMPT,
     UNREACHABLE_PD,
     WRITE_CONFLICT,
+    ApplyGuarantee,
     Failure,
-    Proof,
-    failed,
     failure_by_status,
     region_failure,
+    result_from_failures,
     snake_case,
     store_failure,
 )
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.library_access import RawAccess, TxnAccess
 from ycsbpy.databases.tikv.python_driver import check_table, new_calls
-from ycsbpy.databases.tikv.raw_calls import CallFailed, RawCalls
+from ycsbpy.databases.tikv.raw_calls import CallFailed, RawKvClient
 from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS
 from ycsbpy.drivers.access import CONFLICTS, Access, Pair, WriteOverlay
 from ycsbpy.errors import DriverError, NotSupportedError
@@ -78,26 +78,26 @@ if TYPE_CHECKING:
 __all__ = ["TikvClientDriver", "text_failure"]
 
 _FIRST_BACKOFF_NS = 2_000_000
-_CONNECTING_AT_ONCE = 8
+_MAX_CONCURRENT_CONNECTS = 8
 
-_ROLLBACK_S = 1.0
+_ROLLBACK_TIMEOUT_S = 1.0
 
 _QUOTED = re.compile(r'"(?:[^"\\]|\\.)*"')
 _REGION_ERROR = re.compile(r"\b(\w+): Some\(")
-_TEXTS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failure]]] = tuple(
+_ERROR_PATTERNS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failure]]] = tuple(
     (re.compile(pattern, re.DOTALL), make)
     for pattern, make in (
-        (r"\bconflict: Some\(", lambda _: Failure(WRITE_CONFLICT, Proof.ATTEMPT_DEAD)),
+        (r"\bconflict: Some\(", lambda _: Failure(WRITE_CONFLICT, ApplyGuarantee.NOT_APPLIED)),
         (
             r"\blocked: Some\(|^Failed to resolve lock",
-            lambda match: Failure("locked", Proof.ATTEMPT_DEAD, match.string),
+            lambda match: Failure("locked", ApplyGuarantee.NOT_APPLIED, match.string),
         ),
         (r"\bPessimisticLockNotFound\b", lambda _: LOCK_LOST),
         (
             r'\b(retryable|abort): "[^"]|\btxn_lock_not_found: Some\(',
-            lambda match: Failure("txn_aborted", Proof.ATTEMPT_DEAD, match.string),
+            lambda match: Failure("txn_aborted", ApplyGuarantee.NOT_APPLIED, match.string),
         ),
-        (r"is undetermined$", lambda match: Failure("undetermined_result", Proof.NOTHING, match.string)),
+        (r"is undetermined$", lambda match: Failure("undetermined_result", ApplyGuarantee.NOTHING, match.string)),
         (r"^Region error: (?P<error>.*)", lambda match: _region_error(match["error"])),
         (r'KvError \{ message: "(?P<text>.*)" \}', lambda match: store_failure(match["text"])),
         (r"^Kv error\. (?P<text>.*)", lambda match: store_failure(match["text"])),
@@ -105,12 +105,12 @@ _TEXTS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failure]]] = t
             r'^gRPC api error: status: (?P<status>\w+), message: "(?P<text>(?:[^"\\]|\\.)*)"',
             lambda match: failure_by_status(match["status"], match["text"]),
         ),
-        (r"^gRPC error: ", lambda _: Failure("store_unreachable", Proof.ATTEMPT_DEAD)),  # only when connecting
+        (r"^gRPC error: ", lambda _: Failure("store_unreachable", ApplyGuarantee.NOT_APPLIED)),  # only when connecting
         (r"PD cluster failed to respond|failed to connect to \[", lambda _: UNREACHABLE_PD),
-        (r"not bootstrapped", lambda _: Failure("not_bootstrapped", Proof.ATTEMPT_DEAD)),
-        (r"/src/pd/\w+\.rs:\d+\]: (?P<text>.*)", lambda match: Failure("pd_error", Proof.ATTEMPT_DEAD, match["text"])),
-        (r"^Leader of region \d+ is not found", lambda _: Failure("no_leader", Proof.ATTEMPT_DEAD)),
-        (r"^Region (is not found for|\d+ is not found)", lambda _: Failure("no_region", Proof.ATTEMPT_DEAD)),
+        (r"not bootstrapped", lambda _: Failure("not_bootstrapped", ApplyGuarantee.NOT_APPLIED)),
+        (r"/src/pd/\w+\.rs:\d+\]: (?P<text>.*)", lambda match: Failure("pd_error", ApplyGuarantee.NOT_APPLIED, match["text"])),
+        (r"^Leader of region \d+ is not found", lambda _: Failure("no_leader", ApplyGuarantee.NOT_APPLIED)),
+        (r"^Region (is not found for|\d+ is not found)", lambda _: Failure("no_region", ApplyGuarantee.NOT_APPLIED)),
     )
 )  # fmt: skip
 """Patterns for classifying tikv-client's error messages. After an unlisted error, a write may have been applied."""
@@ -128,8 +128,8 @@ class TikvClientDriver(TikvDriver):
 
     def __init__(self, settings: TikvSettings, fields: Sequence[str], table: str, clock: Clock | None = None) -> None:
         super().__init__(settings, fields, table, clock)
-        self._turn: Iterator[Any] = iter(())
-        self._scanner: RawCalls | None = None
+        self._round_robin: Iterator[Any] = iter(())
+        self._scanner: RawKvClient | None = None
 
     @classmethod
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
@@ -148,7 +148,7 @@ class TikvClientDriver(TikvDriver):
         return refused
 
     async def _connect(self, key: bytes) -> None:
-        at_once = asyncio.Semaphore(_CONNECTING_AT_ONCE)
+        at_once = asyncio.Semaphore(_MAX_CONCURRENT_CONNECTS)
 
         async def connect_one() -> Any:
             async with at_once:
@@ -166,18 +166,18 @@ class TikvClientDriver(TikvDriver):
 
         clients = [await connect_one()]  # connect one client first, so that an unreachable cluster is tried only once
         clients += await asyncio.gather(*(connect_one() for _ in range(self.settings.conncount - 1)))
-        self._turn = itertools.cycle(clients)
+        self._round_robin = itertools.cycle(clients)
         await check_table(self.settings, self._table)
 
     async def _disconnect(self) -> None:
-        self._turn = iter(())  # the client has no close(); its connections close when the last reference is gone
+        self._round_robin = iter(())  # the client has no close(); its connections close when the last reference is gone
         scanner, self._scanner = self._scanner, None
         if scanner is not None:
             await scanner.close()
 
     def next_client(self) -> Any:
         try:
-            return next(self._turn)
+            return next(self._round_robin)
         except StopIteration:
             raise DriverError("tikv-client: the driver is not open") from None
 
@@ -187,7 +187,7 @@ class TikvClientDriver(TikvDriver):
             return TxnAccess(self, table, seconds, read_timestamps=True, conflicts={*CONFLICTS, "locked"})
         if atomic:
             raise _unsupported_error("compare-and-swap")
-        return RawAccess(_Calls(self), table, seconds, atomic=False)
+        return RawAccess(_RawClientAdapter(self), table, seconds, atomic=False)
 
     async def begin(self, deadline: float, *, is_pessimistic: bool, is_latest: bool) -> _Transaction:
         client = self.next_client()
@@ -234,10 +234,10 @@ class TikvClientDriver(TikvDriver):
         if type(error) is Exception:
             return text_failure(str(error))
         if isinstance(error, TimeoutError):
-            return Failure("timeout", Proof.NOTHING)
+            return Failure("timeout", ApplyGuarantee.NOTHING)
         if isinstance(error, CallFailed):
             return error.failures[-1]
-        return Failure(snake_case(type(error).__name__), Proof.NOTHING, str(error))
+        return Failure(snake_case(type(error).__name__), ApplyGuarantee.NOTHING, str(error))
 
 
 def _unsupported_error(what: str) -> NotSupportedError:
@@ -250,7 +250,7 @@ async def _scan(source: Any, start: bytes, end: bytes, count: int, *, keys_only:
     return list(await source.scan(start, end, count, **more))
 
 
-class _Calls:
+class _RawClientAdapter:
     """Adapts tikv-client's raw API to the ``RawLibrary`` protocol."""
 
     def __init__(self, driver: TikvClientDriver) -> None:
@@ -317,7 +317,7 @@ class _Transaction:
         self._await_call = partial(driver.answer, deadline=deadline, proofs=_NOT_COMMITTED)
         self._client = client
         self._transaction = transaction
-        self._locks = is_pessimistic
+        self._is_pessimistic = is_pessimistic
         self._write_buffer = WriteOverlay()
         self._written = self._write_buffer.values
 
@@ -326,7 +326,7 @@ class _Transaction:
         return value
 
     async def get_for_update(self, key: bytes) -> bytes | None:
-        if not self._locks or key in self._written:  # the client's call does not see own writes
+        if not self._is_pessimistic or key in self._written:  # the client's call does not see own writes
             return await self.get(key)
         value: bytes | None = await self._await_call(self._transaction.get_for_update(key))
         return value
@@ -335,7 +335,7 @@ class _Transaction:
         return dict(await self._await_call(self._transaction.batch_get(list(dict.fromkeys(keys)))))
 
     async def get_many_for_update(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
-        if not self._locks:
+        if not self._is_pessimistic:
             return await self.get_many(keys)
         wanted = list(dict.fromkeys(keys))
         found = dict(await self._await_call(self._transaction.batch_get_for_update(wanted)))
@@ -368,7 +368,7 @@ class _Transaction:
         try:
             await self._await_call(self._commit())
         except CallFailed as error:
-            if failed(error.failures, write=True).outcome is Outcome.FAILED:
+            if result_from_failures(error.failures, write=True).outcome is Outcome.FAILED:
                 await self.rollback()  # the client leaves its locks
             raise
 
@@ -387,7 +387,7 @@ class _Transaction:
 
     async def rollback(self) -> None:
         with contextlib.suppress(Exception):
-            async with asyncio.timeout(_ROLLBACK_S):
+            async with asyncio.timeout(_ROLLBACK_TIMEOUT_S):
                 await self._transaction.rollback()
 
 
@@ -399,10 +399,10 @@ def _roll_back_later(beginning: asyncio.Future[Any]) -> None:
 
 def text_failure(text: str) -> Failure:
     """Classify a tikv-client error message, which describes only the call's last attempt."""
-    for pattern, make in _TEXTS:
+    for pattern, make in _ERROR_PATTERNS:
         if match := pattern.search(text):
             return make(match)
-    return Failure("error", Proof.NOTHING, text)
+    return Failure("error", ApplyGuarantee.NOTHING, text)
 
 
 def _region_error(text: str) -> Failure:

@@ -6,25 +6,25 @@ import asyncio
 import re
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.tikv.region_calls import Call, CallFailed
+from ycsbpy.databases.tikv.region_calls import CallFailed, StoreRpc
 from ycsbpy.errors import PropertyError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.errors import Failure
-    from ycsbpy.databases.tikv.region_calls import RegionCalls
+    from ycsbpy.databases.tikv.region_calls import RegionClient
 
-__all__ = ["check_api_version", "refuses_ttl"]
+__all__ = ["check_api_version", "is_ttl_disabled"]
 
-_STORAGE = re.compile(r"storage(?:_api_version)?: (V\w+)")
+_API_VERSION_PATTERN = re.compile(r"storage(?:_api_version)?: (V\w+)")
 """Extracts the store's API version from the error message of a raw or transactional call."""
-_NO_FAMILY = "ycsbpy-asks-about-ttl"
+_NONEXISTENT_CF = "ycsbpy-asks-about-ttl"
 
 
 def check_api_version(failure: Failure, settings: TikvSettings) -> None:
     """Raise ``PropertyError`` if a call has failed because the stores have another version of the API."""
-    found = _STORAGE.search(failure.detail)
+    found = _API_VERSION_PATTERN.search(failure.detail)
     if found is None or failure.name not in ("api_version_not_matched", "invalid_key_mode"):
         return
     version = found[1].upper()
@@ -37,7 +37,7 @@ def check_api_version(failure: Failure, settings: TikvSettings) -> None:
         raise PropertyError("tikv.apiversion", f"{reason}; write -p tikv.apiversion={version}")
 
 
-async def refuses_ttl(calls: RegionCalls, key: bytes, seconds: float) -> bool:
+async def is_ttl_disabled(calls: RegionClient, key: bytes, seconds: float) -> bool:
     """Return whether the store of ``key`` reports that TTL is disabled.
 
     The probe is a put into a nonexistent column family, so nothing is written. TiKV checks the TTL first.
@@ -45,11 +45,11 @@ async def refuses_ttl(calls: RegionCalls, key: bytes, seconds: float) -> bool:
     """
 
     def request() -> kvrpcpb.RawPutRequest:
-        return kvrpcpb.RawPutRequest(key=key, value=b"?", ttl=1, cf=_NO_FAMILY)
+        return kvrpcpb.RawPutRequest(key=key, value=b"?", ttl=1, cf=_NONEXISTENT_CF)
 
     try:
         await calls.run(
-            Call("RawPut", kvrpcpb.RawPutResponse, request), key, asyncio.get_running_loop().time() + seconds
+            StoreRpc("RawPut", kvrpcpb.RawPutResponse, request), key, asyncio.get_running_loop().time() + seconds
         )
     except CallFailed as error:
         return error.failures[-1].name == "ttl_not_enabled"

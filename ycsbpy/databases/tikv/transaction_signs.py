@@ -22,35 +22,35 @@ from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.pd_client import UnimplementedError
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import new_calls
-from ycsbpy.databases.tikv.region_calls import Call, CallFailed
+from ycsbpy.databases.tikv.region_calls import CallFailed, StoreRpc
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 
 if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
-    from ycsbpy.databases.tikv.region_calls import RegionCalls
+    from ycsbpy.databases.tikv.region_calls import RegionClient
 
-__all__ = ["Signs", "transaction_signs"]
+__all__ = ["TxnDataEvidence", "detect_txn_data"]
 
-_SEARCH_S = 0.7
-_FIRST_PAGE, _PAGE, _JUMPS = 1024, 8, 24
-_PREFIXES = (1, 8)
+_SEARCH_BUDGET_S = 0.7
+_FIRST_PAGE_REGIONS, _PAGE_REGIONS, _MAX_PREFIX_JUMPS = 1024, 8, 24
+_PREFIX_LENGTHS = (1, 8)
 """The prefix lengths for sampling Regions. Each pass skips the Regions that share a key prefix of this length."""
-_SCANS, _AT_ONCE = 128, 16
-_ALWAYS = 8
+_MAX_OPTIONAL_SCANS, _MAX_CONCURRENT_SCANS = 128, 16
+_MIN_SCANS = 8
 """The number of Regions that are scanned even after the time budget is spent, because this machine may be busy."""
 _KEYSPACE_BYTES = 4
 _TIMESTAMP_BYTES = 8
 _METADATA_RANGE = (memcomparable(f"{METADATA_TABLE}:".encode()), memcomparable(f"{METADATA_TABLE};".encode()))
-_OF_TIDB = re.compile(rb"m.{8}[\xf7-\xff]|t[\x7f\x80]", re.DOTALL)
+_TIDB_KEY_PATTERN = re.compile(rb"m.{8}[\xf7-\xff]|t[\x7f\x80]", re.DOTALL)
 """Matches the start of TiDB's table keys and encoded metadata keys, such as ``mDB:1``."""
-_OF_A_TABLE = re.compile(rb"[^\0-\x1f:]+:")
+_TABLE_KEY_PATTERN = re.compile(rb"[^\0-\x1f:]+:")
 
 Bounds = tuple[bytes, bytes]
 
 
-class Signs(NamedTuple):
+class TxnDataEvidence(NamedTuple):
     """The result of a search for transactional data.
 
     ``found`` describes the first evidence. ``unknown`` is the reason why a candidate Region could not be checked.
@@ -60,14 +60,14 @@ class Signs(NamedTuple):
     unknown: str = ""
 
 
-async def transaction_signs(
+async def detect_txn_data(
     settings: TikvSettings,
     near: bytes,
     seconds: float,
     *,
     by_safe_point: bool = True,
     directory: PdDirectory | None = None,
-) -> Signs:
+) -> TxnDataEvidence:
     """Search a cluster for transactional data, always including the Region of the key ``near``. Only reads.
 
     Waits up to ``seconds`` for unresponsive Regions that transactions could use. Closes ``directory`` at the end.
@@ -76,41 +76,47 @@ async def transaction_signs(
     directory = directory or PdDirectory(settings)
     calls = new_calls(settings, KeyCodec(), directory=directory)
     try:
-        regions = await asyncio.to_thread(_sample, directory, near)
-        if bound := next((bound for region in regions for bound in region if _is_sign(bound)), None):
-            return Signs(f"a Region begins at the encoded key {_key_for_message(bound)}")
-        regions.sort(key=_order)
-        to_scan = [region for index, region in enumerate(regions) if index < _SCANS or _may_hold_txn_data(region)]
-        signs = await _scan_all(calls, to_scan, began + _SEARCH_S, began + seconds)
+        regions = await asyncio.to_thread(_sample_regions, directory, near)
+        if bound := next((bound for region in regions for bound in region if _proves_txn_data(bound)), None):
+            return TxnDataEvidence(f"a Region begins at the encoded key {_key_for_message(bound)}")
+        regions.sort(key=_scan_priority)
+        to_scan = [
+            region for index, region in enumerate(regions) if index < _MAX_OPTIONAL_SCANS or _may_hold_txn_data(region)
+        ]
+        evidence = await _scan_all(calls, to_scan, began + _SEARCH_BUDGET_S, began + seconds)
         with suppress(UnimplementedError):
-            if by_safe_point and not signs.found and (safe_point := await asyncio.to_thread(directory.gc_safe_point)):
-                return Signs(f"its GC safe point is {safe_point}")
+            if (
+                by_safe_point
+                and not evidence.found
+                and (safe_point := await asyncio.to_thread(directory.gc_safe_point))
+            ):
+                return TxnDataEvidence(f"its GC safe point is {safe_point}")
     except ClusterError as error:
-        return Signs(unknown=str(error))
+        return TxnDataEvidence(unknown=str(error))
     finally:
         await calls.close()
-    return signs
+    return evidence
 
 
-def _sample(directory: PdDirectory, near: bytes) -> list[Bounds]:
+def _sample_regions(directory: PdDirectory, near: bytes) -> list[Bounds]:
     """Return the bounds of the Regions to search: all Regions of a small cluster, or a sample of a large one."""
-    first = directory.bounds(b"", _FIRST_PAGE)
-    if not (first_end := _end_of(first)):
+    first = directory.bounds(b"", _FIRST_PAGE_REGIONS)
+    if not (first_end := _next_page_start(first)):
         return first
     regions = dict(first)
     for key in (near, b"m", b"t", b"x", b"\xff" * 16):  # TiDB has its keys below m and t
-        regions.update(directory.bounds(key, _PAGE))
-    for length in _PREFIXES:
+        regions.update(directory.bounds(key, _PAGE_REGIONS))
+    for length in _PREFIX_LENGTHS:
         end = first_end
-        for _ in range(_JUMPS):
-            page = directory.bounds(end[:length] + b"\xff" * 16, _PAGE)
+        for _ in range(_MAX_PREFIX_JUMPS):
+            page = directory.bounds(end[:length] + b"\xff" * 16, _PAGE_REGIONS)
             regions.update(page)
-            if not (end := _end_of(page)):
+            if not (end := _next_page_start(page)):
                 break
     return sorted(regions.items())
 
 
-def _end_of(page: list[Bounds]) -> bytes:
+def _next_page_start(page: list[Bounds]) -> bytes:
     """Return the start key of the next page of Regions, or an empty key after the last page."""
     if not page:
         return b""
@@ -118,59 +124,63 @@ def _end_of(page: list[Bounds]) -> bytes:
     return end
 
 
-def _order(region: Bounds) -> tuple[bool, int]:
+def _scan_priority(region: Bounds) -> tuple[bool, int]:
     """Return a sort key that puts Regions which transactions may use first, then those with the widest key range."""
     return not _may_hold_txn_data(region), len(commonprefix(region))  # noqa: RUF071  these are no paths
 
 
-async def _scan_all(calls: RegionCalls, regions: list[Bounds], soon: float, latest: float) -> Signs:
-    loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_AT_ONCE)
+async def _scan_all(
+    calls: RegionClient, regions: list[Bounds], soft_deadline: float, hard_deadline: float
+) -> TxnDataEvidence:
+    loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_MAX_CONCURRENT_SCANS)
 
-    async def scan(index: int, region: Bounds) -> Signs:
+    async def scan(index: int, region: Bounds) -> TxnDataEvidence:
         async with slots:
-            deadline = latest if _may_hold_txn_data(region) else soon
-            if index < _ALWAYS:
-                deadline = max(deadline, loop.time() + 3 * _SEARCH_S)
+            deadline = hard_deadline if _may_hold_txn_data(region) else soft_deadline
+            if index < _MIN_SCANS:
+                deadline = max(deadline, loop.time() + 3 * _SEARCH_BUDGET_S)
             try:
                 if loop.time() < deadline:
-                    key = await _first_version(calls, region, deadline)
-                    return Signs("" if key is None else f"the column family write has the key {_key_for_message(key)}")
+                    key = await _first_mvcc_key(calls, region, deadline)
+                    return TxnDataEvidence(
+                        "" if key is None else f"the column family write has the key {_key_for_message(key)}"
+                    )
                 unknown = "not all Regions were read in time"
             except CallFailed as error:
                 unknown = f"a Region cannot be read ({error.failures[0].name})"
-        return Signs(unknown=unknown) if _may_hold_txn_data(region) else Signs()
+        return TxnDataEvidence(unknown=unknown) if _may_hold_txn_data(region) else TxnDataEvidence()
 
     scans, unknown = [asyncio.create_task(scan(*each)) for each in enumerate(regions)], ""
     try:
         for done in asyncio.as_completed(scans):
-            if (signs := await done).found:
-                return signs
-            unknown = unknown or signs.unknown
-        return Signs(unknown=unknown)
+            if (evidence := await done).found:
+                return evidence
+            unknown = unknown or evidence.unknown
+        return TxnDataEvidence(unknown=unknown)
     finally:
         for task in scans:
             task.cancel()
         await asyncio.gather(*scans, return_exceptions=True)
 
 
-async def _first_version(calls: RegionCalls, region: Bounds, deadline: float) -> bytes | None:
+async def _first_mvcc_key(calls: RegionClient, region: Bounds, deadline: float) -> bytes | None:
     """Return the first MVCC key in a Region, skipping ycsbpy's own metadata."""
     (start, end), (metadata_start, metadata_end) = region, _METADATA_RANGE
-    key = await _first_commit(calls, start, deadline)
+    key = await _first_write_cf_key(calls, start, deadline)
     if key is None or not metadata_start <= key < metadata_end:
         return key
     if end and end <= metadata_end:
         return None
-    return await _first_commit(calls, metadata_end, deadline)
+    return await _first_write_cf_key(calls, metadata_end, deadline)
 
 
-async def _first_commit(calls: RegionCalls, start: bytes, deadline: float) -> bytes | None:
+async def _first_write_cf_key(calls: RegionClient, start: bytes, deadline: float) -> bytes | None:
     """Return the first key of the ``write`` column family between ``start`` and the end of its Region."""
 
     def request() -> kvrpcpb.RawScanRequest:
         return kvrpcpb.RawScanRequest(start_key=start, limit=1, key_only=True, cf="write")
 
-    for pair in (await calls.run(Call("RawScan", kvrpcpb.RawScanResponse, request), start, deadline)).kvs:
+    for pair in (await calls.run(StoreRpc("RawScan", kvrpcpb.RawScanResponse, request), start, deadline)).kvs:
         if pair.HasField("error"):
             raise CallFailed([store_failure(pair.error.abort)])
         return pair.key
@@ -190,10 +200,12 @@ def _may_hold_txn_data(region: Bounds) -> bool:
     return is_usable or any(map(_is_split_by_transactions, region))
 
 
-def _is_sign(bound: bytes) -> bool:
+def _proves_txn_data(bound: bytes) -> bool:
     """Return whether a Region boundary alone proves transactional data, because no dropped table can have left it."""
     key = _decode_key(bound) or b""
-    return _is_split_by_transactions(bound) and (_OF_TIDB.match(key) is not None or _OF_A_TABLE.match(key) is None)
+    return _is_split_by_transactions(bound) and (
+        _TIDB_KEY_PATTERN.match(key) is not None or _TABLE_KEY_PATTERN.match(key) is None
+    )
 
 
 def _is_split_by_transactions(bound: bytes) -> bool:

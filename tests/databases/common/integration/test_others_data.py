@@ -11,7 +11,7 @@ from servers import Etcd, MariaDB, MongoDB, PostgreSQL, Redis
 
 import ycsbpy
 from ycsbpy.config import TikvSettings
-from ycsbpy.databases.tikv.deletion import keys_of
+from ycsbpy.databases.tikv.deletion import open_key_deleter
 from ycsbpy.experiment.tables import Tables
 
 RECORDS = {
@@ -33,7 +33,7 @@ class InTikv:
 
     def do(self, work):
         async def connected():
-            async with keys_of(self.settings) as keys:
+            async with open_key_deleter(self.settings) as keys:
                 return await work(keys)
 
         return asyncio.run(connected())

@@ -87,7 +87,7 @@ def test_pymongo_without_its_topology(server, monkeypatch):
 
     async def connect_after_failover():
         connector = MongoConnector(make_config(server.properties, extra=PROPERTIES))
-        connector.renewals.rounds += 1
+        connector.reconnects.rounds += 1
         await connector.connect()
         await connector.client.close()
 

@@ -70,7 +70,7 @@ def test_an_answer_has_the_whole_cursor_up_to_a_limit(server, database, table, m
     find = {"find": table, "batchSize": 7}
     assert len(answer_of(server, lambda db: db.command(find))["cursor"]["firstBatch"]) == 300
     assert find == {"find": table, "batchSize": 7}
-    monkeypatch.setattr("ycsbpy.databases.mongodb.scenario_sessions._RESULT_BYTES", 1000)
+    monkeypatch.setattr("ycsbpy.databases.mongodb.scenario_sessions._MAX_RESULT_BYTES", 1000)
     summary, _ = perform(server, lambda db: db.command(find))
     assert [error.error for error in summary.errors] == ["result_too_large"]
     assert server.command("serverStatus")["metrics"]["cursor"]["open"]["total"] == 0

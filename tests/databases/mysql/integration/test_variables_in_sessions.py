@@ -7,7 +7,7 @@ from servers import MariaDB
 from shared_servers import on
 
 import ycsbpy
-from ycsbpy.databases.mysql.waits import SESSIONS
+from ycsbpy.databases.mysql.waits import SESSIONS_QUERY
 from ycsbpy.errors import UsageError
 
 VARIABLE = "mysql.session.lock_wait_timeout"
@@ -46,7 +46,7 @@ def test_a_read_only_session_prevents_a_drop(server, table):
 def test_the_sampler_knows_a_session_that_has_never_executed_a_prepared_statement(server):
     async def look(db):
         [(session,)] = await db.sql("SELECT CONNECTION_ID()")
-        return session, server.sql(f"{SESSIONS} AND id = {session}").split()[-1]
+        return session, server.sql(f"{SESSIONS_QUERY} AND id = {session}").split()[-1]
 
     session, mark = answer_of(server, look, **{"mysql.prepare": "never"})
     assert mark == str(session)

@@ -5,7 +5,7 @@ from serverkit import invoke
 from servers import PostgreSQL
 from shared_servers import on
 
-from ycsbpy.databases.postgres.options import without_restrictions
+from ycsbpy.databases.postgres.options import disable_timeouts
 
 
 @pytest.mark.parametrize(
@@ -17,7 +17,7 @@ from ycsbpy.databases.postgres.options import without_restrictions
     ],
 )
 def test_only_restrictions_are_removed(options, expected):
-    assert without_restrictions(options) == expected
+    assert disable_timeouts(options) == expected
 
 
 @on(PostgreSQL)

@@ -14,7 +14,7 @@ from shared_servers import on
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
-from ycsbpy.databases.postgres.hosts import Hosts
+from ycsbpy.databases.postgres.hosts import HostSelector
 from ycsbpy.databases.postgres.login import WrongRoleError
 from ycsbpy.databases.postgres.settings import PostgresSettings
 from ycsbpy.drivers.registry import driver_properties
@@ -182,7 +182,7 @@ def test_a_scenario_that_the_engine_cannot_connect_gets_a_remedy(secured):
 
 def test_hosts_of_the_wrong_role_take_no_turn():
     properties = {"pg.host": "primary,a,b", "pg.load_balance_hosts": "random", "pg.target_session_attrs": "standby"}
-    hosts = Hosts(PostgresSettings.from_config(make_config(properties, extra=driver_properties("pg"))), str)
+    hosts = HostSelector(PostgresSettings.from_config(make_config(properties, extra=driver_properties("pg"))), str)
 
     async def log_in(attempt):
         if attempt.server.host == "primary":

@@ -10,8 +10,8 @@ from servers import PostgreSQL, eventually
 from shared_servers import on
 from slow_disk import SlowPostgreSQL
 
-from ycsbpy.databases.postgres.counters import _setup
-from ycsbpy.databases.postgres.hosting import as_hosted
+from ycsbpy.databases.postgres.counters import _derive_durability
+from ycsbpy.databases.postgres.hosting import adjust_for_hosted_service
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.report.write_cost import short_text
 
@@ -24,7 +24,7 @@ def reading(server, table, **properties):
         driver = driver_for(server, table=table, **properties)
         await driver.open()
         try:
-            return await driver.reading()
+            return await driver.read_server_stats()
         finally:
             await driver.close()
 
@@ -72,7 +72,7 @@ def test_the_line_describes_this_table_and_this_session(server, table, definitio
 )
 def test_the_line_with_synchronous_standbys(settings, line):
     usual = {"fsync": "on", "synchronous_commit": "on", "synchronous_standby_names": "a", "max_wal_senders": "10"}
-    assert short_text(_setup(usual | settings, {"rp"})) == line
+    assert short_text(_derive_durability(usual | settings, {"rp"})) == line
 
 
 @on(PostgreSQL)
@@ -111,5 +111,5 @@ def test_the_copies_of_an_imitated_aurora_are_unknown(server, table):
     ],
 )
 def test_the_storage_of_a_service_may_have_further_copies(signs, copies, known):
-    setup = as_hosted(Setup(syncs=True, copies=copies), signs)
+    setup = adjust_for_hosted_service(Setup(syncs=True, copies=copies), signs)
     assert (setup.syncs, setup.copies) == known

@@ -293,7 +293,7 @@ def test_commands_whose_keys_are_on_two_nodes_are_repeated_if_that_keeps_their_o
     try:
         assert "TRYAGAIN" in failure_of(server, lambda db: db.command([both, ("GET", left)]), **patient)[1]
         with monkeypatch.context() as patch:  # the first pause would end after the time of the call
-            patch.setattr("ycsbpy.databases.redis.sessions._FIRST_PAUSE_S", 601)
+            patch.setattr("ycsbpy.databases.redis.sessions._INITIAL_BACKOFF_S", 601)
             assert failure_of(server, lambda db: db.command(*both), **patient)[0] == "failed"
         assert answer_of(server, work, **patient) == [b"2", b"2"]
     finally:
@@ -305,7 +305,7 @@ def test_commands_whose_keys_are_on_two_nodes_are_repeated_if_that_keeps_their_o
 
 @on_one
 def test_a_long_search_for_a_prefix_shows_progress(server, table, tmp_path, monkeypatch):
-    monkeypatch.setattr("ycsbpy.databases.redis.catalog.PROGRESS_S", 0)
+    monkeypatch.setattr("ycsbpy.databases.redis.catalog.PROGRESS_INTERVAL_S", 0)
     script = tmp_path / "one.py"
     script.write_text(
         f"import ycsbpy\none = ycsbpy.Scenario('{table}', recordcount=1, tables=['{table}:'])\n"

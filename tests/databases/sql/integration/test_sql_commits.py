@@ -72,7 +72,7 @@ def test_the_engine_counts_no_reply_in_an_open_transaction(server, table, monkey
     from ycsbpy.databases.mysql import login as mysql_login
 
     invoke(server, "load", table=table, **SMALL)
-    monkeypatch.setattr(mysql_login, "set_up", lambda command, _: command("SET autocommit = 0"))
+    monkeypatch.setattr(mysql_login, "set_up_session", lambda command, _: command("SET autocommit = 0"))
     failed = invoke(server, "run -P workloada -p engine=native", 1, table=table, **SMALL)
     assert "with an unknown outcome; the most frequent error: not_committed" in failed.stderr
 

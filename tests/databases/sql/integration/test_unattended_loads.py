@@ -160,12 +160,12 @@ def test_the_items_of_after_load_are_in_the_server_at_the_same_time(app):
 @pytest.mark.parametrize("was_compacted", [True, False])
 def test_a_long_log_becomes_a_few_ranges_and_keeps_its_gaps(app, monkeypatch, was_compacted):
     monkeypatch.setattr(batch_log, "_PAGE_ROWS", 50)
-    monkeypatch.setattr(batch_log, "_MIN_SAVED_ROWS", 1 if was_compacted else 1000)
+    monkeypatch.setattr(batch_log, "_MIN_ROWS_TO_COMPACT", 1 if was_compacted else 1000)
     monkeypatch.setattr(scenario_load, "_BATCHES_PER_COMPACTION", 20)
     scenario = shop(300, 2, dict.fromkeys([70, 140], disconnect(app)))
     assert has_failed(load(app, scenario, threadcount=3, core_workload_insertion_retry_limit=0))
     assert int(app.sql(f"SELECT COUNT(*) {LOG}")) == (3 if was_compacted else 148)
-    monkeypatch.setattr(batch_log, "_MIN_SAVED_ROWS", 1)
+    monkeypatch.setattr(batch_log, "_MIN_ROWS_TO_COMPACT", 1)
     assert resume(app, scenario).records == 4
     assert (ids(app), app.sql(f"SELECT CONCAT(name, '-', note) {LOG}")) == (list(range(300)), "0-300")
 

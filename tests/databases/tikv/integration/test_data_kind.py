@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 from driverkit import made
 
-from ycsbpy.databases.tikv.data_kind import is_version
+from ycsbpy.databases.tikv.data_kind import is_mvcc_key
 from ycsbpy.errors import PropertyError
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.ops import Outcome
@@ -58,5 +58,5 @@ def test_the_other_kind_is_refused(
 
 def test_long_values_of_transactions_are_no_raw_data() -> None:
     """TiKV keeps them where raw data are, under the encoded key and a timestamp."""
-    assert is_version(memcomparable(b"u:user1") + bytes(8))
-    assert not is_version(b"u:user1234567890")
+    assert is_mvcc_key(memcomparable(b"u:user1") + bytes(8))
+    assert not is_mvcc_key(b"u:user1234567890")

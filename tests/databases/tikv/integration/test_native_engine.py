@@ -626,7 +626,7 @@ def test_a_stop_ends_the_preparation(start: CommonStart | None) -> None:
 
 def test_a_pd_that_hangs_does_not_hold_up_the_end(monkeypatch: pytest.MonkeyPatch) -> None:
     """Calls to PD have a time limit of an hour here. The phase still ends when its operations have ended."""
-    monkeypatch.setattr(pd_client, "_CALL_S", 3600.0)
+    monkeypatch.setattr(pd_client, "_CALL_TIMEOUT_S", 3600.0)
 
     async def test() -> None:
         async with ScriptedCluster() as cluster:

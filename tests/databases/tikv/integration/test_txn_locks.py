@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from ycsbpy.config import TikvSettings, make_config
-from ycsbpy.databases.tikv.errors import Failure, Proof
+from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.lock_questions import LockState
 from ycsbpy.databases.tikv.pd_client import PdClient
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.region_calls import Call, CallFailed, RegionCalls
+from ycsbpy.databases.tikv.region_calls import CallFailed, RegionClient, StoreRpc
 from ycsbpy.databases.tikv.txn.client import TxnClient
 from ycsbpy.databases.tikv.txn.commit import CommitOptions
-from ycsbpy.databases.tikv.txn.lock_thread import LockThread
+from ycsbpy.databases.tikv.txn.lock_thread import LockResolverThread
 from ycsbpy.databases.tikv.txn.pessimistic import PessimisticLocks
 from ycsbpy.databases.tikv.txn.timestamps import ms_between
 from ycsbpy.errors import ClusterError
@@ -112,7 +112,7 @@ async def lock(
             use_async_commit=bool(secondaries),
             secondaries=secondaries if key == primary else (),
         )
-        call = Call("KvPrewrite", kvrpcpb.PrewriteResponse, partial(copy, request))
+        call = StoreRpc("KvPrewrite", kvrpcpb.PrewriteResponse, partial(copy, request))
         assert not (await client.regions.run(call, key, soon())).errors
     return start_ts
 
@@ -120,7 +120,7 @@ async def lock(
 async def commit_primary(client: TxnClient, primary: bytes, start_ts: int) -> None:
     commit_ts = await client.timestamps.next(soon())
     request = kvrpcpb.CommitRequest(start_version=start_ts, keys=[primary], commit_version=commit_ts)
-    answer = await client.regions.run(Call("KvCommit", kvrpcpb.CommitResponse, lambda: request), primary, soon())
+    answer = await client.regions.run(StoreRpc("KvCommit", kvrpcpb.CommitResponse, lambda: request), primary, soon())
     assert not answer.HasField("error")
 
 
@@ -144,7 +144,7 @@ def test_a_writer_waits_until_its_deadline(cluster: MiniCluster, keys: list[byte
             transaction.put(keys[1], b"mine")
             with pytest.raises(CallFailed) as caught:
                 await transaction.commit()
-            assert {each.proof for each in caught.value.failures} == {Proof.ATTEMPT_DEAD}
+            assert {each.guarantee for each in caught.value.failures} == {ApplyGuarantee.NOT_APPLIED}
             assert caught.value.failures[-1].name in {"locked", "timeout"}  # the time may end during an attempt
 
     asyncio.run(test())
@@ -157,7 +157,7 @@ def test_a_pessimistic_lock_without_an_answer_writes_nothing_and_frees_the_other
 
     async def lock_first(held: PessimisticLocks, key: bytes) -> bytes | None:
         if key != memcomparable(keys[0]):
-            raise CallFailed([Failure("timeout", Proof.NOTHING)])
+            raise CallFailed([Failure("timeout", ApplyGuarantee.NOTHING)])
         return await lock_one(held, key)
 
     async def test() -> None:
@@ -168,7 +168,7 @@ def test_a_pessimistic_lock_without_an_answer_writes_nothing_and_frees_the_other
             monkeypatch.setattr(PessimisticLocks, "lock", lock_first)
             with pytest.raises(CallFailed) as caught:
                 await transaction.commit()
-            assert [each.proof for each in caught.value.failures] == [Proof.ATTEMPT_DEAD]
+            assert [each.guarantee for each in caught.value.failures] == [ApplyGuarantee.NOT_APPLIED]
             await write(client, keys[0], value=b"other")
 
     asyncio.run(test())
@@ -223,19 +223,19 @@ def test_a_client_that_died_after_it_had_committed_the_primary_key(cluster: Mini
 
 def lose(monkeypatch: pytest.MonkeyPatch, method: str, *, arrives: bool) -> None:
     """Lose the first request of a method, or its answer."""
-    attempt: Callable[..., Any] = RegionCalls._attempt
+    attempt: Callable[..., Any] = RegionClient._attempt
     left = [method]
 
-    async def lossy(self: RegionCalls, call: Call[Any], *arguments: Any) -> Any:
+    async def lossy(self: RegionClient, call: StoreRpc[Any], *arguments: Any) -> Any:
         if call.method not in left:
             return await attempt(self, call, *arguments)
         left.clear()
         if arrives:
             assert not isinstance(await attempt(self, call, *arguments), Failure)
         call.write = True  # do not send it again
-        return Failure("connection_lost", Proof.NOTHING)
+        return Failure("connection_lost", ApplyGuarantee.NOTHING)
 
-    monkeypatch.setattr(RegionCalls, "_attempt", lossy)
+    monkeypatch.setattr(RegionClient, "_attempt", lossy)
 
 
 @pytest.mark.parametrize("arrives", [False, True])
@@ -272,7 +272,7 @@ def test_a_lost_answer_is_found_out(
             else:
                 with pytest.raises(CallFailed) as caught:
                     await write(client, *keys, value=b"new")
-                assert all(failure.proof for failure in caught.value.failures)
+                assert all(failure.guarantee for failure in caught.value.failures)
             assert await read(client, *keys) == [b"new" if decides and arrives else b"old"] * len(keys)
             await write(client, *keys, value=b"newer")
 
@@ -283,10 +283,10 @@ def test_questions_fail_if_the_client_cannot_be_created() -> None:
     def fail() -> TxnClient:
         raise ClusterError("cannot read ca.pem")
 
-    resolver = LockThread(fail)
+    resolver = LockResolverThread(fail)
     for _ in range(2):
         with pytest.raises(ClusterError, match="cannot read"):
-            resolver.settle(1, b"k", [b"k"], seconds=20)
+            resolver.resolve_commit(1, b"k", [b"k"], seconds=20)
     resolver.close()
 
 
@@ -297,7 +297,7 @@ def test_the_engine_is_answered_from_another_thread(cluster: MiniCluster, keys: 
             found = kvrpcpb.LockInfo(
                 primary_lock=keys[0], lock_version=start_ts, key=keys[1], lock_ttl=60_000, lock_type=kvrpcpb.Put
             ).SerializeToString()
-            resolver = LockThread(lambda: new_client(cluster))
+            resolver = LockResolverThread(lambda: new_client(cluster))
             later = await client.timestamps.next(soon())
             answers = await asyncio.gather(
                 *(
@@ -307,10 +307,10 @@ def test_the_engine_is_answered_from_another_thread(cluster: MiniCluster, keys: 
             )
             assert [answer.state for answer in answers] == [LockState.ALIVE, LockState.IGNORED]
             assert 0 < answers[0].pause_ms <= 60_000
-            assert await asyncio.wrap_future(resolver.settle(start_ts, keys[0], keys, seconds=20)) == 0
+            assert await asyncio.wrap_future(resolver.resolve_commit(start_ts, keys[0], keys, seconds=20)) == 0
             await asyncio.to_thread(resolver.close)
             with pytest.raises(ClusterError, match="has ended"):
-                resolver.settle(start_ts, keys[0], keys, seconds=20)
+                resolver.resolve_commit(start_ts, keys[0], keys, seconds=20)
             assert await read(client, *keys) == [None, None]
 
     asyncio.run(test())

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["Action", "Verb", "actions_of", "family_of", "unquoted"]
+__all__ = ["ActionKind", "ObjectAction", "object_family", "parse_actions", "unquoted"]
 
 
-class Verb(Enum):
+class ActionKind(Enum):
     """The kinds of effect that a statement can have on an object. The values are used in messages."""
 
     CREATES = "creates"
@@ -27,17 +27,17 @@ class Verb(Enum):
     DROPS = "drops"
     EMPTIES = "empties"
     DELETES = "deletes from"
-    CHANGES = "changes"
+    ALTERS = "changes"
     """An ``ALTER`` that can remove or replace part of the object."""
     WRITES = "writes to"
     """A change to rows, or an ``ALTER`` that only adds to the object."""
-    ENTERS = "switches to"
+    USES_DATABASE = "switches to"
 
 
-class Action(NamedTuple):
+class ObjectAction(NamedTuple):
     """The effect of a statement on one database object."""
 
-    verb: Verb
+    verb: ActionKind
     family: str
     """The group of object kinds that share a namespace, such as ``table`` for tables and views."""
     name: str
@@ -50,33 +50,33 @@ class Action(NamedTuple):
     cascades: bool = False
 
 
-_FAMILIES = {
+_FAMILY_BY_OBJECT_KIND = {
     **dict.fromkeys(("table", "tables", "view", "sequence"), "table"),
     **dict.fromkeys(("function", "procedure", "routine", "aggregate"), "function"),
     "domain": "type",
 }
-_BEFORE_KIND = frozenset(
+_DDL_MODIFIERS = frozenset(
     """temp temporary global local unlogged unique fulltext spatial vector recursive materialized foreign constraint
     trusted procedural default online offline ignore sql security invoker definer algorithm""".split()  # noqa: SIM905  shorter
 )
-_BEFORE_TABLE = frozenset({"low_priority", "high_priority", "delayed", "quick", "ignore", "into", "from", "history"})
-_WITHOUT_PLAIN_NAMES = frozenset({"operator", "cast", "text", "owned"})
-_OF_TABLES = frozenset({"index", "trigger", "rule", "policy"})
-_TAKES_AWAY = frozenset(
+_DML_MODIFIERS = frozenset({"low_priority", "high_priority", "delayed", "quick", "ignore", "into", "from", "history"})
+_FAMILIES_WITHOUT_IDENTIFIER = frozenset({"operator", "cast", "text", "owned"})
+_TABLE_CHILD_FAMILIES = frozenset({"index", "trigger", "rule", "policy"})
+_DESTRUCTIVE_ALTER_KEYWORDS = frozenset(
     "drop rename truncate exchange discard convert modify change type owned schema as do disable detach".split()  # noqa: SIM905  shorter
 )
 """The keywords that make an ``ALTER`` potentially destructive."""
-_TAKES_ROWS_IN_TIDB = frozenset({("ttl", "="), ("ttl_enable", "="), ("first", "partition")})
-_OPTIONS_OF_DATABASE = frozenset({"default", "character", "charset", "collate"})
+_TIDB_ROW_DELETING_CLAUSES = frozenset({("ttl", "="), ("ttl_enable", "="), ("first", "partition")})
+_DATABASE_OPTION_KEYWORDS = frozenset({"default", "character", "charset", "collate"})
 _TWO_WORD_OBJECT_KINDS = {"event": "trigger", "aggregate": "function", "placement": "policy", "resource": "group"}
-_NO_OBJECTS = frozenset({"prepare", "stats", "binding", "privileges", "language", ""})
-_NAME_BYTES = 63
+_IGNORED_OBJECT_KINDS = frozenset({"prepare", "stats", "binding", "privileges", "language", ""})
+_MAX_NAME_BYTES = 63
 
 
-def family_of(kind: str) -> str:
+def object_family(kind: str) -> str:
     """Return the namespace family of an object kind, such as ``table`` for ``materialized view``."""
-    word = next((word for word in kind.lower().split() if word not in _BEFORE_KIND), "")
-    return _FAMILIES.get(word, word)
+    word = next((word for word in kind.lower().split() if word not in _DDL_MODIFIERS), "")
+    return _FAMILY_BY_OBJECT_KIND.get(word, word)
 
 
 def unquoted(token: str) -> str:
@@ -88,137 +88,148 @@ def unquoted(token: str) -> str:
     return token[1:-1].replace(token[0] * 2, token[0]) if token[:1] in ("'", '"', "`") else token
 
 
-def actions_of(tokens: Sequence[str], *, is_mysql: bool) -> list[Action]:
+def parse_actions(tokens: Sequence[str], *, is_mysql: bool) -> list[ObjectAction]:
     """Return a tokenised statement's effects on database objects. The list is empty if the statement only reads, or
     only calls other code."""
-    return list(_Reader(tokens, is_mysql=is_mysql).actions())
+    return list(_ActionParser(tokens, is_mysql=is_mysql).actions())
 
 
-class _Reader:
+class _ActionParser:
     """Parses the tokens of one statement into its effects on database objects."""
 
     def __init__(self, tokens: Sequence[str], *, is_mysql: bool) -> None:
         self._tokens = tokens
         self._words = [token.lower() for token in self._tokens]
         self._is_mysql = is_mysql
-        self._at = 0
+        self._position = 0
         self._cascades = not is_mysql and self._words[-1:] == ["cascade"]
 
-    def actions(self) -> Iterator[Action]:
+    def actions(self) -> Iterator[ObjectAction]:
         if self._skip("set", "statement"):  # MariaDB's settings for one statement
-            self._go_after("for")
-        self._skip_prefix_of_tidb()
+            self._skip_past("for")
+        self._skip_tidb_prefix()
         verb = self._next_word()
-        readers = {"create": self._create, "drop": self._drop, "alter": self._alter, "rename": self._rename}
+        readers = {
+            "create": self._parse_create,
+            "drop": self._parse_drop,
+            "alter": self._parse_alter,
+            "rename": self._parse_rename,
+        }
         if verb in readers:
             yield from readers[verb]()
         elif verb == "truncate":
             self._skip("table")
-            yield from self._each_named(Verb.EMPTIES, "table")
+            yield from self._parse_target_list(ActionKind.EMPTIES, "table")
         elif verb == "use":
-            yield self._named(Verb.ENTERS, "schema")
+            yield self._parse_target(ActionKind.USES_DATABASE, "schema")
         elif verb in ("with", "explain"):
-            while self._go_after("delete", "from"):
-                yield from self._delete()
+            while self._skip_past("delete", "from"):
+                yield from self._parse_delete()
         elif verb == "delete":
-            yield from self._delete()
+            yield from self._parse_delete()
         elif verb in ("insert", "replace", "update", "merge") or self._begins_import(verb):
-            self._skip_any(_BEFORE_TABLE)
-            yield self._named(Verb.DELETES if verb == "merge" and "delete" in self._words else Verb.WRITES, "table")
+            self._skip_any(_DML_MODIFIERS)
+            yield self._parse_target(
+                ActionKind.DELETES if verb == "merge" and "delete" in self._words else ActionKind.WRITES, "table"
+            )
 
-    def _skip_prefix_of_tidb(self) -> None:
+    def _skip_tidb_prefix(self) -> None:
         """Skip TiDB's statement prefixes ``BATCH`` and ``TRACE``, which both execute the statement that follows."""
         if self._skip("trace") and self._skip("format", "="):
-            self._at += 1
-        if self._skip("batch") and self._go_after("limit"):
-            self._at += 1
+            self._position += 1
+        if self._skip("batch") and self._skip_past("limit"):
+            self._position += 1
 
     def _begins_import(self, verb: str) -> bool:
-        return (verb == "load" and self._go_after("into", "table")) or (verb == "import" and self._skip("into"))
+        return (verb == "load" and self._skip_past("into", "table")) or (verb == "import" and self._skip("into"))
 
-    def _create(self) -> Iterator[Action]:
-        verb = Verb.REPLACES if self._skip("or", "replace") else Verb.CREATES
-        if family := self._family():
+    def _parse_create(self) -> Iterator[ObjectAction]:
+        verb = ActionKind.REPLACES if self._skip("or", "replace") else ActionKind.CREATES
+        if family := self._parse_object_family():
             self._skip("concurrently")
-            verb = Verb.MAY_CREATE if self._skip("if", "not", "exists") else verb
+            verb = ActionKind.MAY_CREATE if self._skip("if", "not", "exists") else verb
             self._skip("authorization")
-            yield self._named(verb, family)
+            yield self._parse_target(verb, family)
 
-    def _drop(self) -> Iterator[Action]:
-        if family := self._family():
+    def _parse_drop(self) -> Iterator[ObjectAction]:
+        if family := self._parse_object_family():
             self._skip("concurrently")
             self._skip("if", "exists")
-            yield from self._each_named(Verb.DROPS, family)
+            yield from self._parse_target_list(ActionKind.DROPS, family)
 
-    def _alter(self) -> Iterator[Action]:
-        family = self._family()
-        if not family or (family == "schema" and self._skip_any(_OPTIONS_OF_DATABASE)):  # the current database
+    def _parse_alter(self) -> Iterator[ObjectAction]:
+        family = self._parse_object_family()
+        if not family or (family == "schema" and self._skip_any(_DATABASE_OPTION_KEYWORDS)):  # the current database
             return
         self._skip("if", "exists")
-        action = self._named(Verb.WRITES, family)
-        outside = set(_outside_parentheses(self._words[self._at :]))
-        takes_away = _TAKES_AWAY & outside or _TAKES_ROWS_IN_TIDB.intersection(pairwise(self._words[self._at :]))
-        yield action._replace(verb=Verb.CHANGES) if takes_away else action
+        action = self._parse_target(ActionKind.WRITES, family)
+        outside = set(_outside_parentheses(self._words[self._position :]))
+        takes_away = _DESTRUCTIVE_ALTER_KEYWORDS & outside or _TIDB_ROW_DELETING_CLAUSES.intersection(
+            pairwise(self._words[self._position :])
+        )
+        yield action._replace(verb=ActionKind.ALTERS) if takes_away else action
         if self._skip("set", "schema"):
-            yield action._replace(verb=Verb.RENAMES_TO, schema=self._identifier())
+            yield action._replace(verb=ActionKind.RENAMES_TO, schema=self._identifier())
         elif self._skip("rename") and (self._skip("to") or self._skip("as") or "to" not in outside):
-            renamed = self._named(Verb.RENAMES_TO, family)
+            renamed = self._parse_target(ActionKind.RENAMES_TO, family)
             yield renamed if self._is_mysql else renamed._replace(schema=action.schema, table=action.table)
-        elif family == "table" and (self._go_after("attach", "partition") or self._go_after("with", "table")):
-            yield self._named(Verb.CHANGES, family)  # its rows pass to the first table
+        elif family == "table" and (self._skip_past("attach", "partition") or self._skip_past("with", "table")):
+            yield self._parse_target(ActionKind.ALTERS, family)  # its rows pass to the first table
 
-    def _rename(self) -> Iterator[Action]:
-        if self._family() == "table":
+    def _parse_rename(self) -> Iterator[ObjectAction]:
+        if self._parse_object_family() == "table":
             self._skip("if", "exists")
-            while self._at < len(self._tokens):
-                yield self._named(Verb.CHANGES, "table")
-                self._go_after("to")
-                yield self._named(Verb.RENAMES_TO, "table")
+            while self._position < len(self._tokens):
+                yield self._parse_target(ActionKind.ALTERS, "table")
+                self._skip_past("to")
+                yield self._parse_target(ActionKind.RENAMES_TO, "table")
                 self._skip(",")
 
-    def _delete(self) -> Iterator[Action]:
-        self._skip_any(_BEFORE_TABLE)
-        verb = Verb.DELETES if "where" in self._words[self._at :] else Verb.EMPTIES
-        yield self._named(verb, "table")
-        while self._is_mysql and self._at < len(self._words) and (word := self._next_word()) != "where":
+    def _parse_delete(self) -> Iterator[ObjectAction]:
+        self._skip_any(_DML_MODIFIERS)
+        verb = ActionKind.DELETES if "where" in self._words[self._position :] else ActionKind.EMPTIES
+        yield self._parse_target(verb, "table")
+        while self._is_mysql and self._position < len(self._words) and (word := self._next_word()) != "where":
             if word in (",", "from", "using", "join"):  # the first names may be aliases of these
-                yield self._named(verb, "table")
+                yield self._parse_target(verb, "table")
 
-    def _family(self) -> str:
+    def _parse_object_family(self) -> str:
         """Parse modifiers and the object kind, and return the kind's family. Return an empty string for temporary
         objects and kinds that hold no data."""
         is_temporary = False
-        while (word := self._next_word()) in _BEFORE_KIND or word in ("=", "@", "(", ")"):
+        while (word := self._next_word()) in _DDL_MODIFIERS or word in ("=", "@", "(", ")"):
             is_temporary |= word in ("temp", "temporary")
-            self._at += word in ("=", "@")
+            self._position += word in ("=", "@")
             while self._skip("."):  # in the host of a definer
-                self._at += 1
-        if is_temporary or word in _NO_OBJECTS:
+                self._position += 1
+        if is_temporary or word in _IGNORED_OBJECT_KINDS:
             return ""
         if word in _TWO_WORD_OBJECT_KINDS:
             self._skip(_TWO_WORD_OBJECT_KINDS[word])
-        return "schema" if self._is_mysql and word == "database" else family_of(word)
+        return "schema" if self._is_mysql and word == "database" else object_family(word)
 
-    def _each_named(self, verb: Verb, family: str) -> Iterator[Action]:
-        yield self._named(verb, family)
+    def _parse_target_list(self, verb: ActionKind, family: str) -> Iterator[ObjectAction]:
+        yield self._parse_target(verb, family)
         depth = 0
         while word := self._next_word():
             depth += (word == "(") - (word == ")")
             if word == "," and depth == 0:
-                yield self._named(verb, family)
+                yield self._parse_target(verb, family)
 
-    def _named(self, verb: Verb, family: str) -> Action:
+    def _parse_target(self, verb: ActionKind, family: str) -> ObjectAction:
         """Parse an object's name, and its parent table if any, into an action."""
-        if family in _WITHOUT_PLAIN_NAMES:
-            return Action(verb, family, "", cascades=self._cascades)
+        if family in _FAMILIES_WITHOUT_IDENTIFIER:
+            return ObjectAction(verb, family, "", cascades=self._cascades)
         schema, name, table = *self._qualified_name(), ""
-        if family in _OF_TABLES:
-            self._at -= name == "on"  # an index without a name
+        if family in _TABLE_CHILD_FAMILIES:
+            self._position -= name == "on"  # an index without a name
             name = "" if name == "on" else name
-            if self._go_after("to" if family == "rule" and verb in (Verb.CREATES, Verb.REPLACES) else "on"):
+            if self._skip_past(
+                "to" if family == "rule" and verb in (ActionKind.CREATES, ActionKind.REPLACES) else "on"
+            ):
                 schema_of_table, table = self._qualified_name()
                 schema = schema_of_table or schema
-        return Action(verb, family, name, schema, table, self._cascades)
+        return ObjectAction(verb, family, name, schema, table, self._cascades)
 
     def _qualified_name(self) -> tuple[str, str]:
         if not self._is_mysql and self._skip("only"):
@@ -232,36 +243,36 @@ class _Reader:
         """Parse an identifier as the server stores it. For Unicode escapes, return an empty string, which matches any
         name."""
         if self._skip("u", "&"):
-            self._at += 1
+            self._position += 1
             return ""
-        token = self._tokens[self._at] if self._at < len(self._tokens) else ";"
-        self._at += 1
+        token = self._tokens[self._position] if self._position < len(self._tokens) else ";"
+        self._position += 1
         if self._is_mysql:
             return unquoted(token)
         name = unquoted(token).encode() if token.startswith('"') else token.encode().lower()
-        return name[:_NAME_BYTES].decode(errors="ignore")
+        return name[:_MAX_NAME_BYTES].decode(errors="ignore")
 
     def _next_word(self) -> str:
-        self._at += 1
-        return self._words[self._at - 1] if self._at <= len(self._words) else ""
+        self._position += 1
+        return self._words[self._position - 1] if self._position <= len(self._words) else ""
 
     def _skip(self, *words: str) -> bool:
         """Consume these words if they come next, and return whether they did."""
-        are_next = tuple(self._words[self._at : self._at + len(words)]) == words
-        self._at += len(words) if are_next else 0
+        are_next = tuple(self._words[self._position : self._position + len(words)]) == words
+        self._position += len(words) if are_next else 0
         return are_next
 
     def _skip_any(self, words: frozenset[str]) -> bool:
-        first = self._at
-        while self._at < len(self._words) and self._words[self._at] in words:
-            self._at += 1
-        return self._at > first
+        first = self._position
+        while self._position < len(self._words) and self._words[self._position] in words:
+            self._position += 1
+        return self._position > first
 
-    def _go_after(self, *words: str) -> bool:
+    def _skip_past(self, *words: str) -> bool:
         """Advance past the next occurrence of these words, and return whether there is one."""
-        for at in range(self._at, len(self._words)):
+        for at in range(self._position, len(self._words)):
             if tuple(self._words[at : at + len(words)]) == words:
-                self._at = at + len(words)
+                self._position = at + len(words)
                 return True
         return False
 

@@ -25,9 +25,9 @@ if TYPE_CHECKING:
 __all__ = ["BatchLog"]
 
 _PAGE_ROWS = 2000
-_MIN_SAVED_ROWS = 64
+_MIN_ROWS_TO_COMPACT = 64
 """A page is rewritten only if that removes at least this many rows."""
-_SNAPSHOT = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
+_REPEATABLE_READ_SQL = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
 
 
 class BatchLog(NamedTuple):
@@ -39,18 +39,18 @@ class BatchLog(NamedTuple):
     key: str
 
     @classmethod
-    async def of(cls, dialect: Dialect, catalog: SqlCatalog, table: str) -> BatchLog:
+    async def for_table(cls, dialect: Dialect, catalog: SqlCatalog, table: str) -> BatchLog:
         metadata_table, name = await catalog.metadata_location(table)
         return cls(dialect, catalog, metadata_table, f"blocks of {hashlib.sha256(name.encode()).hexdigest()[:32]}")
 
     async def read(self) -> LoadLog:
         entries = await self._read_page()
         if len(entries) == _PAGE_ROWS:
-            entries = await self.catalog.work_on_whole(self._read_all_pages)
+            entries = await self.catalog.run_long_task(self._read_all_pages)
         insert = f"INSERT INTO {self.metadata_table} (about, name, note) VALUES ($1, $2, $3)"
         update = f"UPDATE {self.metadata_table} SET note = $3 WHERE about = $1 AND name = $2"
         return LoadLog(
-            _merged(entries),
+            _merge_ranges(entries),
             is_torn=not all(entries),
             begin_entry=lambda first: (insert, (self.key, str(first), str(first))),
             finish_entry=lambda batch: (update, (self.key, str(batch.start), str(batch.stop))),
@@ -64,15 +64,15 @@ class BatchLog(NamedTuple):
         while True:
             page = await self._read_page(after)
             entries = list(filter(None, page))
-            if len(entries) - len(_merged(entries)) >= _MIN_SAVED_ROWS:
-                await self.catalog.work_on_whole(partial(self._merge_rows, entries))
+            if len(entries) - len(_merge_ranges(entries)) >= _MIN_ROWS_TO_COMPACT:
+                await self.catalog.run_long_task(partial(self._merge_rows, entries))
             if len(page) < _PAGE_ROWS:
                 return
             after = str(page[-1].start)
 
     async def clear(self) -> None:
         if await self._read_page():
-            await self.catalog.command_on_whole(f"DELETE FROM {self.metadata_table} WHERE about = '{self.key}'")
+            await self.catalog.run_long_statement(f"DELETE FROM {self.metadata_table} WHERE about = '{self.key}'")
 
     async def _read_page(self, after: str = "") -> list[range]:
         page = await self.catalog.run_admin(partial(self._query_page, after=after), NO_TABLE)
@@ -88,7 +88,7 @@ class BatchLog(NamedTuple):
         ranges, unfinished, after = list[range](), list[range](), ""
         async with self._transaction(connection):
             while page := await self._query_page(connection, after):
-                ranges, after = _merged([*ranges, *page]), str(page[-1].start)
+                ranges, after = _merge_ranges([*ranges, *page]), str(page[-1].start)
                 unfinished = unfinished or [entry for entry in page if not entry]
         return ranges + unfinished
 
@@ -97,11 +97,11 @@ class BatchLog(NamedTuple):
         names = [str(entry.start) for entry in entries]
         names += names[-1:] * (_PAGE_ROWS - len(names))  # so that the server prepares each statement only once
         chosen = f"FROM {self.metadata_table} WHERE about = '{self.key}' AND name IN ({self.dialect.placeholders(_PAGE_ROWS)})"
-        rows = ", ".join(f"('{self.key}', '{entry.start}', '{entry.stop}')" for entry in _merged(entries))
+        rows = ", ".join(f"('{self.key}', '{entry.start}', '{entry.stop}')" for entry in _merge_ranges(entries))
         async with self._transaction(connection):
             locked = await connection.rows(f"SELECT name, note {chosen} FOR UPDATE", names)
             if {range(int(first), int(end)) for first, end in locked} == set(entries):
-                await connection.change(f"DELETE {chosen}", names)
+                await connection.execute_write(f"DELETE {chosen}", names)
                 await connection.command(f"INSERT INTO {self.metadata_table} (about, name, note) VALUES {rows}")
 
     @asynccontextmanager
@@ -109,11 +109,11 @@ class BatchLog(NamedTuple):
         """Run the block in one snapshot. After an error, closing the connection rolls the transaction back."""
         try:
             if self.dialect.syntax.is_mysql:
-                await connection.command(_SNAPSHOT)
+                await connection.command(_REPEATABLE_READ_SQL)
                 await connection.begin()
             else:
                 await connection.begin()
-                await connection.command(_SNAPSHOT)
+                await connection.command(_REPEATABLE_READ_SQL)
             yield
             await connection.end("COMMIT")
         except BaseException:
@@ -121,7 +121,7 @@ class BatchLog(NamedTuple):
             raise
 
 
-def _merged(entries: Iterable[range]) -> list[range]:
+def _merge_ranges(entries: Iterable[range]) -> list[range]:
     """Return the union of the entries, as sorted ranges that do not touch."""
     ranges: list[range] = []
     for entry in sorted(filter(None, entries), key=lambda entry: entry.start):

@@ -7,51 +7,53 @@ from contextlib import suppress
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.sql.schema.actions import Verb, family_of
-from ycsbpy.databases.sql.schema.script_reader import CREATING, ScriptReader
-from ycsbpy.databases.sql.statements.scripts import Step, split_script
+from ycsbpy.databases.sql.schema.actions import ActionKind, object_family
+from ycsbpy.databases.sql.schema.script_reader import CREATING_ACTIONS, ScriptAnalyzer
+from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
 from ycsbpy.drivers.own_tables import COMPUTED, Definitions
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.databases.sql.schema.actions import Action
-    from ycsbpy.databases.sql.schema.objects import Objects, SessionState
-    from ycsbpy.databases.sql.schema.script_reader import Statement
+    from ycsbpy.databases.sql.schema.actions import ObjectAction
+    from ycsbpy.databases.sql.schema.objects import SchemaObjects, SessionState
+    from ycsbpy.databases.sql.schema.script_reader import AnalyzedStatement
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.drivers.own_tables import DatabaseObject
 
-__all__ = ["find_definitions", "statements_in"]
+__all__ = ["find_defined_objects", "parse_source_strings"]
 
 _FORMAT_FIELD = re.compile(r"\{\w*\}|%[sd]")
 
 
-def statements_in(texts: Sequence[str], syntax: Syntax, state: SessionState) -> Iterator[Statement]:
+def parse_source_strings(texts: Sequence[str], syntax: Syntax, state: SessionState) -> Iterator[AnalyzedStatement]:
     """Parse strings from source code as SQL. A string that is not SQL becomes a statement without actions."""
     for template in texts:
         text = _FORMAT_FIELD.sub(COMPUTED, template)
         with suppress(UsageError):  # such as a quote without an end
-            yield from map(ScriptReader(syntax, state, {}).read, split_script(text, syntax) or [Step(text, 1)])
+            yield from map(
+                ScriptAnalyzer(syntax, state, {}).read, split_script(text, syntax) or [ScriptStatement(text, 1)]
+            )
 
 
-async def find_definitions(texts: Sequence[str], objects: Objects) -> Definitions:
+async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> Definitions:
     """Find the existing objects that the SQL in ``texts`` creates or renames. A name computed at run time is matched
     against all strings in ``texts``."""
     state = await objects.session_state()
-    statements = list(statements_in(texts, objects.dialect.syntax, state))
+    statements = list(parse_source_strings(texts, objects.dialect.syntax, state))
     actions = [action for each in statements for action in each.actions]
-    schemas = {*state.path, *(schema for each in statements for schema in each.path or ())}
-    creations = [each for each in actions if each.verb in CREATING]
-    new_names = _new_names(actions)
+    schemas = {*state.search_path, *(schema for each in statements for schema in each.search_path or ())}
+    creations = [each for each in actions if each.verb in CREATING_ACTIONS]
+    new_names = _rename_targets(actions)
     if not (named := [*creations, *new_names]):
         return Definitions()
 
-    def is_named(found: DatabaseObject, action: Action) -> bool:
+    def is_named(found: DatabaseObject, action: ObjectAction) -> bool:
         is_all_computed = COMPUTED in action.name and not action.name.replace(COMPUTED, "")
-        if is_all_computed and action.verb is not Verb.RENAMES_TO and found.name not in texts:
+        if is_all_computed and action.verb is not ActionKind.RENAMES_TO and found.name not in texts:
             return False
-        if family_of(found.kind) != action.family or (
+        if object_family(found.kind) != action.family or (
             found.schema and not action.schema and found.schema not in schemas
         ):
             return False
@@ -65,15 +67,15 @@ async def find_definitions(texts: Sequence[str], objects: Objects) -> Definition
     )
 
 
-def _new_names(actions: Sequence[Action]) -> list[Action]:
+def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
     """Return the targets of all renames, or nothing if the statements certainly created each renamed object
     themselves."""
     created = set()
     for action, following in pairwise(actions):
-        if action.verb in (Verb.CREATES, Verb.RENAMES_TO) and COMPUTED not in action.name:
+        if action.verb in (ActionKind.CREATES, ActionKind.RENAMES_TO) and COMPUTED not in action.name:
             created.add((action.schema, action.name))
-        if following.verb is Verb.RENAMES_TO and (action.schema, action.name) not in created:
-            return [each for each in actions if each.verb is Verb.RENAMES_TO]
+        if following.verb is ActionKind.RENAMES_TO and (action.schema, action.name) not in created:
+            return [each for each in actions if each.verb is ActionKind.RENAMES_TO]
     return []
 
 

@@ -13,151 +13,155 @@ from __future__ import annotations
 from enum import IntEnum, auto
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.sql.schema.actions import Verb
-from ycsbpy.databases.sql.schema.objects import key_of
+from ycsbpy.databases.sql.schema.actions import ActionKind
+from ycsbpy.databases.sql.schema.objects import object_key
 from ycsbpy.drivers.own_tables import DatabaseObject
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ycsbpy.databases.sql.schema.actions import Action
-    from ycsbpy.databases.sql.schema.objects import Objects
-    from ycsbpy.databases.sql.schema.script_reader import Statement
+    from ycsbpy.databases.sql.schema.actions import ObjectAction
+    from ycsbpy.databases.sql.schema.objects import SchemaObjects
+    from ycsbpy.databases.sql.schema.script_reader import AnalyzedStatement
 
-__all__ = ["Ledger", "Mention", "Owner", "mentions_of"]
+__all__ = ["ObjectReference", "Owner", "OwnershipTracker", "object_references"]
 
 
 class Owner(IntEnum):
     """The owner of a database object. If two owners are possible, the lower value wins."""
 
     USER = auto()
-    KEPT = auto()
+    USER_REPLACEABLE = auto()
     """The object is the user's, but the scenario's statements may replace it (``Rights.replaceable``)."""
-    NEW = auto()
+    CURRENT_HOOK = auto()
     """The running hook has created the object."""
     SCENARIO = auto()
 
 
-class Mention(NamedTuple):
+class ObjectReference(NamedTuple):
     """A statement's action on a named object, with the search path that resolves the name (``None`` if unknown)."""
 
-    action: Action
-    path: tuple[str, ...] | None
+    action: ObjectAction
+    search_path: tuple[str, ...] | None
 
-    def placeholder(self) -> DatabaseObject:
+    def as_stub_object(self) -> DatabaseObject:
         """Return a stub ``DatabaseObject`` with the referenced name and no identity."""
         action, schema = self.action, self.action.schema
-        if not schema and self.path is not None and len(self.path) == 1:
-            schema = self.path[0]
+        if not schema and self.search_path is not None and len(self.search_path) == 1:
+            schema = self.search_path[0]
         return DatabaseObject(action.family, schema, action.name, action.name, "", action.table)
 
 
-def mentions_of(statement: Statement, verbs: Iterable[Verb] = Verb) -> list[Mention]:
-    return [Mention(action, statement.path) for action in statement.actions if action.verb in verbs]
+def object_references(statement: AnalyzedStatement, verbs: Iterable[ActionKind] = ActionKind) -> list[ObjectReference]:
+    return [ObjectReference(action, statement.search_path) for action in statement.actions if action.verb in verbs]
 
 
-class Ledger:
-    def __init__(self, objects: Objects, database: str, foreign_serials: Iterable[str]) -> None:
+class OwnershipTracker:
+    def __init__(self, objects: SchemaObjects, database: str, unowned_table_ids: Iterable[str]) -> None:
         self._objects, self._database = objects, database
-        self._by_serial = dict.fromkeys(foreign_serials, Owner.USER)
-        self._known: dict[tuple[str, str], tuple[DatabaseObject, Owner]] = {}
+        self._owner_by_table_id = dict.fromkeys(unowned_table_ids, Owner.USER)
+        self._known_objects: dict[tuple[str, str], tuple[DatabaseObject, Owner]] = {}
         """The owners of the objects recorded in the metadata, and of other objects found to exist already."""
-        self._history: list[tuple[Mention, Owner | None]] = []
+        self._history: list[tuple[ObjectReference, Owner | None]] = []
         """The ownership changes of names, in statement order. ``None`` means that the name became free."""
-        self.has_altered_users_table = False
+        self.has_altered_user_table = False
         """Whether an ``ALTER`` has changed a user's table. It may also have renamed the table, in a clause that
         ``actions.py`` does not parse."""
 
     def assign(self, objects: Iterable[DatabaseObject], owner: Owner) -> None:
         for each in objects:
-            self._known[key_of(each)] = each, owner
-            self._remember_serial(each, owner)
+            self._known_objects[object_key(each)] = each, owner
+            self._remember_table_id(each, owner)
 
-    def _remember_serial(self, found: DatabaseObject, owner: Owner) -> None:
+    def _remember_table_id(self, found: DatabaseObject, owner: Owner) -> None:
         if serial := self._objects.serial_of(found.identity):
-            self._by_serial[serial] = owner
+            self._owner_by_table_id[serial] = owner
 
-    async def look_up(self, mentions: Sequence[Mention]) -> list[DatabaseObject]:
+    async def look_up(self, references: Sequence[ObjectReference]) -> list[DatabaseObject]:
         """Fetch the referenced objects from the server. Objects of unknown origin are assigned to the user."""
-        found = await self._objects.find_by_names([mention.placeholder() for mention in mentions], self._database)
+        found = await self._objects.find_by_names(
+            [reference.as_stub_object() for reference in references], self._database
+        )
         for each in found:
             owner = self.owner_of(each)
             if owner in (None, Owner.USER):
                 self.assign([each], Owner.USER)
             else:
-                self._remember_serial(each, owner)
+                self._remember_table_id(each, owner)
         return found
 
     def owner_of(self, found: DatabaseObject) -> Owner | None:
         """Return an object's owner, or ``None`` if its origin is unknown."""
-        if owner := self._by_serial.get(self._objects.serial_of(found.identity)):
+        if owner := self._owner_by_table_id.get(self._objects.serial_of(found.identity)):
             return owner
-        _, owner = self._known.get(key_of(found), (None, None))
+        _, owner = self._known_objects.get(object_key(found), (None, None))
         if owner is Owner.USER:
             return owner
         return self._owner_by_history(found, owner)
 
     def _owner_by_history(self, found: DatabaseObject, at_start: Owner | None) -> Owner | None:
-        return next((owner for mention, owner in reversed(self._history) if self.may_mean(mention, found)), at_start)
+        return next(
+            (owner for reference, owner in reversed(self._history) if self.may_refer_to(reference, found)), at_start
+        )
 
     def may_change(self, found: DatabaseObject) -> bool:
         """Return whether the scenario may remove an object. Indexes and triggers inherit the permission from their
         table."""
         owners = {self.owner_of(found)}
         if found.parent:
-            owners |= {owner for each, owner in self._known.values() if each.reference == found.parent}
+            owners |= {owner for each, owner in self._known_objects.values() if each.reference == found.parent}
             owners.add(self.owner_of(DatabaseObject("table", found.schema, found.table, found.parent, "")))
         return bool(owners - {None, Owner.USER})
 
-    def record(self, mentions: Sequence[Mention], *, is_certain: bool) -> None:
+    def record(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
         """Update ownership from one statement's actions.
 
         Without ``is_certain``, any of the actions may have happened, in any order. All names except those of a certain
         ``CREATE`` must have been looked up before the statement ran.
         """
-        changed = [self._owner_of_name(each) for each in mentions if each.action.verb is Verb.CHANGES]
-        for position, mention in enumerate(mentions):
-            verb, is_table = mention.action.verb, mention.action.family == "table"
-            if verb is Verb.CREATES and is_certain:
-                self._history.append((mention, Owner.NEW))
-            elif verb in (Verb.CREATES, Verb.MAY_CREATE, Verb.REPLACES):
-                self._history.append((mention, self._tracked_owner(mention) or Owner.NEW))
-            elif verb is Verb.RENAMES_TO:
-                source = mentions[position - 1]
-                owners = [self._owner_of_name(source), self._tracked_owner(mention)]
+        changed = [self._owner_of_name(each) for each in references if each.action.verb is ActionKind.ALTERS]
+        for position, reference in enumerate(references):
+            verb, is_table = reference.action.verb, reference.action.family == "table"
+            if verb is ActionKind.CREATES and is_certain:
+                self._history.append((reference, Owner.CURRENT_HOOK))
+            elif verb in (ActionKind.CREATES, ActionKind.MAY_CREATE, ActionKind.REPLACES):
+                self._history.append((reference, self._tracked_owner(reference) or Owner.CURRENT_HOOK))
+            elif verb is ActionKind.RENAMES_TO:
+                source = references[position - 1]
+                owners = [self._owner_of_name(source), self._tracked_owner(reference)]
                 if is_certain:
                     self._history.append((source, None))
                 else:
                     owners += changed
-                self._history.append((mention, min(filter(None, owners), default=Owner.NEW)))
-            elif verb is Verb.DROPS and is_table and is_certain:
-                self._history.append((mention, None))
-            elif verb is Verb.CHANGES and is_table and Owner.USER in changed:
-                self.has_altered_users_table = True
+                self._history.append((reference, min(filter(None, owners), default=Owner.CURRENT_HOOK)))
+            elif verb is ActionKind.DROPS and is_table and is_certain:
+                self._history.append((reference, None))
+            elif verb is ActionKind.ALTERS and is_table and Owner.USER in changed:
+                self.has_altered_user_table = True
 
-    def _owner_of_name(self, mention: Mention) -> Owner | None:
-        return Owner.USER if self.names_users_object(mention) else self._tracked_owner(mention)
+    def _owner_of_name(self, reference: ObjectReference) -> Owner | None:
+        return Owner.USER if self.refers_to_user_object(reference) else self._tracked_owner(reference)
 
-    def names_users_object(self, mention: Mention) -> bool:
-        return Owner.USER in self._known_owners(mention)
+    def refers_to_user_object(self, reference: ObjectReference) -> bool:
+        return Owner.USER in self._known_owners(reference)
 
-    def _tracked_owner(self, mention: Mention) -> Owner | None:
+    def _tracked_owner(self, reference: ObjectReference) -> Owner | None:
         """Return the owner of a name, based only on the metadata and the statements sent."""
-        at_start = min(self._known_owners(mention) - {Owner.USER}, default=None)
-        return self._owner_by_history(mention.placeholder(), at_start)
+        at_start = min(self._known_owners(reference) - {Owner.USER}, default=None)
+        return self._owner_by_history(reference.as_stub_object(), at_start)
 
-    def _known_owners(self, mention: Mention) -> set[Owner]:
-        return {owner for each, owner in self._known.values() if self.may_mean(mention, each)}
+    def _known_owners(self, reference: ObjectReference) -> set[Owner]:
+        return {owner for each, owner in self._known_objects.values() if self.may_refer_to(reference, each)}
 
-    async def present(self) -> dict[DatabaseObject, Owner]:
+    async def fetch_changeable_objects(self) -> dict[DatabaseObject, Owner]:
         """Fetch the existing objects that the scenario may change, with their current names, identities and owners."""
-        names = [each for each, owner in self._known.values() if owner is not Owner.USER]
-        names += [mention.placeholder() for mention, _ in self._history]
+        names = [each for each, owner in self._known_objects.values() if owner is not Owner.USER]
+        names += [reference.as_stub_object() for reference, _ in self._history]
         owners = {each: self.owner_of(each) for each in await self._objects.find_by_names(names, self._database)}
         return {each: owner for each, owner in owners.items() if owner is not None and owner is not Owner.USER}
 
-    def targets(self, mention: Mention, found: Iterable[DatabaseObject]) -> list[DatabaseObject]:
-        return [each for each in found if self.may_mean(mention, each)]
+    def targets(self, reference: ObjectReference, found: Iterable[DatabaseObject]) -> list[DatabaseObject]:
+        return [each for each in found if self.may_refer_to(reference, each)]
 
-    def may_mean(self, mention: Mention, found: DatabaseObject) -> bool:
-        return self._objects.may_mean(mention.action, found, mention.path)
+    def may_refer_to(self, reference: ObjectReference, found: DatabaseObject) -> bool:
+        return self._objects.may_refer_to(reference.action, found, reference.search_path)

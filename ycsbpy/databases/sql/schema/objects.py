@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import NO_TABLE
-from ycsbpy.databases.sql.schema.actions import family_of
+from ycsbpy.databases.sql.schema.actions import object_family
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Result
 
@@ -20,26 +20,26 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.catalog import SqlCatalog
     from ycsbpy.databases.sql.dialect import Dialect
-    from ycsbpy.databases.sql.schema.actions import Action
+    from ycsbpy.databases.sql.schema.actions import ObjectAction
     from ycsbpy.drivers.own_tables import DatabaseObject
 
 __all__ = [
-    "SHARED_KINDS",
-    "Dependent",
-    "Objects",
+    "SHARED_OBJECT_KINDS",
+    "DependentObject",
+    "SchemaObjects",
     "SessionState",
-    "drop_in_turns",
-    "drop_text",
-    "in_groups",
-    "key_of",
+    "build_drop_sql",
+    "drop_in_passes",
+    "group_for_drop",
     "name_parts",
+    "object_key",
 ]
 
-SHARED_KINDS = ("extension", "schema", "placement policy")
+SHARED_OBJECT_KINDS = ("extension", "schema", "placement policy")
 """The object kinds that other applications may have started to use. A drop skips such an object if it is in use."""
-_PART = r'[^\W0-9][\w$]*|"[^"\0]+"|`[^`\0]+`'
-_NAME = re.compile(rf"(?:(?P<schema>{_PART})\.)?(?P<table>{_PART})")
-_ORDER = ("trigger", "index", "view", "materialized view", "table")
+_IDENTIFIER = r'[^\W0-9][\w$]*|"[^"\0]+"|`[^`\0]+`'
+_QUALIFIED_NAME = re.compile(rf"(?:(?P<schema>{_IDENTIFIER})\.)?(?P<table>{_IDENTIFIER})")
+_DROP_ORDER = ("trigger", "index", "view", "materialized view", "table")
 """The order of object kinds in which most drops succeed at the first attempt. Other kinds come last."""
 
 
@@ -47,20 +47,20 @@ class SessionState(NamedTuple):
     """The session defaults that affect how the server interprets a statement."""
 
     database: str
-    path: tuple[str, ...]
+    search_path: tuple[str, ...]
     """The schema search path for unqualified names."""
-    unusual_quotes: str
+    nonstandard_escape_quotes: str
     """The quote characters within which backslash escaping differs from the server's usual rule."""
 
 
-class Dependent(NamedTuple):
+class DependentObject(NamedTuple):
     """An object that depends on one of the objects to be dropped."""
 
     text: str
     is_foreign_key: bool
 
 
-class Objects(ABC):
+class SchemaObjects(ABC):
     """Lists and drops schema objects through the system catalog of one SQL dialect. Object families are defined in
     ``actions.py``."""
 
@@ -89,19 +89,21 @@ class Objects(ABC):
         default schema."""
         if not objects:
             return []
-        families, names = {family_of(each.kind) for each in objects}, {each.name for each in objects}
+        families, names = {object_family(each.kind) for each in objects}, {each.name for each in objects}
         schemas = {each.name if each.kind == "schema" else each.schema or database or each.name for each in objects}
         return list(dict.fromkeys(await self.find(families, names, schemas)))
 
     def is_same_name(self, family: str, first: str, second: str) -> bool:
         return first == second
 
-    def may_mean(self, action: Action, found: DatabaseObject, path: Sequence[str] | None = None) -> bool:
+    def may_refer_to(self, action: ObjectAction, found: DatabaseObject, path: Sequence[str] | None = None) -> bool:
         """Return whether the name in an action may refer to this object. ``path`` is the search path, if known."""
         is_same = self.is_same_name
         if action.name and not is_same(action.family, action.name, found.name):
             return False
-        if family_of(found.kind) != action.family or (action.table and not is_same("table", action.table, found.table)):
+        if object_family(found.kind) != action.family or (
+            action.table and not is_same("table", action.table, found.table)
+        ):
             return False
         if action.schema and found.schema:
             return is_same("schema", action.schema, found.schema)
@@ -117,29 +119,29 @@ class Objects(ABC):
     def serial_of(self, identity: str) -> str:
         """Extract the server's internal id from an identity string; empty if unknown."""
 
-    def lasting_identity(self, identity: str) -> str:
+    def stable_identity(self, identity: str) -> str:
         """Return the part of a table's identity that survives a rebuild."""
         return identity
 
     @abstractmethod
-    async def body_of(self, routine: DatabaseObject) -> str:
+    async def routine_body(self, routine: DatabaseObject) -> str:
         """Return the source code of a function or procedure; empty if the server hides it."""
 
     async def refetch(self, objects: Collection[DatabaseObject]) -> dict[tuple[str, str], DatabaseObject]:
-        """Fetch the objects that currently have the names of ``objects``, keyed by ``key_of``."""
+        """Fetch the objects that currently have the names of ``objects``, keyed by ``object_key``."""
         found = await self.find_by_names(objects)
-        keys = set(map(key_of, objects))
-        return {key_of(each): each for each in found if key_of(each) in keys}
+        keys = set(map(object_key, objects))
+        return {object_key(each): each for each in found if object_key(each) in keys}
 
-    async def same(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
+    async def matching_identities(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
         """Return the keys of the objects whose current identity matches their recorded identity."""
         return [key for key, identity in present.items() if recorded.get(key) == identity]
 
-    async def still_there(self, recorded: Collection[DatabaseObject]) -> list[DatabaseObject]:
+    async def verified_objects(self, recorded: Collection[DatabaseObject]) -> list[DatabaseObject]:
         """Return the recorded objects that still exist and have not been replaced."""
         present = await self.refetch(recorded)
-        then = {key_of(each): each.identity for each in recorded}
-        same = set(await self.same(then, {key: each.identity for key, each in present.items()}))
+        then = {object_key(each): each.identity for each in recorded}
+        same = set(await self.matching_identities(then, {key: each.identity for key, each in present.items()}))
         return [present[key] for key in then if key in same]
 
     async def add_ownership_markers(self, objects: Iterable[DatabaseObject]) -> bool:
@@ -148,14 +150,14 @@ class Objects(ABC):
         return False
 
     @abstractmethod
-    async def dependents(self, objects: Sequence[DatabaseObject]) -> list[Dependent]:
+    async def dependents(self, objects: Sequence[DatabaseObject]) -> list[DependentObject]:
         """Return the other objects that block dropping ``objects``, as far as the user's privileges reveal them."""
 
     @abstractmethod
     async def drop(self, objects: Sequence[DatabaseObject], *, at_once: bool) -> None:
         """Drop the objects in dependency order, without CASCADE.
 
-        Raises ``ClusterError`` if an object cannot be dropped, unless its kind is in ``SHARED_KINDS``. With
+        Raises ``ClusterError`` if an object cannot be dropped, unless its kind is in ``SHARED_OBJECT_KINDS``. With
         ``at_once``, the drop is atomic if the server supports that.
         """
 
@@ -166,7 +168,7 @@ class Objects(ABC):
 
     async def optional_rows(self, topic: str, sql: str, *values: object) -> list[list[str]] | None:
         """Run a query that some servers do not support. Return its rows as strings, or ``None`` if it fails."""
-        rows = await self._catalog.optional.try_query(topic, lambda connection: connection.rows(sql, values))
+        rows = await self._catalog.optional_queries.try_query(topic, lambda connection: connection.rows(sql, values))
         return None if isinstance(rows, Result) else _as_texts(rows)
 
     def quoted_name(self, name: str) -> str:
@@ -180,34 +182,34 @@ def _as_texts(rows: Iterable[Sequence[Any]]) -> list[list[str]]:
     ]
 
 
-def key_of(found: DatabaseObject) -> tuple[str, str]:
+def object_key(found: DatabaseObject) -> tuple[str, str]:
     """Return an object's unique key: its kind and qualified name."""
     return found.kind, found.reference
 
 
 def name_parts(name: str) -> list[str]:
     """Split a name from ``tables=`` into ``[schema, table]`` or ``[table]``."""
-    if (parts := _NAME.fullmatch(name)) is None:
+    if (parts := _QUALIFIED_NAME.fullmatch(name)) is None:
         raise UsageError(f"tables: {printable(name)} is not a table name; write it as in your statements")
     return [part for part in parts.groups() if part]
 
 
-def drop_text(objects: Sequence[DatabaseObject], *, if_exists: bool = True) -> str:
+def build_drop_sql(objects: Sequence[DatabaseObject], *, if_exists: bool = True) -> str:
     """Build the DROP statement for objects of one kind."""
     words = f"DROP {objects[0].kind.upper()} IF EXISTS" if if_exists else f"DROP {objects[0].kind.upper()}"
     return f"{words} {', '.join(each.reference for each in objects)}"
 
 
-def in_groups(objects: Iterable[DatabaseObject]) -> list[list[DatabaseObject]]:
+def group_for_drop(objects: Iterable[DatabaseObject]) -> list[list[DatabaseObject]]:
     """Group and order objects for DROP statements. Tables share one statement because they may reference each other,
     and so do views."""
     groups: dict[object, list[DatabaseObject]] = {}
     for each in reversed(list(objects)):
-        groups.setdefault(each.kind if each.kind in _ORDER[2:] else key_of(each), []).append(each)
-    return sorted(groups.values(), key=lambda group: (*_ORDER, group[0].kind).index(group[0].kind))
+        groups.setdefault(each.kind if each.kind in _DROP_ORDER[2:] else object_key(each), []).append(each)
+    return sorted(groups.values(), key=lambda group: (*_DROP_ORDER, group[0].kind).index(group[0].kind))
 
 
-async def drop_in_turns(
+async def drop_in_passes(
     objects: Sequence[DatabaseObject], try_to_drop: Callable[[Sequence[DatabaseObject]], Awaitable[bool]]
 ) -> list[DatabaseObject]:
     """Drop objects with unknown dependencies in repeated passes, until a pass makes no progress. Return the remaining
@@ -215,7 +217,7 @@ async def drop_in_turns(
     rest = list(objects)
     while rest:
         blocked = []
-        for group in in_groups(rest):
+        for group in group_for_drop(rest):
             if not await try_to_drop(group):
                 blocked += [each for each in group if len(group) == 1 or not await try_to_drop([each])]
         if len(blocked) == len(rest):

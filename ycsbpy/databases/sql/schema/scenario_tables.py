@@ -9,11 +9,11 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.key_table import KeyTable
-from ycsbpy.databases.sql.schema.actions import Action, Verb, family_of
+from ycsbpy.databases.sql.key_table import KeyValueTable
+from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, object_family
 from ycsbpy.databases.sql.schema.batch_log import BatchLog
-from ycsbpy.databases.sql.schema.definitions import find_definitions
-from ycsbpy.databases.sql.schema.objects import SHARED_KINDS, drop_text, in_groups
+from ycsbpy.databases.sql.schema.definitions import find_defined_objects
+from ycsbpy.databases.sql.schema.objects import SHARED_OBJECT_KINDS, build_drop_sql, group_for_drop
 from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
 from ycsbpy.drivers.own_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
@@ -25,14 +25,14 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import Rows
     from ycsbpy.databases.sql.catalog import SqlCatalog
     from ycsbpy.databases.sql.dialect import Dialect
-    from ycsbpy.databases.sql.schema.objects import Objects
+    from ycsbpy.databases.sql.schema.objects import SchemaObjects
     from ycsbpy.databases.sql.sessions import SqlSession
     from ycsbpy.drivers.own_tables import DatabaseObject, Definitions, Guard, LoadLog, Rights
     from ycsbpy.drivers.sessions import Sessions
 
 __all__ = ["SqlTables", "query_as_client"]
 
-_TABLES_IN_QUERY = 50
+_MAX_TABLES_PER_QUERY = 50
 _INSERT_IF_ABSENT = re.compile(
     r"\s*insert\b.*\bon\s+conflict\s*\([^;]*\)\s*do\s+nothing[\s;]*", re.IGNORECASE | re.DOTALL
 )
@@ -42,7 +42,7 @@ key. ``INSERT IGNORE`` does not guarantee such a key."""
 
 class SqlTables(ScenarioTableManager):
     has_objects = True
-    _objects_class: ClassVar[type[Objects]]
+    _objects_class: ClassVar[type[SchemaObjects]]
 
     def __init__(self, dialect: Dialect, catalog: SqlCatalog) -> None:
         self._dialect, self._catalog = dialect, catalog
@@ -53,10 +53,10 @@ class SqlTables(ScenarioTableManager):
         return {name: table.identity for name, table in (await self._objects.tables(names)).items()}
 
     async def proven(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
-        return await self._objects.same(recorded, present)
+        return await self._objects.matching_identities(recorded, present)
 
-    def lasting_identity(self, identity: str) -> str:
-        return self._objects.lasting_identity(identity)
+    def stable_identity(self, identity: str) -> str:
+        return self._objects.stable_identity(identity)
 
     async def serials(self) -> set[str]:
         return await self._objects.serials()
@@ -75,14 +75,17 @@ class SqlTables(ScenarioTableManager):
         return ScriptGuard(rights, self._objects)
 
     async def proven_objects(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
-        return await self._objects.still_there(recorded)
+        return await self._objects.verified_objects(recorded)
 
     async def objects_named_like(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         if not objects:
             return []
-        names = [Action(Verb.CREATES, family_of(each.kind), each.name, each.schema, each.table) for each in objects]
+        names = [
+            ObjectAction(ActionKind.CREATES, object_family(each.kind), each.name, each.schema, each.table)
+            for each in objects
+        ]
         found = await self._objects.find_by_names(objects, await self.database_name())
-        return [each for each in found if any(self._objects.may_mean(name, each) for name in names)]
+        return [each for each in found if any(self._objects.may_refer_to(name, each) for name in names)]
 
     async def dependent_views(
         self, candidates: Sequence[DatabaseObject], names: Sequence[str], objects: Sequence[DatabaseObject]
@@ -90,17 +93,17 @@ class SqlTables(ScenarioTableManager):
         views = [each for each in candidates if each.kind == "view"]
         if not views:
             return []
-        doomed = [each for each in objects if each.kind not in SHARED_KINDS]
-        doomed += (await self._objects.tables(names)).values()
-        blockers = set(await self._objects.dependents(doomed))
+        to_drop = [each for each in objects if each.kind not in SHARED_OBJECT_KINDS]
+        to_drop += (await self._objects.tables(names)).values()
+        blockers = set(await self._objects.dependents(to_drop))
         for view in views:
-            if blockers.difference(await self._objects.dependents([*doomed, view])):  # the view was a blocker
+            if blockers.difference(await self._objects.dependents([*to_drop, view])):  # the view was a blocker
                 others = [each for each in views if each != view]
-                return [view, *await self.dependent_views(others, (), [*doomed, view])]
+                return [view, *await self.dependent_views(others, (), [*to_drop, view])]
         return []
 
     async def definitions_in(self, texts: Sequence[str]) -> Definitions:
-        return await find_definitions(texts, self._objects)
+        return await find_defined_objects(texts, self._objects)
 
     async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
         metadata_table, about = await self._catalog.metadata_location(table)
@@ -110,15 +113,17 @@ class SqlTables(ScenarioTableManager):
         return {row[0]: row[1] for row in rows if row[0] != about}
 
     @abstractmethod
-    async def are_stored_alike(self, names: Sequence[str]) -> bool:
+    async def have_same_storage(self, names: Sequence[str]) -> bool:
         """Return whether all these tables exist and have the same storage engine or persistence."""
 
     async def are_empty(self, names: Sequence[str]) -> bool:
-        return await self._show_no_rows([table.reference for table in (await self._objects.tables(names)).values()])
+        return await self._have_no_visible_rows(
+            [table.reference for table in (await self._objects.tables(names)).values()]
+        )
 
-    async def _show_no_rows(self, tables: Sequence[str]) -> bool:
-        for first in range(0, len(tables), _TABLES_IN_QUERY):
-            tests = (f"EXISTS (SELECT 1 FROM {table})" for table in tables[first : first + _TABLES_IN_QUERY])
+    async def _have_no_visible_rows(self, tables: Sequence[str]) -> bool:
+        for first in range(0, len(tables), _MAX_TABLES_PER_QUERY):
+            tests = (f"EXISTS (SELECT 1 FROM {table})" for table in tables[first : first + _MAX_TABLES_PER_QUERY])
             if await self._rows(f"SELECT 1 FROM (SELECT 1 AS one) AS once WHERE {' OR '.join(tests)}"):
                 return False
         return True
@@ -126,45 +131,45 @@ class SqlTables(ScenarioTableManager):
     async def drop(
         self, names: Sequence[str], objects: Sequence[DatabaseObject], notify: Callable[[str], None], *, at_once: bool
     ) -> None:
-        if not (doomed := [*objects, *(await self._objects.tables(names)).values()]):
+        if not (to_drop := [*objects, *(await self._objects.tables(names)).values()]):
             return
-        unshared = [each for each in doomed if each.kind not in SHARED_KINDS]
+        unshared = [each for each in to_drop if each.kind not in SHARED_OBJECT_KINDS]
         if at_once and (dependents := await self._objects.dependents(unshared)):
             texts = printable(", ".join(each.text for each in dependents), 400)
             raise UsageError(
                 f"nothing is dropped, because others need what this scenario has created: {texts}; drop or detach "
                 "that first, by hand or in a function with before_drop"
             )
-        await self._objects.drop(doomed, at_once=at_once)
+        await self._objects.drop(to_drop, at_once=at_once)
 
     async def drop_statement(self, names: Sequence[str]) -> str:
-        return "; ".join(map(drop_text, in_groups((await self._objects.tables(names)).values())))
+        return "; ".join(map(build_drop_sql, group_for_drop((await self._objects.tables(names)).values())))
 
     async def analyze(self, names: Sequence[str], clients: int, notify: Callable[[str], None]) -> None:
         tables = [table for table in (await self._objects.tables(names)).values() if table.kind == "table"]
-        statements = [f"{self._dialect.analyze} {table.reference}" for table in tables]
-        calls = [partial(self._catalog.command_on_whole, statement) for statement in statements]
+        statements = [f"{self._dialect.analyze_command} {table.reference}" for table in tables]
+        calls = [partial(self._catalog.run_long_statement, statement) for statement in statements]
         await run_concurrently(calls, clients, notify, "updating the statistics")
 
     async def create_key_table(self, table: str) -> None:
-        await KeyTable(self._dialect, self._catalog, table).create()
+        await KeyValueTable(self._dialect, self._catalog, table).create()
 
     async def has_key_table(self, table: str) -> bool:
-        return (await self._catalog.refresh_layout(table)).holds_keys
+        return (await self._catalog.refresh_layout(table)).is_key_value_table
 
     async def drop_key_table(self, table: str) -> None:
-        name = self._dialect.qualified(self._catalog.last_layout(table).name)
-        await self._catalog.command_on_whole(f"DROP TABLE IF EXISTS {name}")
+        name = self._dialect.qualified(self._catalog.cached_layout(table).name)
+        await self._catalog.run_long_statement(f"DROP TABLE IF EXISTS {name}")
         await self._catalog.refresh_layout(table)
 
     async def load_log(self, table: str) -> LoadLog:
-        return await (await BatchLog.of(self._dialect, self._catalog, table)).read()
+        return await (await BatchLog.for_table(self._dialect, self._catalog, table)).read()
 
     async def idempotency_predicate(self) -> Callable[[Any], bool]:
         return lambda text: isinstance(text, str) and _INSERT_IF_ABSENT.fullmatch(text) is not None
 
     async def clear_load_log(self, table: str) -> None:
-        await (await BatchLog.of(self._dialect, self._catalog, table)).clear()
+        await (await BatchLog.for_table(self._dialect, self._catalog, table)).clear()
 
 
 async def query_as_client(clients: Sessions, sql: str, *values: object) -> Rows:

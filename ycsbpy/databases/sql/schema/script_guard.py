@@ -13,28 +13,28 @@ from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.schema.actions import Action, Verb, actions_of, unquoted
-from ycsbpy.databases.sql.schema.definitions import statements_in
-from ycsbpy.databases.sql.schema.ledger import Ledger, Mention, Owner, mentions_of
-from ycsbpy.databases.sql.schema.objects import key_of, name_parts
-from ycsbpy.databases.sql.schema.script_reader import CREATING, REMOVING, ScriptReader
+from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, parse_actions, unquoted
+from ycsbpy.databases.sql.schema.definitions import parse_source_strings
+from ycsbpy.databases.sql.schema.ledger import ObjectReference, Owner, OwnershipTracker, object_references
+from ycsbpy.databases.sql.schema.objects import name_parts, object_key
+from ycsbpy.databases.sql.schema.script_reader import CREATING_ACTIONS, DESTRUCTIVE_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.statements.scripts import tokens_of
 from ycsbpy.drivers.own_tables import COMPUTED, Guard, Holdings, Purpose, ScriptRefusedError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.databases.sql.schema.objects import Objects, SessionState
-    from ycsbpy.databases.sql.schema.script_reader import Statement
-    from ycsbpy.databases.sql.statements.scripts import Step
+    from ycsbpy.databases.sql.schema.objects import SchemaObjects, SessionState
+    from ycsbpy.databases.sql.schema.script_reader import AnalyzedStatement
+    from ycsbpy.databases.sql.statements.scripts import ScriptStatement
     from ycsbpy.drivers.own_tables import DatabaseObject, Rights
     from ycsbpy.drivers.sessions import Sessions
 
 __all__ = ["ScriptGuard"]
 
-_ENDING = frozenset({Verb.DROPS, Verb.REPLACES, Verb.EMPTIES})
+_WIPING_ACTIONS = frozenset({ActionKind.DROPS, ActionKind.REPLACES, ActionKind.EMPTIES})
 """The actions that destroy an object's entire content."""
-_WITH_TABLES = frozenset({"database", "schema", "owned"})
+_TABLE_CONTAINER_FAMILIES = frozenset({"database", "schema", "owned"})
 """The object families whose DROP also drops tables."""
 _NOT_OWNED_MESSAGE = "which exists and is not proven to be this scenario's"
 
@@ -45,214 +45,232 @@ class ScriptGuard(Guard):
     may_be_at_work = False
     is_retryable = True
     _state: SessionState
-    _ledger: Ledger
+    _ownership: OwnershipTracker
 
-    def __init__(self, rights: Rights, objects: Objects) -> None:
+    def __init__(self, rights: Rights, objects: SchemaObjects) -> None:
         super().__init__(rights)
-        self.turns: defaultdict[Sessions, asyncio.Lock] = defaultdict(asyncio.Lock)
+        self.send_locks: defaultdict[Sessions, asyncio.Lock] = defaultdict(asyncio.Lock)
         """One lock per ``db``, which keeps SQL texts in call order while one is being validated."""
         self._lock = asyncio.Lock()
         """Protects the ledger and the metadata, because ``after_load`` may run for several tables at once."""
         self._objects = objects
         self._is_mysql = objects.dialect.syntax.is_mysql
-        self._single_reader: ScriptReader | None = None
+        self._single_statement_parser: ScriptAnalyzer | None = None
         """The parser for statements outside scripts, which share a connection and its settings."""
         self._routines: dict[str, Sequence[str]] = {}
         self._owned_before: list[DatabaseObject] = []
-        self._failed_creates: list[Mention] = []
+        self._failed_creates: list[ObjectReference] = []
         self._skipped_settings: set[str] = set()
         self._has_run_code = False
         qualified = (parts for parts in map(name_parts, rights.names) if len(parts) > 1)
-        self._named_databases = {self._folded(parts[0].strip('"`')) for parts in qualified}
+        self._named_databases = {self._fold_case(parts[0].strip('"`')) for parts in qualified}
 
     # -- before a text is sent
 
-    async def allowed(self, steps: Sequence[Step], *, is_script: bool) -> list[Statement]:
+    async def validate(self, steps: Sequence[ScriptStatement], *, is_script: bool) -> list[AnalyzedStatement]:
         """Validate the statements of one SQL text, and return those to send. Raises ``ScriptRefusedError`` if the text
         is unsafe."""
         async with self._lock:
-            return await self._allowed(steps, is_script=is_script)
+            return await self._validate_locked(steps, is_script=is_script)
 
-    async def _allowed(self, steps: Sequence[Step], *, is_script: bool) -> list[Statement]:
-        syntax, purpose = self._objects.dialect.syntax, self.rights.purpose
-        if self._single_reader is None:
-            await self._open_ledger()
-            self._single_reader = ScriptReader(syntax, self._state, self._routines)
-        reader = ScriptReader(syntax, self._state, self._routines) if is_script else self._single_reader
+    async def _validate_locked(self, steps: Sequence[ScriptStatement], *, is_script: bool) -> list[AnalyzedStatement]:
+        syntax, hook = self._objects.dialect.syntax, self.rights.hook
+        if self._single_statement_parser is None:
+            await self._load_ownership()
+            self._single_statement_parser = ScriptAnalyzer(syntax, self._state, self._routines)
+        reader = ScriptAnalyzer(syntax, self._state, self._routines) if is_script else self._single_statement_parser
         statements = [each for each in map(reader.read, steps) if not (is_script and each.targets_metadata_table)]
-        is_strict = is_script and purpose is not Purpose.BEFORE_DROP
+        is_strict = is_script and hook is not Purpose.BEFORE_DROP
         for statement in statements:
-            if reason := (is_script and statement.objection) or self._way_out(statement, is_strict=is_strict):
+            if reason := (is_script and statement.rejection_reason) or self._find_database_escape(
+                statement, is_strict=is_strict
+            ):
                 raise _rejection_error(statement, f"{reason}; take that statement out", is_script=is_script)
-        mentions = [mention for each in statements for mention in mentions_of(each)]
-        found = await self._ledger.look_up([each for each in mentions if self._needs_lookup(each, is_script=is_script)])
-        if purpose is Purpose.BEFORE_DROP:
+        object_refs = [reference for each in statements for reference in object_references(each)]
+        found = await self._ownership.look_up(
+            [each for each in object_refs if self._needs_lookup(each, is_script=is_script)]
+        )
+        if hook is Purpose.BEFORE_DROP:
             return [each for each in statements if await self._is_needed_before_drop(each, found)]
         for statement in statements:
-            if reason := await self._mixes_owners(statement) or await self._hidden_rename(statement):
+            if reason := await self._find_unsafe_partition_move(statement) or await self._find_hidden_rename(statement):
                 raise _rejection_error(statement, reason + self.rights.advice, is_script=is_script)
-        may_remove_any = purpose is Purpose.BEFORE_RUN and not is_script
-        await self._record_colliding_tables(mentions, found)
+        may_remove_any = hook is Purpose.BEFORE_RUN and not is_script
+        await self._record_colliding_tables(object_refs, found)
         for statement in statements:
-            if reason := "" if may_remove_any else await self._harm(statement, found, is_strict=is_strict):
+            if reason := "" if may_remove_any else await self._find_data_loss(statement, found, is_strict=is_strict):
                 reason += "; take that statement out, or drop the object yourself if nobody needs it"
-            if reason := reason or await self._mistaken_write(self._writes_of(statement)):
+            if reason := reason or await self._describe_colliding_write(self._written_tables(statement)):
                 raise _rejection_error(statement, reason + self.rights.advice, is_script=is_script)
-        await self._record_planned_objects(mentions)
+        await self._record_planned_objects(object_refs)
         return [each for each in statements if may_remove_any or not self._skip_replication(each)]
 
     async def find_mistaken_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
-        if self._single_reader is None:
-            await self._open_ledger()
-        statements = statements_in(texts, self._objects.dialect.syntax, self._state)
-        writes = [mention for each in statements for mention in self._writes_of(each)]
+        if self._single_statement_parser is None:
+            await self._load_ownership()
+        statements = parse_source_strings(texts, self._objects.dialect.syntax, self._state)
+        writes = [reference for each in statements for reference in self._written_tables(each)]
         if only_removals:
-            writes = [each for each in writes if each.action.verb in REMOVING]
+            writes = [each for each in writes if each.action.verb in DESTRUCTIVE_ACTIONS]
         if any(each.action.name == COMPUTED for each in writes):
-            writes += [Mention(Action(Verb.WRITES, "table", text), self._state.path) for text in texts if text]
-        return await self._mistaken_write(writes)
+            writes += [
+                ObjectReference(ObjectAction(ActionKind.WRITES, "table", text), self._state.search_path)
+                for text in texts
+                if text
+            ]
+        return await self._describe_colliding_write(writes)
 
-    async def _open_ledger(self) -> None:
+    async def _load_ownership(self) -> None:
         rights, objects = self.rights, self._objects
         self._state = await objects.session_state()
         tables = await objects.tables(rights.tables)
-        self._owned_before = [*await objects.still_there(rights.objects), *tables.values()]
-        self._ledger = Ledger(objects, self._state.database, rights.foreign_serials)
-        self._ledger.assign(await objects.still_there(rights.replaceable), Owner.KEPT)
-        self._ledger.assign(self._owned_before, Owner.SCENARIO)
+        self._owned_before = [*await objects.verified_objects(rights.objects), *tables.values()]
+        self._ownership = OwnershipTracker(objects, self._state.database, rights.unowned_table_ids)
+        self._ownership.assign(await objects.verified_objects(rights.replaceable), Owner.USER_REPLACEABLE)
+        self._ownership.assign(self._owned_before, Owner.SCENARIO)
 
-    def _needs_lookup(self, mention: Mention, *, is_script: bool) -> bool:
+    def _needs_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
         """Return whether the referenced object must be looked up before the statement runs.
 
         A successful plain ``CREATE`` proves that its object is new, unless the name is ambiguous or a resumed
         ``after_load`` repeats the statement.
         """
-        action = mention.action
-        if action.verb is Verb.WRITES:
+        action = reference.action
+        if action.verb is ActionKind.WRITES:
             return False
-        if is_script or action.verb is not Verb.CREATES:
+        if is_script or action.verb is not ActionKind.CREATES:
             return True
-        if action.family == "table" and self.rights.purpose is Purpose.AFTER_LOAD:
+        if action.family == "table" and self.rights.hook is Purpose.AFTER_LOAD:
             return True
-        return action.family == "function" or not action.name or not mention.placeholder().schema
+        return action.family == "function" or not action.name or not reference.as_stub_object().schema
 
-    def _skip_replication(self, statement: Statement) -> bool:
+    def _skip_replication(self, statement: AnalyzedStatement) -> bool:
         """Return whether to skip a statement because it changes a replication setting. A replica that missed the schema
         would stop at the first write."""
         setting = statement.replication_setting
-        if not setting or statement.objection:
+        if not setting or statement.rejection_reason:
             return False
         if setting not in self._skipped_settings:
             self._skipped_settings.add(setting)
             self.rights.notify(f"skipped the setting {setting.upper()}, which would disturb replication")
         return True
 
-    async def _mixes_owners(self, statement: Statement) -> str:
+    async def _find_unsafe_partition_move(self, statement: AnalyzedStatement) -> str:
         """Return a rejection reason if ``ATTACH`` or ``EXCHANGE PARTITION`` moves the user's rows into a scenario
         table; otherwise an empty string."""
-        tables = mentions_of(statement, (Verb.WRITES, Verb.CHANGES))
+        tables = object_references(statement, (ActionKind.WRITES, ActionKind.ALTERS))
         if self.rights.is_trusted or statement.verb != "alter" or len({each.action for each in tables}) < 2:
             return ""
-        found = await self._ledger.look_up(tables)
-        owners = {self._ledger.owner_of(table): table for each in tables for table in self._ledger.targets(each, found)}
+        found = await self._ownership.look_up(tables)
+        owners = {
+            self._ownership.owner_of(table): table for each in tables for table in self._ownership.targets(each, found)
+        }
         if Owner.USER in owners and Owner.SCENARIO in owners:
             source, target = owners[Owner.USER], owners[Owner.SCENARIO]
             return f"moves your rows from {source} into {target}, where a drop would delete them; copy the rows instead"
         return ""
 
-    async def _hidden_rename(self, statement: Statement) -> str:
+    async def _find_hidden_rename(self, statement: AnalyzedStatement) -> str:
         """Return a rejection reason if a ``CALL`` may rename a table undetectably; otherwise an empty string.
 
         Without internal table ids, a table that a procedure has renamed looks like a new scenario table.
         """
         rights, objects = self.rights, self._objects
-        may_claim = rights.purpose.is_of_load or not set(rights.names) <= set(rights.tables)
-        if statement.verb != "call" or rights.foreign_serials or rights.is_trusted or not may_claim:
+        may_claim = rights.hook.is_of_load or not set(rights.names) <= set(rights.tables)
+        if statement.verb != "call" or rights.unowned_table_ids or rights.is_trusted or not may_claim:
             return ""
-        names, seen = {unquoted(each) for each in tokens_of(statement.step.text, objects.dialect.syntax)}, {""}
+        names, seen = {unquoted(each) for each in tokens_of(statement.source.text, objects.dialect.syntax)}, {""}
         while new_names := names - seen:  # a procedure can call others
             seen |= new_names
             for routine in await objects.find({"function"}, new_names, [self._state.database]):
-                tokens = tokens_of(await objects.body_of(routine), objects.dialect.syntax)
+                tokens = tokens_of(await objects.routine_body(routine), objects.dialect.syntax)
                 if "rename" in map(str.lower, tokens) and routine.name.lower() not in self._routines:
                     return f"calls {routine}, which has a RENAME; ycsbpy needs the privilege PROCESS to follow that"
                 names.update(map(unquoted, tokens))
         return ""
 
-    async def _record_colliding_tables(self, mentions: Sequence[Mention], found: Sequence[DatabaseObject]) -> None:
+    async def _record_colliding_tables(
+        self, object_refs: Sequence[ObjectReference], found: Sequence[DatabaseObject]
+    ) -> None:
         """Record the user's existing tables that the scenario tries to create, with ``IF NOT EXISTS`` or by catching
         the error."""
-        ledger, refused = self._ledger, self._failed_creates
-        found = [*found, *await ledger.look_up(refused)]
-        for mention in (*refused, *(each for each in mentions if each.action.verb is Verb.MAY_CREATE)):
-            if mention.action.family != "table":
+        ownership, refused = self._ownership, self._failed_creates
+        found = [*found, *await ownership.look_up(refused)]
+        for reference in (*refused, *(each for each in object_refs if each.action.verb is ActionKind.MAY_CREATE)):
+            if reference.action.family != "table":
                 continue
-            for table in ledger.targets(mention._replace(path=mention.path and mention.path[:1]), found):
-                if not ledger.may_change(table) and table.reference not in self.rights.mistaken:
+            for table in ownership.targets(
+                reference._replace(search_path=reference.search_path and reference.search_path[:1]), found
+            ):
+                if not ownership.may_change(table) and table.reference not in self.rights.mistaken:
                     self.rights.mistaken.add(table.reference)
                     self.rights.notify(f"warning: {printable(str(table))} exists already, and is not this scenario's")
 
-    def _writes_of(self, statement: Statement) -> list[Mention]:
+    def _written_tables(self, statement: AnalyzedStatement) -> list[ObjectReference]:
         """Return references to the tables whose rows a statement may change."""
-        actions = [each for each in statement.actions if each.verb in (Verb.WRITES, *REMOVING)]
+        actions = [each for each in statement.actions if each.verb in (ActionKind.WRITES, *DESTRUCTIVE_ACTIONS)]
         if statement.verb in ("with", "update"):
-            tokens = tokens_of(statement.step.text, self._objects.dialect.syntax)
+            tokens = tokens_of(statement.source.text, self._objects.dialect.syntax)
             for start, word in enumerate(map(str.lower, tokens)):
                 if word in ("insert", "update", "merge"):
-                    actions += actions_of(tokens[start:], is_mysql=self._is_mysql)
+                    actions += parse_actions(tokens[start:], is_mysql=self._is_mysql)
                 if word == "update" and self._is_mysql:  # MySQL can update each table of a join
                     joined = takewhile(lambda token: token.lower() != "set", tokens[start:])
-                    actions += [Action(Verb.WRITES, "table", unquoted(token)) for token in joined]
-        return [Mention(action, statement.path) for action in actions if action.name]
+                    actions += [ObjectAction(ActionKind.WRITES, "table", unquoted(token)) for token in joined]
+        return [ObjectReference(action, statement.search_path) for action in actions if action.name]
 
-    async def _mistaken_write(self, writes: Sequence[Mention]) -> str:
+    async def _describe_colliding_write(self, writes: Sequence[ObjectReference]) -> str:
         """Return a rejection reason if a write targets a user's table that the scenario tried to create; otherwise an
         empty string."""
         if self.rights.is_trusted:
             return ""
         references = " ".join(self.rights.mistaken).lower()
         writes = [each for each in writes if each.action.name.lower() in references]  # this saves most queries
-        for table in await self._ledger.look_up(writes):
-            if table.reference in self.rights.mistaken and any(self._ledger.may_mean(each, table) for each in writes):
+        for table in await self._ownership.look_up(writes):
+            if table.reference in self.rights.mistaken and any(
+                self._ownership.may_refer_to(each, table) for each in writes
+            ):
                 return (
                     f"writes to {table}, which existed before the scenario tried to create it; use another name or "
                     "database, or remove the CREATE TABLE if you mean to write to your table"
                 )
         return ""
 
-    async def _record_planned_objects(self, mentions: Sequence[Mention]) -> None:
+    async def _record_planned_objects(self, object_refs: Sequence[ObjectReference]) -> None:
         planned = [
-            each.placeholder()
-            for each in mentions
-            if each.action.verb in (*CREATING, Verb.RENAMES_TO) and each.action.name
+            each.as_stub_object()
+            for each in object_refs
+            if each.action.verb in (*CREATING_ACTIONS, ActionKind.RENAMES_TO) and each.action.name
             if (each.action.table or each.action.name) not in self.rights.names
-            if not self._ledger.names_users_object(each)
+            if not self._ownership.refers_to_user_object(each)
         ]
         if planned and self.rights.save_planned_objects is not None:
             await self.rights.save_planned_objects(planned)
 
-    def _way_out(self, statement: Statement, *, is_strict: bool) -> str:
+    def _find_database_escape(self, statement: AnalyzedStatement, *, is_strict: bool) -> str:
         """Return a rejection reason if a statement drops or leaves the URL's database; otherwise an empty string.
 
         A single statement may name another database. A script may do so only if ``tables=`` names that database too.
         """
-        home = self._folded(self._state.database)
+        home = self._fold_case(self._state.database)
         for action in statement.actions:
             is_database = action.family == ("schema" if self._is_mysql else "database")
-            database = self._folded(action.name if is_database else action.schema if self._is_mysql else "") or home
-            if database == home and is_database and action.verb in (Verb.DROPS, Verb.REPLACES):
+            database = self._fold_case(action.name if is_database else action.schema if self._is_mysql else "") or home
+            if database == home and is_database and action.verb in (ActionKind.DROPS, ActionKind.REPLACES):
                 return f"{action.verb.value} the database {action.name}, with all that is in it"
             if database != home and (
-                action.verb is Verb.ENTERS or (is_strict and database not in self._named_databases)
+                action.verb is ActionKind.USES_DATABASE or (is_strict and database not in self._named_databases)
             ):
                 what = f"the database {database}" if is_database else f"{database}.{action.table or action.name}"
                 return f"{action.verb.value} {what}, but the URL names the database {self._state.database}"
         return ""
 
-    def _folded(self, database: str) -> str:
-        return self._objects.dialect.folded(database) if self._is_mysql else database
+    def _fold_case(self, database: str) -> str:
+        return self._objects.dialect.fold_case(database) if self._is_mysql else database
 
-    async def _harm(self, statement: Statement, found: Sequence[DatabaseObject], *, is_strict: bool) -> str:
+    async def _find_data_loss(
+        self, statement: AnalyzedStatement, found: Sequence[DatabaseObject], *, is_strict: bool
+    ) -> str:
         """Return a rejection reason if a statement may destroy data that the scenario does not own; otherwise an empty
         string.
 
@@ -260,29 +278,35 @@ class ScriptGuard(Guard):
         roles.
         """
         is_trusted = self.rights.is_trusted
-        if statement.builds_removal and not is_trusted:
+        if statement.has_destructive_dynamic_sql and not is_trusted:
             return "builds a statement that removes something, and ycsbpy cannot tell what"
         for action in statement.actions:
-            if action.verb not in REMOVING or (action.verb is Verb.DELETES and not is_strict):
+            if action.verb not in DESTRUCTIVE_ACTIONS or (action.verb is ActionKind.DELETES and not is_strict):
                 continue
             if action.family not in self._objects.families:
-                if (is_strict or action.family in _WITH_TABLES) and not is_trusted and action.verb in _ENDING:
+                if (
+                    (is_strict or action.family in _TABLE_CONTAINER_FAMILIES)
+                    and not is_trusted
+                    and action.verb in _WIPING_ACTIONS
+                ):
                     return f"{action.verb.value} the {action.family} {action.name}, whose origin ycsbpy cannot tell"
                 continue
-            for target in self._ledger.targets(Mention(action, statement.path), found):
-                is_allowed = self._ledger.may_change(target) or (is_trusted and target.kind != "schema")
+            for target in self._ownership.targets(ObjectReference(action, statement.search_path), found):
+                is_allowed = self._ownership.may_change(target) or (is_trusted and target.kind != "schema")
                 if not is_allowed and not await self._is_routine_unchanged(action, statement, target):
                     return f"{action.verb.value} {target}, {_NOT_OWNED_MESSAGE}"
-                if not is_trusted and (victim := await self._taken_along(action, target)):
+                if not is_trusted and (victim := await self._find_cascade_victim(action, target)):
                     return f"{action.verb.value} {target}, and with it {victim}, {_NOT_OWNED_MESSAGE}"
         return ""
 
-    async def _is_routine_unchanged(self, action: Action, statement: Statement, target: DatabaseObject) -> bool:
+    async def _is_routine_unchanged(
+        self, action: ObjectAction, statement: AnalyzedStatement, target: DatabaseObject
+    ) -> bool:
         """Return whether ``CREATE OR REPLACE`` leaves a routine's code unchanged. The routine then keeps its owner."""
-        if action.verb is not Verb.REPLACES or action.family != "function":
+        if action.verb is not ActionKind.REPLACES or action.family != "function":
             return False
         syntax = self._objects.dialect.syntax
-        body, tokens = await self._objects.body_of(target), tokens_of(statement.step.text, syntax)
+        body, tokens = await self._objects.routine_body(target), tokens_of(statement.source.text, syntax)
         if not body:
             return False
         if self._is_mysql:
@@ -290,54 +314,58 @@ class ScriptGuard(Guard):
             return tokens[-len(code) :] == code
         return body in map(unquoted, tokens)
 
-    async def _taken_along(self, action: Action, target: DatabaseObject) -> str:
+    async def _find_cascade_victim(self, action: ObjectAction, target: DatabaseObject) -> str:
         """Describe an object outside the scenario that a cascading action may destroy, or return an empty string."""
-        if not action.cascades and not (self._is_mysql and target.kind == "schema" and action.verb in _ENDING):
+        if not action.cascades and not (self._is_mysql and target.kind == "schema" and action.verb in _WIPING_ACTIONS):
             return ""
-        dependents = await self._objects.dependents(list(await self._ledger.present()))
-        return next((each.text for each in dependents if each.is_foreign_key or action.verb is not Verb.EMPTIES), "")
+        dependents = await self._objects.dependents(list(await self._ownership.fetch_changeable_objects()))
+        return next(
+            (each.text for each in dependents if each.is_foreign_key or action.verb is not ActionKind.EMPTIES), ""
+        )
 
-    async def _is_needed_before_drop(self, statement: Statement, found: Sequence[DatabaseObject]) -> bool:
+    async def _is_needed_before_drop(self, statement: AnalyzedStatement, found: Sequence[DatabaseObject]) -> bool:
         """Return whether to send a statement of the ``before_drop`` hook.
 
         A plain ``DROP`` of the scenario's objects is skipped, because ycsbpy's own drop removes all of them or none.
         Other statements, such as a rename, may preserve rows.
         """
         rights = self.rights
-        removals = mentions_of(statement, REMOVING)
-        targets = [target for each in removals for target in self._ledger.targets(each, found)]
+        removals = object_references(statement, DESTRUCTIVE_ACTIONS)
+        targets = [target for each in removals for target in self._ownership.targets(each, found)]
         if rights.is_trusted:
             return True
-        if targets and all(map(self._goes_with_drop, targets)) and statement.verb in ("drop", "truncate"):
+        if targets and all(map(self._is_dropped_with_scenario, targets)) and statement.verb in ("drop", "truncate"):
             return False
-        mistaken_write = await self._mistaken_write(self._writes_of(statement))
+        mistaken_write = await self._describe_colliding_write(self._written_tables(statement))
         if rights.is_ready:  # the hook may undo the schema's changes to a user's table
-            statement = statement._replace(actions=[each for each in statement.actions if each.verb in _ENDING])
-            statement = statement._replace(builds_removal=False)
-        if reason := await self._harm(statement, found, is_strict=not rights.is_ready) or mistaken_write:
+            statement = statement._replace(actions=[each for each in statement.actions if each.verb in _WIPING_ACTIONS])
+            statement = statement._replace(has_destructive_dynamic_sql=False)
+        if reason := await self._find_data_loss(statement, found, is_strict=not rights.is_ready) or mistaken_write:
             rights.notify(f"skipped in before_drop: a statement that {printable(reason, 300)}")
         return not reason
 
-    def _goes_with_drop(self, found: DatabaseObject) -> bool:
-        return any(key_of(each) == key_of(found) or each.reference == found.parent for each in self._owned_before)
+    def _is_dropped_with_scenario(self, found: DatabaseObject) -> bool:
+        return any(
+            object_key(each) == object_key(found) or each.reference == found.parent for each in self._owned_before
+        )
 
     # -- while its statements are sent
 
-    async def sending(self, statement: Statement) -> None:
+    async def before_send(self, statement: AnalyzedStatement) -> None:
         """Record a statement before it is sent, because the server may complete it even if ycsbpy is killed."""
         self._has_run_code |= statement.runs_code
         if self.rights.save_ddl_checksums is None or statement.verb not in ("create", "alter"):
             return
-        tables = [each for each in mentions_of(statement, CREATING) if each.action.family == "table"]
-        if not any(map(self._ledger.names_users_object, tables)):  # or a resumed load would claim the table
+        tables = [each for each in object_references(statement, CREATING_ACTIONS) if each.action.family == "table"]
+        if not any(map(self._ownership.refers_to_user_object, tables)):  # or a resumed load would claim the table
             self.rights.sent.add(_checksum(statement))
             async with self._lock:
                 await self.rights.save_ddl_checksums()
 
-    def succeeded(self, statement: Statement) -> None:
-        self._ledger.record(mentions_of(statement), is_certain=not statement.runs_code)
+    def record_success(self, statement: AnalyzedStatement) -> None:
+        self._ownership.record(object_references(statement), is_certain=not statement.runs_code)
 
-    def failed(self, statement: Statement, *, is_certain: bool, is_script: bool) -> None:
+    def record_failure(self, statement: AnalyzedStatement, *, is_certain: bool, is_script: bool) -> None:
         """Record a failed statement.
 
         ``is_certain`` means that it had no effect. Otherwise, it is assumed to have created those of its objects that
@@ -345,45 +373,45 @@ class ScriptGuard(Guard):
         """
         if is_certain and not statement.runs_code:
             self.rights.sent.discard(_checksum(statement))
-            self._failed_creates += mentions_of(statement, CREATING)
+            self._failed_creates += object_references(statement, CREATING_ACTIONS)
         else:
-            looked_up = [each for each in mentions_of(statement) if self._needs_lookup(each, is_script=is_script)]
-            self._ledger.record(looked_up, is_certain=False)
+            looked_up = [each for each in object_references(statement) if self._needs_lookup(each, is_script=is_script)]
+            self._ownership.record(looked_up, is_certain=False)
             self._has_run_code = True
         self.may_be_at_work |= not is_certain
 
-    def may_have_run_before(self, statement: Statement) -> bool:
+    def may_have_run_before(self, statement: AnalyzedStatement) -> bool:
         """Return whether an earlier ``after_load`` call may already have executed this statement."""
         return self.rights.sent_before is None or _checksum(statement) in self.rights.sent_before
 
-    async def was_created_by_earlier_attempt(self, statement: Statement) -> bool:
+    async def was_created_by_earlier_attempt(self, statement: AnalyzedStatement) -> bool:
         """Return whether an "already exists" error refers to the object that this statement created in an earlier
         ``after_load`` call."""
-        ledger, creations = self._ledger, mentions_of(statement, CREATING)
-        found = await ledger.look_up(creations)
+        ownership, creations = self._ownership, object_references(statement, CREATING_ACTIONS)
+        found = await ownership.look_up(creations)
         if self.rights.sent_before is None:  # then at least an index must be on the table that the statement names
-            return all(ledger.targets(each, found) for each in creations if each.action.family == "index")
-        if len(targets := [target for each in creations for target in ledger.targets(each, found)]) == 1:
-            ledger.assign(targets, Owner.NEW)  # that call may have been killed before recording it
+            return all(ownership.targets(each, found) for each in creations if each.action.family == "index")
+        if len(targets := [target for each in creations for target in ownership.targets(each, found)]) == 1:
+            ownership.assign(targets, Owner.CURRENT_HOOK)  # that call may have been killed before recording it
         return True
 
     # -- after the function
 
     async def holdings(self, *, has_failed: bool) -> Holdings:
-        if self._single_reader is None:
+        if self._single_statement_parser is None:
             return await super().holdings(has_failed=has_failed)
         named = await self._objects.tables(self.rights.names)
         tables = {name: each for name, each in named.items() if self._is_claimable(each, has_failed=has_failed)}
-        present = await self._ledger.present()
+        present = await self._ownership.fetch_changeable_objects()
         parents = {each.reference for each in (*present, *tables.values())}
-        named_keys = set(map(key_of, named.values()))
+        named_keys = set(map(object_key, named.values()))
         by_owner: dict[Owner, list[DatabaseObject]] = {owner: [] for owner in Owner}
         for each, owner in present.items():
             goes_with_parent = each.kind != "table" and each.parent in parents
-            if key_of(each) not in named_keys and not goes_with_parent and not self._may_be_swapped(each):
+            if object_key(each) not in named_keys and not goes_with_parent and not self._may_be_swapped(each):
                 by_owner[owner].append(each)
-        owned, kept, new = by_owner[Owner.SCENARIO], by_owner[Owner.KEPT], by_owner[Owner.NEW]
-        if not self.rights.purpose.is_of_load:
+        owned, kept, new = by_owner[Owner.SCENARIO], by_owner[Owner.USER_REPLACEABLE], by_owner[Owner.CURRENT_HOOK]
+        if not self.rights.hook.is_of_load:
             return Holdings(list(tables), owned, kept, of_before_run=new)
         if await self._objects.add_ownership_markers(new):
             new = list((await self._objects.refetch(new)).values())
@@ -395,12 +423,14 @@ class ScriptGuard(Guard):
         Stored code can create a table without naming it, so a table of unknown origin counts unless there is contrary
         evidence.
         """
-        ledger = self._ledger
+        ownership = self._ownership
         if self._may_be_swapped(table):
             return False
-        if (owner := ledger.owner_of(table)) is not None:
-            return owner in (Owner.NEW, Owner.SCENARIO)
-        if ledger.has_altered_users_table or any(ledger.may_mean(each, table) for each in self._failed_creates):
+        if (owner := ownership.owner_of(table)) is not None:
+            return owner in (Owner.CURRENT_HOOK, Owner.SCENARIO)
+        if ownership.has_altered_user_table or any(
+            ownership.may_refer_to(each, table) for each in self._failed_creates
+        ):
             return False
         return self._has_run_code or not has_failed
 
@@ -409,17 +439,19 @@ class ScriptGuard(Guard):
         can verify it."""
         if not self._has_run_code or found.kind != "table" or self._objects.serial_of(found.identity):
             return False
-        if self._ledger.owner_of(found) is Owner.NEW:
+        if self._ownership.owner_of(found) is Owner.CURRENT_HOOK:
             return False
-        lasting = self._objects.lasting_identity
-        earlier = (each for each in self._owned_before if key_of(each) == key_of(found))
+        lasting = self._objects.stable_identity
+        earlier = (each for each in self._owned_before if object_key(each) == object_key(found))
         return any(lasting(each.identity) != lasting(found.identity) for each in earlier)
 
 
-def _checksum(statement: Statement) -> str:
-    return hashlib.sha256(" ".join(statement.step.text.split()).encode()).hexdigest()[:10]
+def _checksum(statement: AnalyzedStatement) -> str:
+    return hashlib.sha256(" ".join(statement.source.text.split()).encode()).hexdigest()[:10]
 
 
-def _rejection_error(statement: Statement, reason: str, *, is_script: bool) -> ScriptRefusedError:
-    subject = f"nothing of the script was sent, because its line {statement.step.line}" if is_script else "a statement"
+def _rejection_error(statement: AnalyzedStatement, reason: str, *, is_script: bool) -> ScriptRefusedError:
+    subject = (
+        f"nothing of the script was sent, because its line {statement.source.line}" if is_script else "a statement"
+    )
     return ScriptRefusedError(printable(f"{subject} {reason}", 600))

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.sql.schema.actions import Action, Verb, actions_of, unquoted
+from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, parse_actions, unquoted
 from ycsbpy.databases.sql.settings import NOTES
 from ycsbpy.databases.sql.statements.scripts import tokens_of
 
@@ -18,56 +18,58 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.schema.objects import SessionState
     from ycsbpy.databases.sql.statements.parsing import Syntax
-    from ycsbpy.databases.sql.statements.scripts import Step
+    from ycsbpy.databases.sql.statements.scripts import ScriptStatement
 
-__all__ = ["CREATING", "REMOVING", "ScriptReader", "Statement"]
+__all__ = ["CREATING_ACTIONS", "DESTRUCTIVE_ACTIONS", "AnalyzedStatement", "ScriptAnalyzer"]
 
-CREATING = frozenset({Verb.CREATES, Verb.MAY_CREATE, Verb.REPLACES})
-REMOVING = frozenset({Verb.DROPS, Verb.REPLACES, Verb.EMPTIES, Verb.DELETES, Verb.CHANGES})
+CREATING_ACTIONS = frozenset({ActionKind.CREATES, ActionKind.MAY_CREATE, ActionKind.REPLACES})
+DESTRUCTIVE_ACTIONS = frozenset(
+    {ActionKind.DROPS, ActionKind.REPLACES, ActionKind.EMPTIES, ActionKind.DELETES, ActionKind.ALTERS}
+)
 _CODE_BLOCK_KEYWORDS = frozenset({"do", "if", "case", "for", "loop", "repeat", "while", "prepare", "execute", "call"})
-_BEFORE_STATEMENT = frozenset({";", "begin", "atomic", "then", "else", "loop", "do", "repeat", "as", ")"})
+_STATEMENT_BOUNDARY_TOKENS = frozenset({";", "begin", "atomic", "then", "else", "loop", "do", "repeat", "as", ")"})
 _DESTRUCTIVE_KEYWORDS = re.compile(r"\b(drop|truncate|rename|delete\s+from|or\s+replace)\b|^\s*use\b", re.IGNORECASE)
 _ESCAPED_QUOTE = re.compile(r"(?<!\\)(\\\\)*\\['\"]")
-_REPLICATION = re.compile(r"\b(gtid_purged|gtid_slave_pos|master_log_file|source_log_file|sql_log_bin) (: ?)?=")
+_REPLICATION_SETTING = re.compile(r"\b(gtid_purged|gtid_slave_pos|master_log_file|source_log_file|sql_log_bin) (: ?)?=")
 """Matches the replication settings that mysqldump writes for restoring a whole server."""
 
 
-class Statement(NamedTuple):
-    step: Step
+class AnalyzedStatement(NamedTuple):
+    source: ScriptStatement
     verb: str
     """The statement's first keyword, in lower case."""
-    actions: Sequence[Action]
-    path: tuple[str, ...] | None
+    actions: Sequence[ObjectAction]
+    search_path: tuple[str, ...] | None
     """The schema search path for unqualified names; ``None`` if unknown."""
     runs_code: bool
     """Whether the statement runs code that may create objects without naming them."""
-    builds_removal: bool
+    has_destructive_dynamic_sql: bool
     """Whether the statement executes dynamic SQL that may be destructive."""
-    objection: str
+    rejection_reason: str
     """The reason why the statement is never allowed in a script, or an empty string."""
     targets_metadata_table: bool
     replication_setting: str
     """The replication setting that the statement changes, if any."""
 
 
-class ScriptReader:
+class ScriptAnalyzer:
     """Analyses one connection's statements in order, tracking the session settings that affect parsing."""
 
     def __init__(self, syntax: Syntax, state: SessionState, routines: dict[str, Sequence[str]]) -> None:
         """Start from the session ``state``. ``routines`` maps the routines defined so far to their tokens."""
         self._syntax, self._state, self._routines = syntax, state, routines
-        self._path: tuple[str, ...] | None = state.path
-        self._unusual_quotes = state.unusual_quotes
-        self._has_removing_variable = False
+        self._search_path: tuple[str, ...] | None = state.search_path
+        self._nonstandard_escape_quotes = state.nonstandard_escape_quotes
+        self._has_destructive_sql_variable = False
 
-    def read(self, step: Step) -> Statement:
+    def read(self, step: ScriptStatement) -> AnalyzedStatement:
         syntax = self._syntax
         tokens = tokens_of(step.text, syntax)
         words = [token.lower() for token in tokens] or [""]
-        actions = actions_of(tokens, is_mysql=syntax.is_mysql)
+        actions = parse_actions(tokens, is_mysql=syntax.is_mysql)
         if syntax.is_mysql and "/*" in step.text:
-            plain = actions_of(tokens_of(step.text, syntax, runs_comments=False), is_mysql=True)
-            actions += [action for action in plain if action.verb in REMOVING | {Verb.ENTERS}]
+            plain = parse_actions(tokens_of(step.text, syntax, runs_comments=False), is_mysql=True)
+            actions += [action for action in plain if action.verb in DESTRUCTIVE_ACTIONS | {ActionKind.USES_DATABASE}]
         targets_metadata_table = bool(actions) and all(NOTES in (action.name, action.table) for action in actions)
         is_block = words[0] in _CODE_BLOCK_KEYWORDS or words[:2] == ["begin", "not"] or words[1:2] == [":"]
         builds_removal = False
@@ -77,44 +79,51 @@ class ScriptReader:
         if is_block or words[0] in ("select", "set"):
             for code in self._code_run_by(tokens, is_block=is_block):
                 inner = list(_inner_statements(code))
-                actions += [_conditional(each) for part in inner for each in actions_of(part, is_mysql=syntax.is_mysql)]
+                actions += [
+                    _as_conditional_create(each)
+                    for part in inner
+                    for each in parse_actions(part, is_mysql=syntax.is_mysql)
+                ]
                 sends_texts = any(part[0].lower() in ("execute", "prepare") for part in inner)
-                builds_removal |= sends_texts and (self._has_removing_variable or _has_removing_text(code))
-                self._path = None if "search_path" in " ".join(code).lower() else self._path
-        statement = Statement(
-            step=step,
+                builds_removal |= sends_texts and (self._has_destructive_sql_variable or _has_destructive_string(code))
+                self._search_path = None if "search_path" in " ".join(code).lower() else self._search_path
+        statement = AnalyzedStatement(
+            source=step,
             verb=words[0],
             actions=actions,
-            path=self._path,
+            search_path=self._search_path,
             runs_code=is_block or (words[0] == "select" and ("into" in words or bool(actions))),
-            builds_removal=builds_removal,
-            objection=self._objection(tokens, words),
+            has_destructive_dynamic_sql=builds_removal,
+            rejection_reason=self._rejection_reason(tokens, words),
             targets_metadata_table=targets_metadata_table,
             replication_setting=_replication_setting(words),
         )
-        self._follow_settings(tokens, words)
+        self._track_settings(tokens, words)
         return statement
 
     def _code_run_by(self, tokens: Sequence[str], *, is_block: bool) -> Iterator[Sequence[str]]:
         """Yield the tokens of a code block, and of the known routines that the statement calls."""
-        pending, called = [self._with_body(tokens) if is_block else tokens], set[str]()
+        pending, called = [self._expand_quoted_body(tokens) if is_block else tokens], set[str]()
         if is_block:
             yield pending[0]
         while pending:
             for name in {unquoted(token).lower() for token in pending.pop()} & self._routines.keys() - called:
                 called.add(name)
-                pending.append(self._with_body(self._routines[name]))
+                pending.append(self._expand_quoted_body(self._routines[name]))
                 yield pending[-1][1:]
 
-    def _with_body(self, tokens: Sequence[str]) -> Sequence[str]:
+    def _expand_quoted_body(self, tokens: Sequence[str]) -> Sequence[str]:
         """Expand the quoted body of a PostgreSQL block or routine into tokens."""
         if self._syntax.is_mysql or tokens[0].lower() not in ("do", "create"):
             return tokens
-        parts = ([";", *tokens_of(unquoted(each), self._syntax), ";"] if _is_text(each) else [each] for each in tokens)
+        parts = (
+            [";", *tokens_of(unquoted(each), self._syntax), ";"] if _is_string_literal(each) else [each]
+            for each in tokens
+        )
         return [token for part in parts for token in part]
 
-    def _objection(self, tokens: Sequence[str], words: Sequence[str]) -> str:
-        if any(token[0] in self._unusual_quotes and _ESCAPED_QUOTE.search(token) for token in tokens):
+    def _rejection_reason(self, tokens: Sequence[str], words: Sequence[str]) -> str:
+        if any(token[0] in self._nonstandard_escape_quotes and _ESCAPED_QUOTE.search(token) for token in tokens):
             return "has a backslash before a quote, and a setting leaves it unclear where that string ends"
         if words[0] == "set" and "," in words and _replication_setting(words):
             return "changes replication together with other settings"
@@ -122,29 +131,29 @@ class ScriptReader:
             return "takes back the writes of others too"
         return ""
 
-    def _follow_settings(self, tokens: Sequence[str], words: Sequence[str]) -> None:
+    def _track_settings(self, tokens: Sequence[str], words: Sequence[str]) -> None:
         if words[0] not in ("set", "reset", "select", "rollback", "abort", "discard"):
             return
         text = " ".join(words)
         if self._syntax.is_mysql:
-            self._has_removing_variable |= "@" in words and _has_removing_text(tokens)
+            self._has_destructive_sql_variable |= "@" in words and _has_destructive_string(tokens)
             if "sql_mode" in text and "no_backslash_escapes" in text:
-                self._unusual_quotes = "'\""
+                self._nonstandard_escape_quotes = "'\""
             elif "sql_mode" in text and re.search(r"ansi|oracle", text):
-                self._unusual_quotes += '"'
+                self._nonstandard_escape_quotes += '"'
             return
         if "standard_conforming_strings" in text and unquoted(words[-1]) not in ("on", "true"):
-            self._unusual_quotes = "'"
+            self._nonstandard_escape_quotes = "'"
         if named := re.fullmatch(r"set (session )?(search_path (=|to)|schema) (?!default)(.*)", text):
-            self._path = self._path_of(tokens[-len(named[4].split(" , ")) * 2 + 1 :])
+            self._search_path = self._parse_search_path(tokens[-len(named[4].split(" , ")) * 2 + 1 :])
         elif re.fullmatch(r"select (pg_catalog \. )?set_config \( 'search_path' , '[^']*' , false \)", text):
-            self._path = self._path_of(tokens_of(unquoted(tokens[-4]), self._syntax))
+            self._search_path = self._parse_search_path(tokens_of(unquoted(tokens[-4]), self._syntax))
         elif re.search(r"search_path|^set (local )?(schema|role|session (role|authorization))", text) or (
-            words[0] not in ("set", "select") and self._path != self._state.path
+            words[0] not in ("set", "select") and self._search_path != self._state.search_path
         ):
-            self._path = None
+            self._search_path = None
 
-    def _path_of(self, tokens: Sequence[str]) -> tuple[str, ...] | None:
+    def _parse_search_path(self, tokens: Sequence[str]) -> tuple[str, ...] | None:
         names = tuple(unquoted(token) if token[0] in "'\"" else token.lower() for token in tokens[::2])
         return None if "$user" in names else names
 
@@ -155,24 +164,24 @@ def _inner_statements(tokens: Sequence[str]) -> Iterator[Sequence[str]]:
     for at in reversed(range(len(tokens))):
         if tokens[at] == ";":
             end = at
-        elif at == 0 or tokens[at - 1].lower() in _BEFORE_STATEMENT:
+        elif at == 0 or tokens[at - 1].lower() in _STATEMENT_BOUNDARY_TOKENS:
             yield tokens[at:end]
 
 
 def _replication_setting(words: Sequence[str]) -> str:
     if words[0] not in ("set", "change"):
         return ""
-    found = _REPLICATION.search(" ".join(word for word in words if not _is_text(word)))
+    found = _REPLICATION_SETTING.search(" ".join(word for word in words if not _is_string_literal(word)))
     return found[1] if found else ""
 
 
-def _conditional(action: Action) -> Action:
-    return action._replace(verb=Verb.MAY_CREATE) if action.verb is Verb.CREATES else action
+def _as_conditional_create(action: ObjectAction) -> ObjectAction:
+    return action._replace(verb=ActionKind.MAY_CREATE) if action.verb is ActionKind.CREATES else action
 
 
-def _is_text(token: str) -> bool:
+def _is_string_literal(token: str) -> bool:
     return len(token) > 1 and token[-1] in "'$" and token[0] in "'$eE" and token != unquoted(token)
 
 
-def _has_removing_text(tokens: Sequence[str]) -> bool:
+def _has_destructive_string(tokens: Sequence[str]) -> bool:
     return any(token != unquoted(token) and _DESTRUCTIVE_KEYWORDS.search(unquoted(token)) for token in tokens)

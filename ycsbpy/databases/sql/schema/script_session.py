@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy._native.channels import Rows, SqlStatement
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.schema.actions import Verb
+from ycsbpy.databases.sql.schema.actions import ActionKind
 from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
-from ycsbpy.databases.sql.statements.parsing import Effect, reject_unsupported_sql
-from ycsbpy.databases.sql.statements.scripts import Step, split_script
+from ycsbpy.databases.sql.statements.parsing import StatementEffect, reject_unsupported_sql
+from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
 from ycsbpy.databases.sql.statements.session_changes import changes_session
 from ycsbpy.drivers.own_tables import GUARD
 from ycsbpy.drivers.sessions import StatementError
@@ -24,28 +24,28 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
     from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
-    from ycsbpy.databases.sql.schema.script_reader import Statement
+    from ycsbpy.databases.sql.schema.script_reader import AnalyzedStatement
 
 __all__ = ["ScriptSession"]
 
-_SETTING = re.compile(r"set\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
+_SET_STATEMENT = re.compile(r"set\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
 _BEGIN_OR_COMMIT = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
-_DEFINITION = re.compile(r"\s*(create|alter)\b(?!.*\bconcurrently\b)", re.IGNORECASE | re.DOTALL)
+_ATOMIC_DDL = re.compile(r"\s*(create|alter)\b(?!.*\bconcurrently\b)", re.IGNORECASE | re.DOTALL)
 """Matches atomic DDL statements. ``CONCURRENTLY`` is excluded, because it can leave an invalid index."""
-_WITHOUT_NAME = re.compile(
+_UNNAMED_INDEX_OR_CONSTRAINT = re.compile(
     r"\s*(create\s+(unique\s+)?index\s+(concurrently\s+)?on\s"
     r"|alter\s.*\badd\s+(foreign\s+key|unique|(unique\s+)?(index|key)|check)\s*\()",
     re.IGNORECASE | re.DOTALL,
 )
 """Matches DDL for an unnamed index or constraint. Repeating it silently creates a duplicate."""
-_EXISTS = frozenset(
+_ALREADY_EXISTS_ERRORS = frozenset(
     """duplicate_table duplicate_object duplicate_column duplicate_function duplicate_schema table_exists_error
     dup_keyname dup_fieldname multiple_pri_key fk_dup_name mysql_1826 sp_already_exists trg_already_exists""".split()  # noqa: SIM905  shorter
 )
-_EXISTS_BY_TEXT = ("multiple primary keys", "Duplicate key on write or update")
+_ALREADY_EXISTS_MESSAGES = ("multiple primary keys", "Duplicate key on write or update")
 """The "already exists" messages that have only a generic error code: a second primary key on PostgreSQL, and a
 duplicate foreign key name on MariaDB."""
-_STILL_BUILDING = "a background job is trying to add the same index"
+_INDEX_BUILD_RUNNING_MESSAGE = "a background job is trying to add the same index"
 _POLL_S = 2.0
 
 
@@ -74,15 +74,15 @@ class ScriptSession(SqlSession):
         for step in steps:
             reject_unsupported_sql(step.text, syntax)
         if steps and all(changes_session(step.text, syntax) for step in steps):  # they are meant for other statements
-            self.sessions.first_setting = self.sessions.first_setting or steps[0].text
-        return self._run(steps, _guard())
+            self.sessions.first_session_change = self.sessions.first_session_change or steps[0].text
+        return self._run(steps, _current_guard())
 
-    async def _run(self, steps: Sequence[Step], guard: ScriptGuard) -> Rows:
+    async def _run(self, steps: Sequence[ScriptStatement], guard: ScriptGuard) -> Rows:
         """Validate and run a script, and return the rows of its last statement."""
         session, rows = SqlSession(self.sessions), Rows()
         try:
-            async with guard.turns[self.sessions]:
-                for statement in await guard.allowed(self._for_pooler(steps), is_script=True):
+            async with guard.send_locks[self.sessions]:
+                for statement in await guard.validate(self._wrap_for_pooler(steps), is_script=True):
                     rows = await self._send_step(session, statement, guard)
             if session._channel is not None and session._channel.is_in_transaction:
                 raise UsageError("db.sql: the script has left a transaction open; end it with COMMIT")
@@ -93,13 +93,13 @@ class ScriptSession(SqlSession):
             self._has_committed |= session.has_committed
         return rows
 
-    async def _send_step(self, session: SqlSession, statement: Statement, guard: ScriptGuard) -> Rows:
+    async def _send_step(self, session: SqlSession, statement: AnalyzedStatement, guard: ScriptGuard) -> Rows:
         """Send one script statement as plain text. A ``$1`` in it belongs to a function body, and is not a
         parameter."""
         plain = SqlStatement(
-            text=statement.step.text.encode(),
+            text=statement.source.text.encode(),
             id=0,
-            effect=Effect.UNKNOWN,
+            effect=StatementEffect.UNKNOWN,
             order=(),
             returns_changed=False,
             plain_value=self.sessions.dialect.syntax.plain_value,
@@ -108,36 +108,38 @@ class ScriptSession(SqlSession):
         try:
             return await _send(session, statement, lambda: session.submit(plain, ()), guard, is_script=True)
         except StatementError as error:
-            detail = f"line {statement.step.line} of the script: {error.result.detail}"
+            detail = f"line {statement.source.line} of the script: {error.result.detail}"
             outcome, name = error.result.outcome, error.result.error
             raise StatementError(outcome, name, detail, is_script_error=error.is_script_error) from None
 
-    def _for_pooler(self, steps: Sequence[Step]) -> Sequence[Step]:
+    def _wrap_for_pooler(self, steps: Sequence[ScriptStatement]) -> Sequence[ScriptStatement]:
         """Behind a pooler, wrap a script that changes settings in one transaction, which resets them at its end.
 
         A pooler reuses server connections, and may give each transaction a different one.
         """
-        if not self.sessions.dialect.has_pooler or not any(_SETTING.match(step.text) for step in steps):
+        if not self.sessions.dialect.has_pooler or not any(_SET_STATEMENT.match(step.text) for step in steps):
             return steps
         ending = ("SET CONSTRAINTS ALL IMMEDIATE", "RESET ALL", "RESET SESSION AUTHORIZATION", "RESET ROLE", "COMMIT")
         work = [step for step in steps if not _BEGIN_OR_COMMIT.match(step.text)]
-        return [Step("BEGIN", 1), *work, *(Step(text, steps[-1].line) for text in ending)]
+        return [ScriptStatement("BEGIN", 1), *work, *(ScriptStatement(text, steps[-1].line) for text in ending)]
 
 
-def _guard() -> ScriptGuard:
+def _current_guard() -> ScriptGuard:
     guard = GUARD.get()
     assert guard is not None, "a function that may change the schema runs only under a guard"
     return cast("ScriptGuard", guard)
 
 
-def _is_idempotent(statement: Statement) -> bool:
+def _is_idempotent(statement: AnalyzedStatement) -> bool:
     """Return whether a retry of ``after_load`` would skip this statement or repeat it harmlessly. Function calls are
     assumed to write."""
-    text = statement.step.text
+    text = statement.source.text
     if statement.verb in ("select", "set"):
         return "(" not in text.lower().replace("version()", "")
-    if _DEFINITION.match(text):
-        return not _WITHOUT_NAME.match(text) and all(action.verb is not Verb.CHANGES for action in statement.actions)
+    if _ATOMIC_DDL.match(text):
+        return not _UNNAMED_INDEX_OR_CONSTRAINT.match(text) and all(
+            action.verb is not ActionKind.ALTERS for action in statement.actions
+        )
     return statement.verb in ("analyze", "vacuum")
 
 
@@ -149,13 +151,13 @@ async def _send_one(session: SqlSession, text: str, values: Sequence[object]) ->
 
     if not isinstance(text, str):
         return cast("Rows", await send())  # raises the TypeError
-    guard = _guard()
-    async with guard.turns[session.sessions]:
-        statements = await guard.allowed([Step(text, 1)], is_script=False)
+    guard = _current_guard()
+    async with guard.send_locks[session.sessions]:
+        statements = await guard.validate([ScriptStatement(text, 1)], is_script=False)
         return await _send(session, statements[0], send, guard, is_script=False) if statements else Rows()
 
 
-async def _send_after_earlier_job(send: Callable[[], Awaitable[Rows]], timeout_s: float) -> Rows:
+async def _send_after_index_build(send: Callable[[], Awaitable[Rows]], timeout_s: float) -> Rows:
     """Send a statement, retrying while an earlier TiDB job is still building the same index.
 
     TiDB resumes an index build after a restart, and reports a duplicate even though the build may still fail.
@@ -164,7 +166,7 @@ async def _send_after_earlier_job(send: Callable[[], Awaitable[Rows]], timeout_s
         try:
             return await send()
         except StatementError as error:
-            if _STILL_BUILDING not in error.result.detail:
+            if _INDEX_BUILD_RUNNING_MESSAGE not in error.result.detail:
                 raise
         await asyncio.sleep(_POLL_S)
     raise UsageError("TiDB has not finished an earlier job for this index; see ADMIN SHOW DDL JOBS")
@@ -172,7 +174,7 @@ async def _send_after_earlier_job(send: Callable[[], Awaitable[Rows]], timeout_s
 
 async def _send(
     session: SqlSession,
-    statement: Statement,
+    statement: AnalyzedStatement,
     send: Callable[[], Awaitable[Rows]],
     guard: ScriptGuard,
     *,
@@ -183,28 +185,30 @@ async def _send(
     A resumed ``after_load`` ignores "already exists" for objects that it created earlier. This does not apply in a
     transaction, which any error aborts on PostgreSQL.
     """
-    text, notify = statement.step.text, guard.rights.notify
+    text, notify = statement.source.text, guard.rights.notify
     may_be_repeated = guard.may_have_run_before(statement)
-    await guard.sending(statement)
+    await guard.before_send(statement)
     guard.is_retryable &= _is_idempotent(statement)
     try:
-        rows = await (_send_after_earlier_job(send, session.sessions.seconds) if may_be_repeated else send())
+        rows = await (_send_after_index_build(send, session.sessions.seconds) if may_be_repeated else send())
     except StatementError as error:
         result, channel = error.result, session._channel
-        exists = result.error in _EXISTS or any(words in result.detail for words in _EXISTS_BY_TEXT)
+        exists = result.error in _ALREADY_EXISTS_ERRORS or any(
+            words in result.detail for words in _ALREADY_EXISTS_MESSAGES
+        )
         is_certain = exists or error.is_script_error or (result.outcome is Outcome.FAILED and channel is not None)
-        guard.failed(statement, is_certain=is_certain, is_script=is_script)
+        guard.record_failure(statement, is_certain=is_certain, is_script=is_script)
         is_in_transaction = channel is not None and channel.is_in_transaction
-        may_pass = exists and may_be_repeated and not is_in_transaction and _DEFINITION.match(text)
+        may_pass = exists and may_be_repeated and not is_in_transaction and _ATOMIC_DDL.match(text)
         if not may_pass or not await guard.was_created_by_earlier_attempt(statement):
             raise
         notify(f"skipped a statement: {result.detail}")
         return Rows()
     except BaseException:
-        guard.failed(statement, is_certain=False, is_script=is_script)
+        guard.record_failure(statement, is_certain=False, is_script=is_script)
         raise
-    guard.succeeded(statement)
-    if may_be_repeated and _WITHOUT_NAME.match(text):
+    guard.record_success(statement)
+    if may_be_repeated and _UNNAMED_INDEX_OR_CONSTRAINT.match(text):
         shown = printable(" ".join(text.split()), 200)
         notify(f"warning: has no name, so it is there twice if after_load ran before: {shown}")
     return rows

@@ -11,9 +11,9 @@ if TYPE_CHECKING:
     Query = Callable[..., Awaitable[Sequence[tuple[Any, ...]]]]
     """A function that runs an SQL text with parameters, and returns the rows."""
 
-__all__ = ["Target", "TargetColumn", "find_in_mysql", "find_in_postgres"]
+__all__ = ["InsertTarget", "TargetColumn", "inspect_mysql_table", "inspect_postgres_table"]
 
-_POSTGRES_TABLE = """SELECT oid::text FROM pg_class
+_POSTGRES_TABLE_QUERY = """SELECT oid::text FROM pg_class
     WHERE oid = to_regclass($1) AND relkind IN ('r', 'p') AND NOT relhasrules AND NOT relrowsecurity
     AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = pg_class.oid AND NOT tgisinternal)
     AND NOT EXISTS (SELECT FROM pg_attrdef WHERE adrelid = pg_class.oid AND (
@@ -23,15 +23,15 @@ _POSTGRES_TABLE = """SELECT oid::text FROM pg_class
         )))"""
 """The query for a table's OID, if inserts into it have no side effects. A default that calls a user function not
 written in C is assumed to read other rows."""
-_POSTGRES_PARENTS = "SELECT confrelid::text FROM pg_constraint WHERE conrelid = $1::oid AND contype = 'f'"
-_POSTGRES_COLUMNS = """SELECT attname, format_type(atttypid, NULL), attidentity = 'a' FROM pg_attribute
+_POSTGRES_PARENTS_QUERY = "SELECT confrelid::text FROM pg_constraint WHERE conrelid = $1::oid AND contype = 'f'"
+_POSTGRES_COLUMNS_QUERY = """SELECT attname, format_type(atttypid, NULL), attidentity = 'a' FROM pg_attribute
     WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"""
-_MYSQL_TABLE = """SELECT 1 FROM information_schema.tables
+_MYSQL_TABLE_QUERY = """SELECT 1 FROM information_schema.tables
     WHERE table_schema = $1 AND table_name = $2 AND table_type = 'BASE TABLE' AND NOT EXISTS (
         SELECT 1 FROM information_schema.triggers WHERE event_object_schema = $1 AND event_object_table = $2
     ) AND NOT EXISTS (SELECT 1 FROM information_schema.columns
         WHERE table_schema = $1 AND table_name = $2 AND column_default LIKE '%lastval(%')"""
-_MYSQL_PARENTS = """SELECT referenced_table_name FROM information_schema.key_column_usage
+_MYSQL_PARENTS_QUERY = """SELECT referenced_table_name FROM information_schema.key_column_usage
     WHERE table_schema = $1 AND table_name = $2 AND referenced_table_name IS NOT NULL"""
 
 
@@ -41,7 +41,7 @@ class TargetColumn(NamedTuple):
     is_always_generated: bool
 
 
-class Target(NamedTuple):
+class InsertTarget(NamedTuple):
     """A table whose inserts have no side effects. It is not a view, and has no triggers, rules or defaults that read
     data."""
 
@@ -53,7 +53,7 @@ class Target(NamedTuple):
     """The table's columns; empty unless the server supports ``COPY``."""
 
 
-async def find_in_postgres(query: Query, name: str) -> Target | None:
+async def inspect_postgres_table(query: Query, name: str) -> InsertTarget | None:
     """Inspect a PostgreSQL table. Return ``None`` if its inserts may have side effects.
 
     Compatible servers also give ``None``: their catalogs differ, and an error would abort the transaction.
@@ -61,14 +61,14 @@ async def find_in_postgres(query: Query, name: str) -> Target | None:
     [(version,)] = await query("SELECT version()")
     if not re.match(r"PostgreSQL \d\d(?!.*-YB-)", version):
         return None
-    for (table,) in await query(_POSTGRES_TABLE, name):
-        parents = frozenset(parent for (parent,) in await query(_POSTGRES_PARENTS, table))
-        columns = [TargetColumn(*row) for row in await query(_POSTGRES_COLUMNS, table)]
-        return Target(table, parents, columns)
+    for (table,) in await query(_POSTGRES_TABLE_QUERY, name):
+        parents = frozenset(parent for (parent,) in await query(_POSTGRES_PARENTS_QUERY, table))
+        columns = [TargetColumn(*row) for row in await query(_POSTGRES_COLUMNS_QUERY, table)]
+        return InsertTarget(table, parents, columns)
     return None
 
 
-async def find_in_mysql(query: Query, name: str) -> Target | None:
+async def inspect_mysql_table(query: Query, name: str) -> InsertTarget | None:
     """Inspect a MySQL table. Return ``None`` if its inserts may have side effects.
 
     To be safe, tables whose names differ only in case or database count as the same table.
@@ -76,8 +76,8 @@ async def find_in_mysql(query: Query, name: str) -> Target | None:
     *given_schema, table = (part.strip('"`') for part in name.split("."))
     [(usual_schema,)] = await query("SELECT DATABASE()")
     schema = given_schema[0] if given_schema else usual_schema
-    if not await query(_MYSQL_TABLE, schema, table):
+    if not await query(_MYSQL_TABLE_QUERY, schema, table):
         return None
-    parents = [parent for (parent,) in await query(_MYSQL_PARENTS, schema, table)]
+    parents = [parent for (parent,) in await query(_MYSQL_PARENTS_QUERY, schema, table)]
     names = (parent.decode() if isinstance(parent, bytes) else parent for parent in parents)
-    return Target(table.lower(), frozenset(map(str.lower, names)))
+    return InsertTarget(table.lower(), frozenset(map(str.lower, names)))

@@ -6,14 +6,14 @@ import re
 
 from ycsbpy.errors import UsageError
 
-__all__ = ["CHARACTER_SETS", "check_character_sets", "check_quotes"]
+__all__ = ["CHARACTER_SETS_QUERY", "check_character_sets", "check_quotes"]
 
-CHARACTER_SETS = "SELECT @@character_set_client, @@character_set_connection"
+CHARACTER_SETS_QUERY = "SELECT @@character_set_client, @@character_set_connection"
 
 
 def check_character_sets(*names: object) -> None:
     """Raise ``UsageError`` unless the session's character sets are utf8mb4, because others would alter literals.
-    ``names`` is the result row of ``CHARACTER_SETS``."""
+    ``names`` is the result row of ``CHARACTER_SETS_QUERY``."""
     for name in names:
         if name != "utf8mb4":
             raise UsageError(

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.databases.sql.statements.parsing import COMPARISONS, MYSQL, split_pieces
+from ycsbpy.databases.sql.statements.parsing import COMPARISONS, MYSQL, iter_tokens
 from ycsbpy.databases.sql.statements.postgres_types import LookupRequest
 
 if TYPE_CHECKING:
@@ -18,12 +18,12 @@ if TYPE_CHECKING:
 
 __all__ = ["find_utc_placeholders"]
 
-_COLUMNS = """SELECT CONCAT(LOWER(table_name)), CONCAT(LOWER(column_name)), CONCAT(data_type)
+_COLUMNS_QUERY = """SELECT CONCAT(LOWER(table_name)), CONCAT(LOWER(column_name)), CONCAT(data_type)
     FROM information_schema.columns
     WHERE table_schema IN (DATABASE(), {names}) AND table_name IN ({names}) ORDER BY ordinal_position"""
-_NAME = re.compile(r"[^\W0-9][\w$]*")
-_WITH_ZONE = "timestamp"
-_TIMES = (_WITH_ZONE, "datetime", "date")
+_IDENTIFIER = re.compile(r"[^\W0-9][\w$]*")
+_ZONE_AWARE_TYPE = "timestamp"
+_TEMPORAL_TYPES = (_ZONE_AWARE_TYPE, "datetime", "date")
 
 
 class _Column(NamedTuple):
@@ -37,18 +37,18 @@ def find_utc_placeholders(text: str) -> Generator[LookupRequest, Sequence[tuple[
 
     This generator yields a catalog query, and the connection sends back its rows.
     """
-    pieces = list(split_pieces(text, MYSQL))
+    pieces = list(iter_tokens(text, MYSQL))
     written = [piece[0].strip('`"') for piece in pieces]
-    names = ", ".join(f"'{word}'" for word in dict.fromkeys(written) if _NAME.fullmatch(word))
-    rows = yield LookupRequest(_COLUMNS.format(names=names).encode())
+    names = ", ".join(f"'{word}'" for word in dict.fromkeys(written) if _IDENTIFIER.fullmatch(word))
+    rows = yield LookupRequest(_COLUMNS_QUERY.format(names=names).encode())
     columns = [_Column(*(field.decode() if isinstance(field, bytes) else field for field in row)) for row in rows]
     words = [word.lower() for word in written]
     inserted = dict(_inserted_columns(words, columns))
     in_utc = set()
-    for at, piece in enumerate(pieces):
+    for index, piece in enumerate(pieces):
         if piece.lastgroup == "mark":
-            met = [inserted[at]] if at in inserted else _nearest_times(words, at, columns)
-            if met and all(column.type != _WITH_ZONE for column in met):
+            met = [inserted[index]] if index in inserted else _nearest_temporal_columns(words, index, columns)
+            if met and all(column.type != _ZONE_AWARE_TYPE for column in met):
                 in_utc.add(piece.start())
     return in_utc
 
@@ -62,21 +62,21 @@ def _inserted_columns(words: Sequence[str], columns: Sequence[_Column]) -> Itera
     by_name = {column.name: column for column in columns if column.table == head[end_of_table - 1]}
     filled = [by_name.get(name) for name in head[end_of_table + 1 :: 2] or by_name]
     depth = item = 0
-    for at in range(len(head) + 1, len(words)):
-        depth += (words[at] == "(") - (words[at] == ")")
-        if depth == 0 and words[at] not in (")", ","):
+    for index in range(len(head) + 1, len(words)):
+        depth += (words[index] == "(") - (words[index] == ")")
+        if depth == 0 and words[index] not in (")", ","):
             return
-        item = item + (depth == 1 and words[at] == ",") if depth else 0
+        item = item + (depth == 1 and words[index] == ",") if depth else 0
         if item < len(filled) and (column := filled[item]) is not None:
-            yield at, column
+            yield index, column
 
 
-def _nearest_times(words: Sequence[str], at: int, columns: Sequence[_Column]) -> list[_Column]:
+def _nearest_temporal_columns(words: Sequence[str], index: int, columns: Sequence[_Column]) -> list[_Column]:
     """Return the date or time columns named closest before a placeholder, or after it if the placeholder begins a
     comparison."""
-    before, after = words[:at][::-1], words[at + 1 :]
+    before, after = words[:index][::-1], words[index + 1 :]
     is_left_side = bool(after) and after[0] in (*COMPARISONS, "between")
     for word in (*after, *before) if is_left_side else (*before, *after):
-        if found := [column for column in columns if column.name == word and column.type in _TIMES]:
+        if found := [column for column in columns if column.name == word and column.type in _TEMPORAL_TYPES]:
             return found
     return []

@@ -19,27 +19,27 @@ __all__ = [
     "MAX_PARAMETERS",
     "MYSQL",
     "POSTGRES",
-    "Effect",
-    "Parsed",
+    "ParsedStatement",
     "Placeholder",
     "PlaceholderContext",
+    "StatementEffect",
     "Syntax",
     "cache_size_for",
     "calls_procedure",
     "find_placeholders",
+    "iter_tokens",
     "parse",
     "reject_unsupported_sql",
-    "split_pieces",
 ]
 
 
-class Effect(IntEnum):
+class StatementEffect(IntEnum):
     """The possible effect of a statement on data and transactions. The values must match
     ``ext/bindings/sql_channel.pxi``."""
 
     READS = 0
     WRITES = 1
-    STEERS = 2
+    CONTROLS_TRANSACTION = 2
     """The statement begins or rolls back a transaction, or changes a session setting."""
     COMMITS = 3
     UNKNOWN = 4
@@ -57,12 +57,12 @@ class Syntax(NamedTuple):
     plain_value: Callable[[object], object]
 
 
-class Parsed(NamedTuple):
+class ParsedStatement(NamedTuple):
     """A statement that is ready to be sent. The fields are the arguments of ``SqlStatement``."""
 
     text: bytes
     id: int
-    effect: Effect
+    effect: StatementEffect
     order: tuple[int, ...]
     returns_changed: bool
 
@@ -82,23 +82,33 @@ class PlaceholderContext(Enum):
 class Placeholder(NamedTuple):
     """One occurrence of a placeholder in an SQL text. Parameters are indexed from 0, so ``$1`` has the index 0."""
 
-    value: int
+    parameter_index: int
     start: int
     end: int
     context: PlaceholderContext
-    width: int = 0
+    in_list_columns: int = 0
     """The number of compared columns if the placeholder is alone in ``IN (…)``, otherwise 0."""
     end_of_list: int = 0
     """The offset after the closing parenthesis, if the placeholder is alone in ``IN (…)``."""
 
 
-_EFFECTS = {
-    **dict.fromkeys(("select", "with", "values", "table", "show", "explain", "describe", "desc"), Effect.READS),
-    **dict.fromkeys(("insert", "update", "delete", "replace", "merge", "upsert"), Effect.WRITES),
-    **dict.fromkeys(("begin", "start", "rollback", "abort", "savepoint", "release", "set"), Effect.STEERS),
-    **dict.fromkeys(("commit", "end"), Effect.COMMITS),
+_EFFECT_BY_KEYWORD = {
+    **dict.fromkeys(
+        ("select", "with", "values", "table", "show", "explain", "describe", "desc"), StatementEffect.READS
+    ),
+    **dict.fromkeys(("insert", "update", "delete", "replace", "merge", "upsert"), StatementEffect.WRITES),
+    **dict.fromkeys(
+        ("begin", "start", "rollback", "abort", "savepoint", "release", "set"), StatementEffect.CONTROLS_TRANSACTION
+    ),
+    **dict.fromkeys(("commit", "end"), StatementEffect.COMMITS),
 }
-_INSPECTIONS = (["admin", "check"], ["admin", "checksum"], ["admin", "show"], ["check", "table"], ["checksum", "table"])
+_TABLE_CHECK_COMMANDS = (
+    ["admin", "check"],
+    ["admin", "checksum"],
+    ["admin", "show"],
+    ["check", "table"],
+    ["checksum", "table"],
+)
 """The leading keywords of TiDB's and MySQL's table verification statements. They only read, and some cannot be
 prepared."""
 MAX_PARAMETERS = 65_535
@@ -107,12 +117,12 @@ _MYSQL_PLACEHOLDER = "\0"
 """The internal placeholder character for MySQL. It must match ``kPlaceholder`` in
 ``ext/servers/mysql/literals.hpp``."""
 _PLACEHOLDER_OR_WORD = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
-_SIGN = re.compile(r"[<>=!]+|\S")
+_OPERATOR_OR_PUNCTUATION = re.compile(r"[<>=!]+|\S")
 COMPARISONS = ("=", "<", ">", "<=", ">=", "<>", "!=")
-_BEFORE_CONDITIONS = ("where", "and", "or", "not", "on", "having", "when", "select", "row", "(", ",")
+_TOKENS_BEFORE_CONDITION = ("where", "and", "or", "not", "on", "having", "when", "select", "row", "(", ",")
 _FUNCTIONS_WITH_INTERVALS = ("date_add", "date_sub", "adddate", "subdate")
-_FARTHEST_OPENING = 200
-_ids = itertools.count(1)
+_MAX_PAREN_SEARCH_TOKENS = 200
+_statement_ids = itertools.count(1)
 
 
 def cache_size_for(text: str) -> int:
@@ -121,18 +131,20 @@ def cache_size_for(text: str) -> int:
     return _MAX_SHORT_TEXTS if len(text) <= _SHORT_TEXT_LENGTH else _MAX_LONG_TEXTS
 
 
-def parse(text: str, syntax: Syntax) -> Parsed:
+def parse(text: str, syntax: Syntax) -> ParsedStatement:
     """Find a statement's placeholders and effect. Raises ``UsageError`` if the text cannot be sent."""
     return _CACHED_PARSERS[cache_size_for(text)](text, syntax)
 
 
-def _parse(text: str, syntax: Syntax) -> Parsed:
+def _parse(text: str, syntax: Syntax) -> ParsedStatement:
     reject_unsupported_sql(text, syntax)
     tokens = list(syntax.tokens.finditer(text))
     words = [token["word"].lower() for token in tokens if token["word"]]
-    effect = _effect(words)
+    effect = _classify_effect(words)
     placeholders = (
-        [token for token in tokens if token["mark"]] if effect is not Effect.UNKNOWN or _has_values(words) else []
+        [token for token in tokens if token["mark"]]
+        if effect is not StatementEffect.UNKNOWN or _takes_parameters(words)
+        else []
     )
     order = [int(placeholder["mark"]) - 1 for placeholder in placeholders]
     if len(order) > MAX_PARAMETERS or set(order) != set(range(len(set(order)))):
@@ -145,10 +157,14 @@ def _parse(text: str, syntax: Syntax) -> Parsed:
         text = _MYSQL_PLACEHOLDER.join(text[start:end] for start, end in zip(starts, ends, strict=True))
     else:
         order = sorted(set(order))
-    may_be_plain = effect in (Effect.STEERS, Effect.COMMITS) or words[:2] in _INSPECTIONS
+    may_be_plain = (
+        effect in (StatementEffect.CONTROLS_TRANSACTION, StatementEffect.COMMITS) or words[:2] in _TABLE_CHECK_COMMANDS
+    )
     is_plain = may_be_plain and not order and not any(token["end"] for token in tokens)
-    returns_changed = effect is Effect.WRITES and words[0] != "with"
-    return Parsed(text.encode(), 0 if is_plain else next(_ids), effect, tuple(order), returns_changed)
+    returns_changed = effect is StatementEffect.WRITES and words[0] != "with"
+    return ParsedStatement(
+        text.encode(), 0 if is_plain else next(_statement_ids), effect, tuple(order), returns_changed
+    )
 
 
 _CACHED_PARSERS = {size: lru_cache(size)(_parse) for size in (_MAX_SHORT_TEXTS, _MAX_LONG_TEXTS)}
@@ -166,35 +182,37 @@ def _words(text: str, syntax: Syntax) -> Iterator[str]:
 
 def find_placeholders(text: str, syntax: Syntax) -> list[Placeholder]:
     """Return a statement's placeholders, each with its syntactic context."""
-    pieces = list(split_pieces(text, syntax))
+    pieces = list(iter_tokens(text, syntax))
     names = [piece[0].lower() for piece in pieces]
     placeholders = []
-    for at, piece in enumerate(pieces):
+    for index, piece in enumerate(pieces):
         if piece.lastgroup == "mark":
             placeholder = Placeholder(
-                int(piece["mark"]) - 1, piece.start(), piece.end(), _placeholder_context(names, at)
+                int(piece["mark"]) - 1, piece.start(), piece.end(), _placeholder_context(names, index)
             )
             if placeholder.context in (PlaceholderContext.IN, PlaceholderContext.NOT_IN):
-                operator = at - (3 if placeholder.context is PlaceholderContext.NOT_IN else 2)
-                placeholder = placeholder._replace(width=_width(names, operator - 1), end_of_list=pieces[at + 1].end())
+                operator = index - (3 if placeholder.context is PlaceholderContext.NOT_IN else 2)
+                placeholder = placeholder._replace(
+                    in_list_columns=_count_operand_columns(names, operator - 1), end_of_list=pieces[index + 1].end()
+                )
             placeholders.append(placeholder)
     return placeholders
 
 
-def split_pieces(text: str, syntax: Syntax) -> Iterator[re.Match[str]]:
+def iter_tokens(text: str, syntax: Syntax) -> Iterator[re.Match[str]]:
     """Yield a statement's tokens, including operators and punctuation, but not comments."""
     end = 0
     for token in syntax.tokens.finditer(text):
-        yield from _SIGN.finditer(text, end, token.start())
+        yield from _OPERATOR_OR_PUNCTUATION.finditer(text, end, token.start())
         if not token[0].startswith(("--", "/*", "#")):
             yield token
         end = token.end()
-    yield from _SIGN.finditer(text, end)
+    yield from _OPERATOR_OR_PUNCTUATION.finditer(text, end)
 
 
-def _placeholder_context(names: Sequence[str], at: int) -> PlaceholderContext:
+def _placeholder_context(names: Sequence[str], index: int) -> PlaceholderContext:
     third, second, before, after = (
-        names[near] if 0 <= near < len(names) else "" for near in (at - 3, at - 2, at - 1, at + 1)
+        names[near] if 0 <= near < len(names) else "" for near in (index - 3, index - 2, index - 1, index + 1)
     )
     if (second, before, after) == ("in", "(", ")"):
         return PlaceholderContext.NOT_IN if third == "not" else PlaceholderContext.IN
@@ -202,32 +220,34 @@ def _placeholder_context(names: Sequence[str], at: int) -> PlaceholderContext:
     if (before in ("+", "-") and (ends_operand or after in ("+", "-", *COMPARISONS))) or after == "+":
         return PlaceholderContext.IN_SUM
     is_right_side = ends_operand and (before in (*COMPARISONS, "between") or (third, before) == ("between", "and"))
-    is_left_side = before in _BEFORE_CONDITIONS and after in COMPARISONS
+    is_left_side = before in _TOKENS_BEFORE_CONDITION and after in COMPARISONS
     is_item = before in ("(", ",") and after in (",", ")")
-    before_list = names[max(0, _opening(names, at) - 1)] if is_item else ""
+    before_list = names[max(0, _find_opening_paren(names, index) - 1)] if is_item else ""
     if is_right_side or is_left_side or before_list == "in":
         return PlaceholderContext.COMPARED
     return PlaceholderContext.IN_SUM if before_list in _FUNCTIONS_WITH_INTERVALS else PlaceholderContext.ELSEWHERE
 
 
-def _opening(names: Sequence[str], inside: int) -> int:
+def _find_opening_paren(names: Sequence[str], inside: int) -> int:
     """Return the index of the opening parenthesis that encloses a token, or 0 if there is none nearby."""
     depth = 0
-    for at in range(inside, max(-1, inside - _FARTHEST_OPENING), -1):
-        depth += (names[at] == ")") - (names[at] == "(")
+    for index in range(inside, max(-1, inside - _MAX_PAREN_SEARCH_TOKENS), -1):
+        depth += (names[index] == ")") - (names[index] == "(")
         if depth < 0:
-            return at
+            return index
     return 0
 
 
-def _width(names: Sequence[str], last: int) -> int:
+def _count_operand_columns(names: Sequence[str], last: int) -> int:
     """Return the number of columns in the operand that ends at ``last``, such as 2 for ``(a, b)``."""
     if last < 0 or names[last] != ")":
         return 1
-    opening = _opening(names, last - 1)
-    if names[opening - 1] not in _BEFORE_CONDITIONS or names[opening + 1] == "select":
+    opening = _find_opening_paren(names, last - 1)
+    if names[opening - 1] not in _TOKENS_BEFORE_CONDITION or names[opening + 1] == "select":
         return 1
-    return 1 + sum(names[at] == "," and _opening(names, at) == opening for at in range(opening, last))
+    return 1 + sum(
+        names[index] == "," and _find_opening_paren(names, index) == opening for index in range(opening, last)
+    )
 
 
 def reject_unsupported_sql(text: str, syntax: Syntax) -> None:
@@ -250,20 +270,20 @@ def reject_unsupported_sql(text: str, syntax: Syntax) -> None:
             )
 
 
-def _effect(words: list[str]) -> Effect:
+def _classify_effect(words: list[str]) -> StatementEffect:
     if words[:3] == ["begin", "not", "atomic"]:
-        return Effect.UNKNOWN
-    if words[:2] in _INSPECTIONS:
-        return Effect.READS
-    effect = _EFFECTS.get(words[0], Effect.UNKNOWN) if words else Effect.UNKNOWN
-    if effect is Effect.READS and words[0] in ("with", "explain"):
+        return StatementEffect.UNKNOWN
+    if words[:2] in _TABLE_CHECK_COMMANDS:
+        return StatementEffect.READS
+    effect = _EFFECT_BY_KEYWORD.get(words[0], StatementEffect.UNKNOWN) if words else StatementEffect.UNKNOWN
+    if effect is StatementEffect.READS and words[0] in ("with", "explain"):
         after_no_lock = (word for before, word in itertools.pairwise(words) if before not in ("for", "key"))
         if any(word in ("insert", "update", "delete", "merge") for word in after_no_lock):
-            return Effect.WRITES
+            return StatementEffect.WRITES
     return effect
 
 
-def _has_values(words: list[str]) -> bool:
+def _takes_parameters(words: list[str]) -> bool:
     """Return whether a statement's placeholders take the caller's values. In a routine definition or PREPARE, they
     refer to its own arguments instead."""
     return "function" not in words[:4] and "procedure" not in words[:4] and words[:1] != ["prepare"]
@@ -280,9 +300,9 @@ def _nested_comment(depth: int) -> str:
     return rf"/\*(?>[^/*]++|/(?!\*)|\*(?!/){inner})*+\*/"
 
 
-_ESCAPED = r"'(?>[^'\\]|\\.|'')*+'"
+_ESCAPE_STRING = r"'(?>[^'\\]|\\.|'')*+'"
 POSTGRES = _syntax(
-    rf"[Ee]{_ESCAPED}(?>[ \t]*+[\r\n]\s*+{_ESCAPED})*+",  # an escape string can continue on the next line
+    rf"[Ee]{_ESCAPE_STRING}(?>[ \t]*+[\r\n]\s*+{_ESCAPE_STRING})*+",  # an escape string can continue on the next line
     *(r"'[^']*+'", r'"[^"]*+"', r"--[^\r\n]*", _nested_comment(10)),
     r"(?P<quote>\$(?:(?![0-9])(?>\w|[^\x00-\x7f])++)?\$).*?(?P=quote)",
     is_mysql=False,

@@ -14,14 +14,14 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
-from ycsbpy.databases.sql.statements.values import Kind, array_text, json_text
+from ycsbpy.databases.sql.statements.values import ValueKind, array_text, json_text
 
 if TYPE_CHECKING:
     from asyncio import Future
     from collections.abc import Collection, Generator, Iterable, Iterator, Sequence
 
-    Outcome = TypeVar("Outcome")
-    LookupGenerator = Generator["LookupRequest", Sequence[tuple[int, ...]] | str, Outcome]
+    ResultT = TypeVar("ResultT")
+    LookupGenerator = Generator["LookupRequest", Sequence[tuple[int, ...]] | str, ResultT]
     """A generator that yields requests, and receives either rows or the error code of a rejected statement."""
 
 __all__ = ["LookupRequest", "ParameterTypes"]
@@ -36,38 +36,38 @@ _NUMBERS = (*_INTEGERS, _FLOAT4, _FLOAT8, _NUMERIC)
 _TYPES_OF_STORED_INTEGERS = {_FLOAT4: _FLOAT8} | {same: same for same in (_INT8, _FLOAT8, _NUMERIC, _TEXT, _VARCHAR)}
 _NOT_CHOSEN = -1
 
-_FIRST_CHOICES = {
-    Kind.BOOLEAN: _BOOL,
-    Kind.INTEGER: _INT4,
-    Kind.LARGE_INTEGER: _INT8,
-    Kind.FLOAT: _FLOAT8,
-    Kind.WHOLE_FLOAT: _FLOAT8,
-    Kind.DECIMAL: _NUMERIC,
-    Kind.WHOLE_DECIMAL: _NUMERIC,
-    Kind.BYTES: _BYTEA,
-    Kind.INTERVAL: _INTERVAL,
+_PREFERRED_TYPES = {
+    ValueKind.BOOLEAN: _BOOL,
+    ValueKind.INTEGER: _INT4,
+    ValueKind.LARGE_INTEGER: _INT8,
+    ValueKind.FLOAT: _FLOAT8,
+    ValueKind.WHOLE_FLOAT: _FLOAT8,
+    ValueKind.DECIMAL: _NUMERIC,
+    ValueKind.WHOLE_DECIMAL: _NUMERIC,
+    ValueKind.BYTES: _BYTEA,
+    ValueKind.INTERVAL: _INTERVAL,
 }
 """The type OID to try first for each value kind. For other kinds, the server infers the type."""
 _FALLBACK_TYPES = {
-    Kind.DATE: _DATE,
-    Kind.TIME: _TIME,
-    Kind.DATETIME: _TIMESTAMP,
-    Kind.MOMENT: _TIMESTAMPTZ,
-    Kind.UUID: _UUID,
-    Kind.JSON: _JSONB,
-    Kind.LIST: _TEXT_ARRAY,
-    Kind.LIST_OF_INTEGERS: _INT8_ARRAY,
-    Kind.LIST_OF_FLOATS: _FLOAT8_ARRAY,
+    ValueKind.DATE: _DATE,
+    ValueKind.TIME: _TIME,
+    ValueKind.DATETIME: _TIMESTAMP,
+    ValueKind.AWARE_DATETIME: _TIMESTAMPTZ,
+    ValueKind.UUID: _UUID,
+    ValueKind.JSON: _JSONB,
+    ValueKind.LIST: _TEXT_ARRAY,
+    ValueKind.LIST_OF_INTEGERS: _INT8_ARRAY,
+    ValueKind.LIST_OF_FLOATS: _FLOAT8_ARRAY,
 }
 """The type OID for each value kind if the server infers no type, or a wrong one."""
 _WRONG_INFERENCES = {
-    Kind.DATE: (_INTERVAL, *_NUMBERS),
-    Kind.DATETIME: (_INTERVAL, *_NUMBERS),
-    Kind.MOMENT: (_INTERVAL, *_NUMBERS),
+    ValueKind.DATE: (_INTERVAL, *_NUMBERS),
+    ValueKind.DATETIME: (_INTERVAL, *_NUMBERS),
+    ValueKind.AWARE_DATETIME: (_INTERVAL, *_NUMBERS),
 }
-_WRITTEN_BY_TYPE = (Kind.BOOLEAN, Kind.LIST, Kind.LIST_OF_INTEGERS, Kind.LIST_OF_FLOATS)
+_KINDS_NEEDING_EXPLICIT_TYPE = (ValueKind.BOOLEAN, ValueKind.LIST, ValueKind.LIST_OF_INTEGERS, ValueKind.LIST_OF_FLOATS)
 """The value kinds whose text encoding depends on the parameter type, so the type must be explicit."""
-_ERRORS_OF_TYPES = ("0/42883", "0/42804", "0/42725", "0/42P18", "0/42P08", "0/42846", "0/22023")
+_TYPE_ERROR_CODES = ("0/42883", "0/42804", "0/42725", "0/42P18", "0/42P08", "0/42846", "0/22023")
 _SAVEPOINT = b"ycsbpy_types"
 
 
@@ -95,14 +95,19 @@ class ParameterTypes:
     """The maximum wait for another connection's type lookup, which may be blocked by a lock that the waiting connection
     holds."""
 
-    def __init__(self, text: bytes, parameter_count: int, *, compared: Collection[int], are_stored: bool) -> None:
+    def __init__(self, text: bytes, parameter_count: int, *, compared: Collection[int], is_insert_only: bool) -> None:
         """Start with no types chosen.
 
-        ``compared`` has the parameters that form one entire side of a comparison. ``are_stored`` means that the
+        ``compared`` has the parameters that form one entire side of a comparison. ``is_insert_only`` means that the
         statement only inserts its parameters.
         """
-        self.text, self.parameter_count, self.compared, self.are_stored = text, parameter_count, compared, are_stored
-        self.chosen = [_NOT_CHOSEN] * (parameter_count * len(Kind))
+        self.text, self.parameter_count, self.compared, self.is_insert_only = (
+            text,
+            parameter_count,
+            compared,
+            is_insert_only,
+        )
+        self.chosen = [_NOT_CHOSEN] * (parameter_count * len(ValueKind))
         """The chosen type OID for each parameter and value kind, as a flat matrix."""
         self.lookup: Future[None] | None = None
         """Set by the connection that is running ``choose``, so that other connections can wait for its result."""
@@ -115,7 +120,7 @@ class ParameterTypes:
         if is_in_transaction:  # an error would abort the transaction
             yield LookupRequest(b"SAVEPOINT " + _SAVEPOINT)
         while (kinds := self._next_kinds_to_resolve(values)) is not None:
-            types = yield from _Choice(self, kinds, is_in_transaction).types()
+            types = yield from _TypeResolver(self, kinds, is_in_transaction).types()
             if types is None:
                 break
             self._store_types(kinds, types)
@@ -133,36 +138,36 @@ class ParameterTypes:
                 return array_text(items, has_texts=True)
         return None
 
-    def _next_kinds_to_resolve(self, values: Iterable[tuple[int, int]]) -> list[Kind] | None:
+    def _next_kinds_to_resolve(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
         """Pick one value kind per parameter, preferring kinds without a type. Return ``None`` if no type is missing.
 
         A parameter has several values in an IN list or a multi-row insert.
         """
-        kinds = [Kind.NULL] * self.parameter_count
+        kinds = [ValueKind.NULL] * self.parameter_count
         is_missing = False
         for index, kind in values:
-            has_no_type = self.chosen[index * len(Kind) + kind] == _NOT_CHOSEN
+            has_no_type = self.chosen[index * len(ValueKind) + kind] == _NOT_CHOSEN
             is_missing |= has_no_type
-            if kind != Kind.NULL and (has_no_type or kinds[index] == Kind.NULL):
-                kinds[index] = Kind(kind)
+            if kind != ValueKind.NULL and (has_no_type or kinds[index] == ValueKind.NULL):
+                kinds[index] = ValueKind(kind)
         return kinds if is_missing else None
 
-    def _store_types(self, kinds: Sequence[Kind], types: Sequence[int]) -> None:
+    def _store_types(self, kinds: Sequence[ValueKind], types: Sequence[int]) -> None:
         """Store the chosen types. ``NULL`` gets the type of the parameter's first value, so it needs no separate
         prepared statement."""
         for index, (kind, chosen_type) in enumerate(zip(kinds, types, strict=True)):
-            first = index * len(Kind)
-            if max(self.chosen[first + 1 : first + len(Kind)]) == _NOT_CHOSEN:
-                self.chosen[first + Kind.NULL] = chosen_type
-            if kind != Kind.NULL:
+            first = index * len(ValueKind)
+            if max(self.chosen[first + 1 : first + len(ValueKind)]) == _NOT_CHOSEN:
+                self.chosen[first + ValueKind.NULL] = chosen_type
+            if kind != ValueKind.NULL:
                 self.chosen[first + kind] = chosen_type
 
 
-class _Choice:
+class _TypeResolver:
     """Finds the best parameter types for one combination of value kinds, by having the server describe the
     statement."""
 
-    def __init__(self, statement: ParameterTypes, kinds: Sequence[Kind], is_in_transaction: bool) -> None:
+    def __init__(self, statement: ParameterTypes, kinds: Sequence[ValueKind], is_in_transaction: bool) -> None:
         self._statement, self._kinds, self._is_in_transaction = statement, kinds, is_in_transaction
         self._last_error = ""
 
@@ -172,34 +177,35 @@ class _Choice:
             return None
         kinds = dict(enumerate(self._kinds))
         wrong = [index for index, kind in kinds.items() if best.parameters[index] in _WRONG_INFERENCES.get(kind, ())]
-        best = yield from self._changed(best, {index: _FALLBACK_TYPES[kinds[index]] for index in wrong})
+        best = yield from self._try_type_changes(best, {index: _FALLBACK_TYPES[kinds[index]] for index in wrong})
         better = yield from self._better_types(best)
-        best = yield from self._changed(best, better, keeps_columns=True)
-        if self._statement.are_stored:  # so that a text has the type of the numbers in its column
+        best = yield from self._try_type_changes(best, better, keeps_columns=True)
+        if self._statement.is_insert_only:  # so that a text has the type of the numbers in its column
             return best.parameters
         types = [
-            best.parameters[index] if kind in _WRITTEN_BY_TYPE else best.given[index] for index, kind in kinds.items()
+            best.parameters[index] if kind in _KINDS_NEEDING_EXPLICIT_TYPE else best.given[index]
+            for index, kind in kinds.items()
         ]
         for index in self._statement.compared:
-            if kinds[index] >= Kind.LIST and types[index] in (_TEXT, _CHAR):
+            if kinds[index] >= ValueKind.LIST and types[index] in (_TEXT, _CHAR):
                 types[index] = _TEXT_ARRAY  # the server then rejects the comparison, instead of finding no row
         return types
 
     def _first_accepted(self) -> LookupGenerator[_DescribeResult | None]:
         """Find parameter types that the server accepts, keeping as many preferred types as possible."""
-        first_choices = [_FIRST_CHOICES.get(kind, _INFERRED) for kind in self._kinds]
+        first_choices = [_PREFERRED_TYPES.get(kind, _INFERRED) for kind in self._kinds]
         accepted = yield from self._describe(first_choices)
-        if accepted is not None or self._last_error not in _ERRORS_OF_TYPES:
+        if accepted is not None or self._last_error not in _TYPE_ERROR_CODES:
             return accepted
-        for types in dict.fromkeys(self._second_choices(first_choices)):
+        for types in dict.fromkeys(self._fallback_candidates(first_choices)):
             if list(types) != first_choices and (accepted := (yield from self._describe(types))) is not None:
-                return (yield from self._changed(accepted, dict(enumerate(first_choices))))
+                return (yield from self._try_type_changes(accepted, dict(enumerate(first_choices))))
         return None
 
-    def _second_choices(self, first_choices: Sequence[int]) -> Iterator[tuple[int, ...]]:
+    def _fallback_candidates(self, first_choices: Sequence[int]) -> Iterator[tuple[int, ...]]:
         kinds = self._kinds
-        inferred = [_INTERVAL if kind == Kind.INTERVAL else _INFERRED for kind in kinds]
-        for own_types in ({}, _FALLBACK_TYPES, _FALLBACK_TYPES | {Kind.TEXT: _TEXT, Kind.NULL: _TEXT}):
+        inferred = [_INTERVAL if kind == ValueKind.INTERVAL else _INFERRED for kind in kinds]
+        for own_types in ({}, _FALLBACK_TYPES, _FALLBACK_TYPES | {ValueKind.TEXT: _TEXT, ValueKind.NULL: _TEXT}):
             for others in (first_choices, inferred):
                 yield tuple(map(own_types.get, kinds, others))
         yield (_INFERRED,) * len(kinds)
@@ -209,37 +215,37 @@ class _Choice:
         candidates = [
             index for index in range(len(self._kinds)) if best.given[index] != _INFERRED and self._may_improve(index)
         ]
-        inferred = yield from self._changed(best, dict.fromkeys(candidates, _INFERRED))
+        inferred = yield from self._try_type_changes(best, dict.fromkeys(candidates, _INFERRED))
         better = {
             index: found for index in candidates if (found := self._better_type(index, inferred.parameters[index]))
         }
         # Bytes become text only where the server would convert any type to text, and so print them in hex. The type
         # point tests for that: md5($1), which is meaningful for bytes, rejects it.
-        of_bytes = [index for index in better if self._kinds[index] == Kind.BYTES]
-        with_points = yield from self._changed(best, dict.fromkeys(of_bytes, _POINT))
+        of_bytes = [index for index in better if self._kinds[index] == ValueKind.BYTES]
+        with_points = yield from self._try_type_changes(best, dict.fromkeys(of_bytes, _POINT))
         return {index: better[index] for index in better if index not in of_bytes or with_points.given[index] == _POINT}
 
     def _may_improve(self, index: int) -> bool:
         kind = self._kinds[index]
-        if kind in (Kind.INTEGER, Kind.LARGE_INTEGER):
-            return self._statement.are_stored
-        if kind in (Kind.WHOLE_DECIMAL, Kind.INTERVAL):
+        if kind in (ValueKind.INTEGER, ValueKind.LARGE_INTEGER):
+            return self._statement.is_insert_only
+        if kind in (ValueKind.WHOLE_DECIMAL, ValueKind.INTERVAL):
             return index in self._statement.compared
-        return kind in (Kind.FLOAT, Kind.WHOLE_FLOAT, Kind.BYTES)
+        return kind in (ValueKind.FLOAT, ValueKind.WHOLE_FLOAT, ValueKind.BYTES)
 
     def _better_type(self, index: int, inferred: int) -> int | None:
         kind = self._kinds[index]
-        if kind == Kind.BYTES:
+        if kind == ValueKind.BYTES:
             return None if inferred == _BYTEA else inferred
-        if kind in (Kind.INTEGER, Kind.LARGE_INTEGER):  # so that all numbers of a column have one type
+        if kind in (ValueKind.INTEGER, ValueKind.LARGE_INTEGER):  # so that all numbers of a column have one type
             return _TYPES_OF_STORED_INTEGERS.get(inferred)
-        if kind == Kind.INTERVAL:
+        if kind == ValueKind.INTERVAL:
             return _TIME if inferred == _TIME else None
-        if inferred in _INTEGERS and kind != Kind.FLOAT and index in self._statement.compared:
+        if inferred in _INTEGERS and kind != ValueKind.FLOAT and index in self._statement.compared:
             return _INT8
         return _NUMERIC if inferred == _NUMERIC else None
 
-    def _changed(
+    def _try_type_changes(
         self, start: _DescribeResult, changes: dict[int, int], *, keeps_columns: bool = False
     ) -> LookupGenerator[_DescribeResult]:
         """Apply as many parameter type changes as the server accepts, by bisection."""
@@ -253,7 +259,7 @@ class _Choice:
             return changed
         if len(pairs) > 1:
             for half in (pairs[: len(pairs) // 2], pairs[len(pairs) // 2 :]):
-                start = yield from self._changed(start, dict(half), keeps_columns=keeps_columns)
+                start = yield from self._try_type_changes(start, dict(half), keeps_columns=keeps_columns)
         return start
 
     def _describe(self, types: Sequence[int]) -> LookupGenerator[_DescribeResult | None]:

@@ -8,7 +8,7 @@ from ycsbpy._native.channels import SqlStatement
 from ycsbpy.databases.sql.statements.parsing import PlaceholderContext, find_placeholders, parse, reject_unsupported_sql
 from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
 from ycsbpy.databases.sql.statements.scripts import split_script
-from ycsbpy.databases.sql.statements.shapes import Shapes
+from ycsbpy.databases.sql.statements.shapes import StatementRewriter
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -17,12 +17,12 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import Statement
     from ycsbpy.databases.sql.statements.parsing import Syntax
 
-__all__ = ["Preparation", "check_call"]
+__all__ = ["StatementBuilder", "validate_sql_call"]
 
-_COMPARED = (PlaceholderContext.COMPARED, PlaceholderContext.IN, PlaceholderContext.NOT_IN)
+_COMPARISON_CONTEXTS = (PlaceholderContext.COMPARED, PlaceholderContext.IN, PlaceholderContext.NOT_IN)
 
 
-def check_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str] | None:
+def validate_sql_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str] | None:
     """Validate a ``db.sql`` call without a server, for a dry run. For a script, return its statements."""
     if not values and (steps := split_script(text, syntax)) is not None:
         for step in steps:
@@ -40,7 +40,7 @@ def check_call(syntax: Syntax, text: str, values: Sequence[object]) -> list[str]
     return None
 
 
-class Preparation:
+class StatementBuilder:
     """Builds native statements that share one statistics entry, ``counts``."""
 
     def __init__(
@@ -49,21 +49,21 @@ class Preparation:
         counts: Statement,
         types: dict[str, ParameterTypes] | None = None,
         *,
-        only_stores: bool = False,
+        is_insert_only: bool = False,
     ) -> None:
-        """Create the builder. ``types`` is a shared cache of PostgreSQL parameter types. ``only_stores`` means that the
+        """Create the builder. ``types`` is a shared cache of PostgreSQL parameter types. ``is_insert_only`` means that the
         statement only inserts its parameters."""
         self._known_types = {} if types is None else types
-        self._syntax, self._counts, self._only_stores = syntax, counts, only_stores
+        self._syntax, self._counts, self._is_insert_only = syntax, counts, is_insert_only
 
     def statement(self, text: str) -> SqlStatement:
-        return self._make(text, self._types(text), (), self._shapes(text))
+        return self._make(text, self._parameter_types(text), (), self._make_rewriter(text))
 
-    def _reshaped(self, text: str, short: SqlStatement | None, origins: Sequence[int]) -> SqlStatement:
-        return self._make(text, self._types(text) if short is None else short.types, origins, None)
+    def _build_variant(self, text: str, short: SqlStatement | None, origins: Sequence[int]) -> SqlStatement:
+        return self._make(text, self._parameter_types(text) if short is None else short.types, origins, None)
 
     def _make(
-        self, text: str, types: ParameterTypes | None, origins: Sequence[int], shapes: Shapes | None
+        self, text: str, types: ParameterTypes | None, origins: Sequence[int], shapes: StatementRewriter | None
     ) -> SqlStatement:
         parsed = parse(text, self._syntax)
         return SqlStatement(
@@ -75,24 +75,24 @@ class Preparation:
             shapes=shapes,
         )
 
-    def _types(self, text: str) -> ParameterTypes | None:
+    def _parameter_types(self, text: str) -> ParameterTypes | None:
         parsed = parse(text, self._syntax)
         if self._syntax.is_mysql or not parsed.order:
             return None
         if text in self._known_types:
             return self._known_types[text]
         elsewhere = {
-            placeholder.value
+            placeholder.parameter_index
             for placeholder in find_placeholders(text, self._syntax)
-            if placeholder.context not in _COMPARED
+            if placeholder.context not in _COMPARISON_CONTEXTS
         }
         compared = set(parsed.order) - elsewhere
-        types = ParameterTypes(parsed.text, len(parsed.order), compared=compared, are_stored=self._only_stores)
+        types = ParameterTypes(parsed.text, len(parsed.order), compared=compared, is_insert_only=self._is_insert_only)
         self._known_types[text] = types
         return types
 
-    def _shapes(self, text: str) -> Shapes | None:
+    def _make_rewriter(self, text: str) -> StatementRewriter | None:
         placeholders = find_placeholders(text, self._syntax) if parse(text, self._syntax).order else []
-        if not any(self._syntax.is_mysql or placeholder.width for placeholder in placeholders):
+        if not any(self._syntax.is_mysql or placeholder.in_list_columns for placeholder in placeholders):
             return None
-        return Shapes(text, placeholders, self._syntax, self._reshaped)
+        return StatementRewriter(text, placeholders, self._syntax, self._build_variant)

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.statements.parsing import Syntax
 
-__all__ = ["Step", "split_script", "split_sql", "tokens_of"]
+__all__ = ["ScriptStatement", "split_script", "split_sql", "tokens_of"]
 
 _PSQL_COMMAND = r"(?P<command>\\[^\n]*)"
 _HARMLESS_COMMAND = re.compile(r"\\(restrict|unrestrict|echo|timing|set\s+(ON_ERROR_STOP|QUIET|ECHO))\b")
@@ -30,13 +30,13 @@ marks a line for MariaDB's client."""
 _ROUTINE = re.compile(
     r"(create|alter) (or replace )?(definer (\S+ ){0,5}?)?(aggregate )?(procedure|function|trigger|event) "
 )
-_COMPOUND = re.compile(r"(begin not atomic|if|case|for|loop|repeat|while) ")
+_COMPOUND_STATEMENT = re.compile(r"(begin not atomic|if|case|for|loop|repeat|while) ")
 _ATOMIC_BODY = re.compile(r" begin atomic (?!end $)")
 _BYTE_ORDER_MARK = "\ufeff"
 _DIALECTS = {"postgres": POSTGRES, "mysql": MYSQL}
 
 
-class Step(NamedTuple):
+class ScriptStatement(NamedTuple):
     """A statement of a script, and the line in which it begins."""
 
     text: str
@@ -49,7 +49,7 @@ class _Segment(NamedTuple):
     start: int
     end: int
     words: str
-    may_go_on: bool
+    may_continue: bool
     """Whether the statement may continue after this segment, because its semicolon may be inside a routine body."""
 
 
@@ -69,25 +69,25 @@ def split_sql(text: str, dialect: str) -> list[str]:
         raise UsageError(f"split_sql: {str(error).removeprefix('db.sql: ')}") from None
     if not segments:
         raise UsageError("split_sql: the text contains no statement")
-    return [step.text for step in _steps(text, segments, syntax)]
+    return [step.text for step in _join_segments(text, segments, syntax)]
 
 
-def split_script(text: str, syntax: Syntax) -> list[Step] | None:
+def split_script(text: str, syntax: Syntax) -> list[ScriptStatement] | None:
     """Split a script into statements, or return ``None`` if the text is a single plain statement. Raises
     ``UsageError``."""
     commands: list[str] = []
-    steps = _steps(text, list(_segments(text, syntax, commands)), syntax)
+    steps = _join_segments(text, list(_segments(text, syntax, commands)), syntax)
     is_from_file = text.startswith(_BYTE_ORDER_MARK) or any(step.text.startswith("/*") for step in steps)
     return steps if commands or is_from_file or len(steps) > 1 else None
 
 
-def _steps(text: str, segments: Sequence[_Segment], syntax: Syntax) -> list[Step]:
+def _join_segments(text: str, segments: Sequence[_Segment], syntax: Syntax) -> list[ScriptStatement]:
     steps, first, line, counted = [], 0, 1, 0
     while first < len(segments):
-        last = _last_of_statement(segments, first, is_mysql=syntax.is_mysql)
+        last = _last_segment_index(segments, first, is_mysql=syntax.is_mysql)
         start = segments[first].start
         line, counted = line + text.count("\n", counted, start), start
-        steps.append(Step(text[start : segments[last].end].rstrip(), line))
+        steps.append(ScriptStatement(text[start : segments[last].end].rstrip(), line))
         first = last + 1
     return steps
 
@@ -99,7 +99,7 @@ def tokens_of(statement: str, syntax: Syntax, *, runs_comments: bool = True) -> 
     """
     tokens: list[str] = []
     end, is_ignored = 0, False
-    for piece in _pieces(syntax, ";", has_commands=False).finditer(statement):
+    for piece in _token_pattern(syntax, ";", has_commands=False).finditer(statement):
         if piece.lastgroup in ("versioned", "closed"):
             is_ignored = piece.lastgroup == "versioned" and not runs_comments
         elif tokens and piece.start() == end and piece[0][0] in "'\"`" and piece[0][0] == tokens[-1][0]:
@@ -111,7 +111,7 @@ def tokens_of(statement: str, syntax: Syntax, *, runs_comments: bool = True) -> 
 
 
 @lru_cache(maxsize=16)
-def _pieces(syntax: Syntax, delimiter: str, *, has_commands: bool = True) -> re.Pattern[str]:
+def _token_pattern(syntax: Syntax, delimiter: str, *, has_commands: bool = True) -> re.Pattern[str]:
     end = re.escape(delimiter)
     kinds = [_DELIMITER_COMMAND if syntax.is_mysql else _PSQL_COMMAND] if has_commands else []
     kinds += [_VERSIONED_COMMENT] if syntax.is_mysql else []
@@ -130,7 +130,7 @@ def _segments(text: str, syntax: Syntax, commands: list[str], *, keeps_hints: bo
     delimiter, offset, depth = ";", 0, 0
     start: int | None = None
     words: list[str] = []
-    while piece := _pieces(syntax, delimiter).search(text, offset):
+    while piece := _token_pattern(syntax, delimiter).search(text, offset):
         offset = piece.end()
         if piece["unended"]:
             line = text.count("\n", 0, piece.start()) + 1
@@ -145,14 +145,14 @@ def _segments(text: str, syntax: Syntax, commands: list[str], *, keeps_hints: bo
             _check_psql_command(piece[0], text.count("\n", 0, piece.start()) + 1)
         elif piece["end"] and (depth <= 0 or syntax.is_mysql):
             if start is not None:
-                yield _Segment(start, piece.start(), "".join(words), may_go_on=delimiter == ";")
+                yield _Segment(start, piece.start(), "".join(words), may_continue=delimiter == ";")
             start, words, depth = None, [], 0
         elif not _is_comment(piece, syntax) or (keeps_hints and piece[0].startswith("/*+")):
             start = piece.start() if start is None else start
             words += [piece["word"].lower() + " "] if piece["word"] else []
             depth += (piece[0] == "(") - (piece[0] == ")")
     if start is not None:
-        yield _Segment(start, len(text), "".join(words), may_go_on=False)
+        yield _Segment(start, len(text), "".join(words), may_continue=False)
 
 
 def _is_comment(piece: re.Match[str], syntax: Syntax) -> bool:
@@ -168,7 +168,7 @@ def _check_psql_command(text: str, line: int) -> None:
         raise ScriptRefusedError(f"db.sql: line {line} of the script has {command}, which only psql can do; {advice}")
 
 
-def _last_of_statement(segments: Sequence[_Segment], first: int, *, is_mysql: bool) -> int:
+def _last_segment_index(segments: Sequence[_Segment], first: int, *, is_mysql: bool) -> int:
     """Return the index of a statement's last segment. A routine body spans several segments.
 
     In MySQL, the body extends to the last ``END`` before the next routine. Matching keywords would need a grammar,
@@ -176,11 +176,11 @@ def _last_of_statement(segments: Sequence[_Segment], first: int, *, is_mysql: bo
     """
     words = segments[first].words
     if is_mysql:
-        has_body = _ROUTINE.match(words) or _COMPOUND.match(words)
+        has_body = _ROUTINE.match(words) or _COMPOUND_STATEMENT.match(words)
     else:
         has_body = _ROUTINE.match(words) and _ATOMIC_BODY.search(words)
     last = first
-    for number in range(first + 1, len(segments) if has_body and segments[first].may_go_on else 0):
+    for number in range(first + 1, len(segments) if has_body and segments[first].may_continue else 0):
         if _ROUTINE.match(segments[number].words):
             break
         if segments[number].words.startswith(("end ", "until ")):

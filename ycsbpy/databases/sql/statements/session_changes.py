@@ -6,7 +6,7 @@ import re
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.sql.statements.parsing import split_pieces
+from ycsbpy.databases.sql.statements.parsing import iter_tokens
 
 if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.parsing import Syntax
@@ -16,28 +16,28 @@ __all__ = ["changes_session", "restarts_transaction"]
 _MAX_LEADING_TOKENS = 12
 _CHAINED_COMMIT = re.compile(r"(commit|end) (work |transaction )?and chain\b")
 _BEGIN = re.compile(r"begin\b(?! not atomic)|start transaction\b")
-_SETTING = re.compile(
+_SESSION_CHANGE = re.compile(
     r"set (?!(@ @ )?(local|global|persist|persist_only|transaction|constraints|statement|password)\b)"
     r"|(use|prepare|load) (?!data\b|xml\b|index\b|transaction\b)"
     r"|create (or replace |global |local )?temp(orary)? "
     r"|select (pg_catalog \. )?set_config \((?!.*, true \))"
 )
-_MYSQL_SETTING = re.compile(r"set (@ @ )?local\b")
+_MYSQL_SET_LOCAL = re.compile(r"set (@ @ )?local\b")
 """Matches ``SET LOCAL``, which lasts for the session on MySQL, but only for the transaction on PostgreSQL."""
 
 
 def restarts_transaction(text: str, syntax: Syntax) -> bool:
     """Return whether a statement commits the open transaction and begins another, as ``BEGIN`` does on MySQL."""
-    beginning = _beginning(text, syntax)
+    beginning = _leading_tokens(text, syntax)
     return bool(_CHAINED_COMMIT.match(beginning) or (syntax.is_mysql and _BEGIN.match(beginning)))
 
 
 def changes_session(text: str, syntax: Syntax) -> bool:
     """Return whether a statement changes session state, such as a setting or a temporary table."""
-    beginning = _beginning(text, syntax)
-    return bool(_SETTING.match(beginning) or (syntax.is_mysql and _MYSQL_SETTING.match(beginning)))
+    beginning = _leading_tokens(text, syntax)
+    return bool(_SESSION_CHANGE.match(beginning) or (syntax.is_mysql and _MYSQL_SET_LOCAL.match(beginning)))
 
 
-def _beginning(text: str, syntax: Syntax) -> str:
+def _leading_tokens(text: str, syntax: Syntax) -> str:
     """Return a statement's first tokens in lower case, separated by spaces and without comments."""
-    return " ".join(piece[0] for piece in islice(split_pieces(text, syntax), _MAX_LEADING_TOKENS)).lower()
+    return " ".join(piece[0] for piece in islice(iter_tokens(text, syntax), _MAX_LEADING_TOKENS)).lower()

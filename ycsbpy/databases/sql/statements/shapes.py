@@ -24,33 +24,37 @@ if TYPE_CHECKING:
     from ycsbpy._native.channels import SqlStatement
     from ycsbpy.databases.sql.statements.parsing import Placeholder, Syntax
 
-    Shape = str | tuple[str, ...]
+    ParameterShape = str | tuple[str, ...]
     """The placeholder template for a value, or one template per item for a list."""
     MakeStatement = Callable[[str, SqlStatement | None, Sequence[int]], SqlStatement]
 
-__all__ = ["Shapes"]
+__all__ = ["StatementRewriter"]
 
-_PLAIN, _MOMENT, _INTERVAL = "{}", "CONVERT_TZ({}, '+00:00', @@session.time_zone)", "INTERVAL {} MICROSECOND"
+_PLAIN_TEMPLATE, _CONVERT_TZ_TEMPLATE, _INTERVAL_TEMPLATE = (
+    "{}",
+    "CONVERT_TZ({}, '+00:00', @@session.time_zone)",
+    "INTERVAL {} MICROSECOND",
+)
 """The placeholder templates for an ordinary value, an aware datetime and an interval."""
-_NOT = re.compile(r"\bnot\b(?!\s+(?:null|in|like)\b)", re.IGNORECASE)
+_NOT_OPERATOR = re.compile(r"\bnot\b(?!\s+(?:null|in|like)\b)", re.IGNORECASE)
 _CONDITION = re.compile(r"\b(where|having|on)\b.*?(\bset\b|\bupdate\b|\Z)", re.IGNORECASE | re.DOTALL)
 _MAX_UNPADDED_LIST_LENGTH = 16
 _MAX_CACHED_VARIANTS = 256
 
 
-class _Use(Enum):
+class _BindMode(Enum):
     WHOLE = auto()
     ITEMS = auto()
     MICROSECONDS = auto()
 
 
-class _Shaped(NamedTuple):
+class _StatementVariant(NamedTuple):
     statement: SqlStatement
-    first_placeholders: dict[tuple[int, _Use], int]
+    first_placeholders: dict[tuple[int, _BindMode], int]
     """The index of the first new placeholder, for each original parameter and way of using it."""
 
 
-class Shapes:
+class StatementRewriter:
     """Builds and caches the variants of one statement for different list lengths and value types.
 
     ``make(text, short, origins)`` builds the statement for a new text. If the text has longer lists than the statement
@@ -59,20 +63,26 @@ class Shapes:
 
     def __init__(self, text: str, placeholders: Sequence[Placeholder], syntax: Syntax, make: MakeStatement) -> None:
         self._text, self._placeholders, self._is_mysql, self._make = text, placeholders, syntax.is_mysql, make
-        self._widths = {placeholder.value: placeholder.width for placeholder in placeholders if placeholder.width}
+        self._widths = {
+            placeholder.parameter_index: placeholder.in_list_columns
+            for placeholder in placeholders
+            if placeholder.in_list_columns
+        }
         conditions = [range(*found.span()) for found in _CONDITION.finditer(text)]
         compared = (placeholder for placeholder in placeholders if placeholder.context is PlaceholderContext.COMPARED)
         self._in_conditions = [
-            placeholder.value for placeholder in compared if any(placeholder.start in each for each in conditions)
+            placeholder.parameter_index
+            for placeholder in compared
+            if any(placeholder.start in each for each in conditions)
         ]
-        self._known: dict[tuple[Shape, ...], _Shaped] = {}
+        self._variants: dict[tuple[ParameterShape, ...], _StatementVariant] = {}
         self._utc_placeholders: set[int] | None = None
         self.needs_column_types = False
         """Whether the connection must run ``fetch_column_types`` and call ``fit`` again before sending."""
 
     def fetch_column_types(self) -> Generator[Any, Any, None]:
         self._utc_placeholders = yield from find_utc_placeholders(self._text)
-        self._known.clear()
+        self._variants.clear()
         self.needs_column_types = False
 
     def fit(self, values: Sequence[Any]) -> tuple[SqlStatement, tuple[object, ...]] | None:
@@ -81,22 +91,22 @@ class Shapes:
         if self._is_mysql and self._has_misplaced_list(values):
             raise TypeError(f"MySQL would get a value as JSON; {ADVICE_ON_LISTS}; for JSON, pass json.dumps(value)")
         lists = {
-            number: _items(values[number], width)
+            number: _flatten_in_list(values[number], width)
             for number, width in self._widths.items()
             if isinstance(values[number], list | tuple)
         }
-        shapes: list[Shape] = [*self._forms(values)]
-        if not lists and shapes.count(_PLAIN) == len(shapes):
+        shapes: list[ParameterShape] = [*self._placeholder_templates(values)]
+        if not lists and shapes.count(_PLAIN_TEMPLATE) == len(shapes):
             return None
         for number, items in lists.items():
-            shapes[number] = tuple(self._forms(items))
-        shaped = self._shaped(tuple(shapes))
+            shapes[number] = tuple(self._placeholder_templates(items))
+        shaped = self._get_variant(tuple(shapes))
         new_values: list[object] = []
         for number, use in shaped.first_placeholders:
-            if use is _Use.ITEMS:
+            if use is _BindMode.ITEMS:
                 new_values += lists[number]
             else:
-                new_values.append(values[number] if use is _Use.WHOLE else values[number] // MICROSECOND)
+                new_values.append(values[number] if use is _BindMode.WHOLE else values[number] // MICROSECOND)
         return shaped.statement, tuple(new_values)
 
     def _has_misplaced_list(self, values: Sequence[Any]) -> bool:
@@ -106,52 +116,55 @@ class Shapes:
             return "json" not in self._text.lower()
         return any(isinstance(values[number], list | tuple) for number in self._in_conditions)
 
-    def _forms(self, values: Sequence[object]) -> list[str]:
+    def _placeholder_templates(self, values: Sequence[object]) -> list[str]:
         if not self._is_mysql:
-            return [_PLAIN] * len(values)
-        return [_form_in_mysql(value) if isinstance(value, dt.datetime | dt.timedelta) else _PLAIN for value in values]
+            return [_PLAIN_TEMPLATE] * len(values)
+        return [
+            _mysql_template(value) if isinstance(value, dt.datetime | dt.timedelta) else _PLAIN_TEMPLATE
+            for value in values
+        ]
 
-    def _shaped(self, shapes: tuple[Shape, ...]) -> _Shaped:
-        if shapes not in self._known:
-            if len(self._known) >= _MAX_CACHED_VARIANTS:
-                self._known.clear()
-            self._known[shapes] = self._make_shaped(shapes)
-        return self._known[shapes]
+    def _get_variant(self, shapes: tuple[ParameterShape, ...]) -> _StatementVariant:
+        if shapes not in self._variants:
+            if len(self._variants) >= _MAX_CACHED_VARIANTS:
+                self._variants.clear()
+            self._variants[shapes] = self._build_variant(shapes)
+        return self._variants[shapes]
 
-    def _make_shaped(self, shapes: tuple[Shape, ...]) -> _Shaped:
-        text, first_placeholders = self._write(shapes)
+    def _build_variant(self, shapes: tuple[ParameterShape, ...]) -> _StatementVariant:
+        text, first_placeholders = self._render_sql(shapes)
         short_shapes = tuple(
             shape if isinstance(shape, str) else shape[: self._widths[number]] for number, shape in enumerate(shapes)
         )
         if short_shapes == shapes:
-            return _Shaped(self._make(text, None, ()), first_placeholders)
-        short = self._shaped(short_shapes)
+            return _StatementVariant(self._make(text, None, ()), first_placeholders)
+        short = self._get_variant(short_shapes)
         origins: list[int] = []
         for (number, use), first in short.first_placeholders.items():
-            if use is _Use.ITEMS:
+            if use is _BindMode.ITEMS:
                 origins += (first + item % self._widths[number] for item in range(len(shapes[number])))
             else:
                 origins.append(first)
-        return _Shaped(self._make(text, short.statement, origins), first_placeholders)
+        return _StatementVariant(self._make(text, short.statement, origins), first_placeholders)
 
-    def _write(self, shapes: Sequence[Shape]) -> tuple[str, dict[tuple[int, _Use], int]]:
+    def _render_sql(self, shapes: Sequence[ParameterShape]) -> tuple[str, dict[tuple[int, _BindMode], int]]:
         pieces: list[str] = []
-        first_placeholders: dict[tuple[int, _Use], int] = {}
+        first_placeholders: dict[tuple[int, _BindMode], int] = {}
         count = written = 0
         for placeholder in self._placeholders:
-            shape = shapes[placeholder.value]
-            use, forms = _use_at(placeholder, shape)
+            shape = shapes[placeholder.parameter_index]
+            use, forms = _bind_mode_at(placeholder, shape)
             if self._utc_placeholders is None:
-                self.needs_column_types |= _MOMENT in forms
+                self.needs_column_types |= _CONVERT_TZ_TEMPLATE in forms
             elif placeholder.start in self._utc_placeholders:
-                forms = [_PLAIN if form == _MOMENT else form for form in forms]
-            if (placeholder.value, use) not in first_placeholders:
-                first_placeholders[placeholder.value, use] = count
+                forms = [_PLAIN_TEMPLATE if form == _CONVERT_TZ_TEMPLATE else form for form in forms]
+            if (placeholder.parameter_index, use) not in first_placeholders:
+                first_placeholders[placeholder.parameter_index, use] = count
                 count += len(forms)
-            first = first_placeholders[placeholder.value, use]
+            first = first_placeholders[placeholder.parameter_index, use]
             new_placeholders = [form.format(f"${number}") for number, form in enumerate(forms, first + 1)]
-            if use is _Use.ITEMS:
-                pieces += self._text[written : placeholder.start], self._rest_of_list(new_placeholders, placeholder)
+            if use is _BindMode.ITEMS:
+                pieces += self._text[written : placeholder.start], self._render_in_list(new_placeholders, placeholder)
                 written = placeholder.end_of_list
             else:
                 pieces += self._text[written : placeholder.start], *new_placeholders
@@ -160,43 +173,45 @@ class Shapes:
             raise TypeError(f"the lists for IN have more than the {MAX_PARAMETERS:,} values that a statement can have")
         return "".join(pieces) + self._text[written:], first_placeholders
 
-    def _rest_of_list(self, placeholders: Sequence[str], placeholder: Placeholder) -> str:
+    def _render_in_list(self, placeholders: Sequence[str], placeholder: Placeholder) -> str:
         """Build the SQL after ``IN (``: the placeholders and the closing parenthesis."""
-        width = placeholder.width
+        width = placeholder.in_list_columns
         items = placeholders or ["NULL"] * width
         if width > 1:
             items = [f"({', '.join(items[first : first + width])})" for first in range(0, len(items), width)]
-        return f"{', '.join(items)})" if placeholders else self._rest_of_empty_list(items[0], placeholder)
+        return f"{', '.join(items)})" if placeholders else self._render_empty_in_list(items[0], placeholder)
 
-    def _rest_of_empty_list(self, nulls: str, placeholder: Placeholder) -> str:
+    def _render_empty_in_list(self, nulls: str, placeholder: Placeholder) -> str:
         """Build the SQL after ``IN (`` for an empty list, which SQL does not allow. The equivalent condition lets the
         server skip reading the table."""
         if placeholder.context is PlaceholderContext.NOT_IN:
             return f"{nulls}) IS NOT FALSE"
         if not self._is_mysql:
             return f"{nulls}) IS TRUE"
-        if _NOT.search(self._text, 0, placeholder.start) is None:  # NOT would bind more strongly than this AND
+        if _NOT_OPERATOR.search(self._text, 0, placeholder.start) is None:  # NOT would bind more strongly than this AND
             return f"{nulls}) AND FALSE"
         return f"SELECT {nulls.strip('()')} FROM (SELECT 1) AS nothing WHERE FALSE)"  # noqa: S608  no data
 
 
-def _form_in_mysql(value: dt.datetime | dt.timedelta) -> str:
+def _mysql_template(value: dt.datetime | dt.timedelta) -> str:
     if isinstance(value, dt.timedelta):
-        return _INTERVAL
-    return _PLAIN if value.utcoffset() is None else _MOMENT
+        return _INTERVAL_TEMPLATE
+    return _PLAIN_TEMPLATE if value.utcoffset() is None else _CONVERT_TZ_TEMPLATE
 
 
-def _use_at(placeholder: Placeholder, shape: Shape) -> tuple[_Use, Sequence[str]]:
+def _bind_mode_at(placeholder: Placeholder, shape: ParameterShape) -> tuple[_BindMode, Sequence[str]]:
     """Return how a value is bound at one placeholder, and the templates that replace the placeholder. Outside date
     arithmetic, an interval is sent as a ``TIME``."""
-    if isinstance(shape, tuple) and placeholder.width:
-        return _Use.ITEMS, [_MOMENT if form == _MOMENT else _PLAIN for form in shape]
-    if shape == _INTERVAL and placeholder.context is PlaceholderContext.IN_SUM:
-        return _Use.MICROSECONDS, [_INTERVAL]
-    return _Use.WHOLE, [_MOMENT if shape == _MOMENT else _PLAIN]
+    if isinstance(shape, tuple) and placeholder.in_list_columns:
+        return _BindMode.ITEMS, [
+            _CONVERT_TZ_TEMPLATE if form == _CONVERT_TZ_TEMPLATE else _PLAIN_TEMPLATE for form in shape
+        ]
+    if shape == _INTERVAL_TEMPLATE and placeholder.context is PlaceholderContext.IN_SUM:
+        return _BindMode.MICROSECONDS, [_INTERVAL_TEMPLATE]
+    return _BindMode.WHOLE, [_CONVERT_TZ_TEMPLATE if shape == _CONVERT_TZ_TEMPLATE else _PLAIN_TEMPLATE]
 
 
-def _items(items: Sequence[Any], width: int) -> Sequence[object]:
+def _flatten_in_list(items: Sequence[Any], width: int) -> Sequence[object]:
     """Flatten an ``IN`` list into parameters. A long list is padded to a round length by repeating its last item, which
     limits the number of prepared statements."""
     if len(items) > _MAX_UNPADDED_LIST_LENGTH:

@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 __all__ = [
     "ADVICE_ON_LISTS",
     "MICROSECOND",
-    "Kind",
-    "Written",
+    "TextEncodedValue",
+    "ValueKind",
     "array_text",
     "json_text",
     "mysql_value",
@@ -29,7 +29,7 @@ ADVICE_ON_LISTS = "write db.sql(text, item) without a tuple around the values, o
 MICROSECOND = dt.timedelta(microseconds=1)
 
 
-class Kind(IntEnum):
+class ValueKind(IntEnum):
     """The category of a parameter value, which determines its SQL type. The numbers must match
     ``ext/bindings/sql_request.pxi``."""
 
@@ -46,7 +46,7 @@ class Kind(IntEnum):
     DATE = 10
     TIME = 11
     DATETIME = 12
-    MOMENT = 13
+    AWARE_DATETIME = 13
     """A ``datetime`` with a time zone."""
     INTERVAL = 14
     UUID = 15
@@ -56,31 +56,31 @@ class Kind(IntEnum):
     LIST_OF_FLOATS = 19
 
 
-class Written(NamedTuple):
+class TextEncodedValue(NamedTuple):
     """A parameter value encoded as text, with its original kind."""
 
-    kind: Kind
+    kind: ValueKind
     text: str
 
 
 def postgres_value(value: object) -> object:
-    """Convert a PostgreSQL parameter to a type that the engine supports, or to a ``Written``. Raises ``TypeError``."""
+    """Convert a PostgreSQL parameter to a type that the engine supports, or to a ``TextEncodedValue``. Raises ``TypeError``."""
     if isinstance(value, list | tuple):
-        return Written(_kind_of_list(value), array_text(value))
-    return _single_value(value, utc_suffix="+00")
+        return TextEncodedValue(_kind_of_list(value), array_text(value))
+    return _encode_scalar(value, utc_suffix="+00")
 
 
 def mysql_value(value: object) -> object:
-    """Convert a MySQL parameter to a type that the engine supports, or to a ``Written``. Lists become JSON, because
+    """Convert a MySQL parameter to a type that the engine supports, or to a ``TextEncodedValue``. Lists become JSON, because
     MySQL has no arrays."""
     if isinstance(value, list | tuple):
-        return Written(Kind.JSON, json_text(value))
-    return _single_value(value, utc_suffix="")
+        return TextEncodedValue(ValueKind.JSON, json_text(value))
+    return _encode_scalar(value, utc_suffix="")
 
 
 def json_text(value: object) -> str:
     try:
-        return json.dumps(value, ensure_ascii=False, allow_nan=False, default=_part_of_json)
+        return json.dumps(value, ensure_ascii=False, allow_nan=False, default=_json_default)
     except ValueError as error:
         raise TypeError(f"db.sql cannot write this {type(value).__name__} as JSON: {error}") from None
 
@@ -90,16 +90,18 @@ def array_text(items: Sequence[object], *, has_texts: bool = False) -> str:
     return "{" + ",".join([_element_text(item, has_texts) for item in items]) + "}"
 
 
-def _single_value(value: object, *, utc_suffix: str) -> object:
+def _encode_scalar(value: object, *, utc_suffix: str) -> object:
     if isinstance(value, dt.datetime) and value.utcoffset() is not None:
-        return Written(Kind.MOMENT, value.astimezone(dt.UTC).replace(tzinfo=None).isoformat(" ") + utc_suffix)
-    for value_type, kind, write in _WRITERS:
+        return TextEncodedValue(
+            ValueKind.AWARE_DATETIME, value.astimezone(dt.UTC).replace(tzinfo=None).isoformat(" ") + utc_suffix
+        )
+    for value_type, kind, write in _TEXT_ENCODERS:
         if isinstance(value, value_type):
-            return Written(kind, write(value))
-    return _base_value(value)
+            return TextEncodedValue(kind, write(value))
+    return _to_builtin_type(value)
 
 
-def _base_value(value: object) -> object:
+def _to_builtin_type(value: object) -> object:
     """Convert an instance of a subclass, such as an enum or a NumPy number, to its built-in type."""
     if isinstance(value, str):
         return str.__str__(value)
@@ -124,11 +126,11 @@ def _interval_text(interval: dt.timedelta) -> str:
     return f"{sign}{seconds // 3600:02}:{seconds // 60 % 60:02}:{seconds % 60:02}{fraction}"
 
 
-def _kind_of_list(items: Sequence[object]) -> Kind:
+def _kind_of_list(items: Sequence[object]) -> ValueKind:
     types = set(map(type, items)) - {type(None)}
     if types == {int}:
-        return Kind.LIST_OF_INTEGERS
-    return Kind.LIST_OF_FLOATS if types and types <= {int, float} else Kind.LIST
+        return ValueKind.LIST_OF_INTEGERS
+    return ValueKind.LIST_OF_FLOATS if types and types <= {int, float} else ValueKind.LIST
 
 
 def _element_text(item: object, has_texts: bool) -> str:
@@ -138,31 +140,31 @@ def _element_text(item: object, has_texts: bool) -> str:
         return "NULL"
     if isinstance(item, list | tuple):
         return array_text(item, has_texts=has_texts)
-    plain = item if type(item) is str else _single_value(item, utc_suffix="+00")
+    plain = item if type(item) is str else _encode_scalar(item, utc_suffix="+00")
     if isinstance(plain, bytes):
         text = plain.decode() if has_texts else f"\\x{plain.hex()}"
     else:
-        text = plain.text if isinstance(plain, Written) else str(plain)
+        text = plain.text if isinstance(plain, TextEncodedValue) else str(plain)
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
 
 
-def _part_of_json(part: object) -> object:
+def _json_default(part: object) -> object:
     """Convert a value that JSON does not support, as the ``default`` hook of ``json.dumps``."""
     if isinstance(part, dt.date | dt.time):
         return part.isoformat()
-    plain = _single_value(part, utc_suffix="")
-    if isinstance(plain, Written):
+    plain = _encode_scalar(part, utc_suffix="")
+    if isinstance(plain, TextEncodedValue):
         return plain.text
     if isinstance(plain, Decimal):
         return int(plain) if plain.is_finite() and plain == plain.to_integral_value() else float(plain)
     return plain.decode() if isinstance(plain, bytes) else plain
 
 
-_WRITERS: Sequence[tuple[type, Kind, Callable[[Any], str]]] = (
-    (dt.datetime, Kind.DATETIME, str),  # it is a date too, so it comes first
-    (dt.date, Kind.DATE, str),
-    (dt.time, Kind.TIME, str),
-    (dt.timedelta, Kind.INTERVAL, _interval_text),
-    (UUID, Kind.UUID, str),
-    (dict, Kind.JSON, json_text),
+_TEXT_ENCODERS: Sequence[tuple[type, ValueKind, Callable[[Any], str]]] = (
+    (dt.datetime, ValueKind.DATETIME, str),  # it is a date too, so it comes first
+    (dt.date, ValueKind.DATE, str),
+    (dt.time, ValueKind.TIME, str),
+    (dt.timedelta, ValueKind.INTERVAL, _interval_text),
+    (UUID, ValueKind.UUID, str),
+    (dict, ValueKind.JSON, json_text),
 )

@@ -9,13 +9,13 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.tikv.errors import Proof
-from ycsbpy.databases.tikv.region_calls import CallFailed, RegionCalls
-from ycsbpy.databases.tikv.txn.commit import Commit, CommitOptions
-from ycsbpy.databases.tikv.txn.locks import Locks
+from ycsbpy.databases.tikv.errors import ApplyGuarantee
+from ycsbpy.databases.tikv.region_calls import CallFailed, RegionClient
+from ycsbpy.databases.tikv.txn.commit import CommitOptions, Committer
+from ycsbpy.databases.tikv.txn.locks import LockManager
 from ycsbpy.databases.tikv.txn.pessimistic import PessimisticLocks
 from ycsbpy.databases.tikv.txn.snapshot import Snapshot
-from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, Timestamps
+from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, TsoClient
 from ycsbpy.drivers.own_writes import WriteOverlay
 
 if TYPE_CHECKING:
@@ -44,9 +44,9 @@ class TxnClient:
         connections: int = 1,
     ) -> None:
         """``client`` provides timestamps. ``close`` closes ``directory``, but leaves ``client`` open."""
-        self.regions = RegionCalls(directory, codec, credentials, connections)
-        self.timestamps = Timestamps(client, credentials)
-        self.locks = Locks(self.regions, self.timestamps)
+        self.regions = RegionClient(directory, codec, credentials, connections)
+        self.timestamps = TsoClient(client, credentials)
+        self.locks = LockManager(self.regions, self.timestamps)
         self._options = options or CommitOptions()
 
     async def close(self) -> None:
@@ -70,7 +70,7 @@ class Transaction:
 
     def __init__(
         self,
-        locks: Locks,
+        locks: LockManager,
         start_ts: int,
         options: CommitOptions,
         deadline: float,
@@ -89,33 +89,33 @@ class Transaction:
         self._snapshot = Snapshot(locks, start_ts, deadline)
         self._writes: dict[bytes, bytes | None] = {}
         self._write_buffer = WriteOverlay()
-        self._known = self._write_buffer.values
+        self._local_values = self._write_buffer.values
         """The values that override the snapshot: buffered writes, and the latest values of locked keys."""
-        self._held = PessimisticLocks(locks, start_ts, deadline, began) if is_pessimistic else None
+        self._pessimistic_locks = PessimisticLocks(locks, start_ts, deadline, began) if is_pessimistic else None
 
     async def get(self, key: bytes) -> bytes | None:
         """Return the value; ``None`` if the key does not exist."""
-        whole = self._codec.key(key)
-        return self._known[whole] if whole in self._known else await self._snapshot.get(whole)
+        prefixed = self._codec.key(key)
+        return self._local_values[prefixed] if prefixed in self._local_values else await self._snapshot.get(prefixed)
 
     async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
         """Return the values of the keys that exist."""
-        whole = set(map(self._codec.key, keys))
-        own = {key: self._known[key] for key in whole if key in self._known}
-        found = {**await self._snapshot.get_many(whole - own.keys()), **own}
+        prefixed = set(map(self._codec.key, keys))
+        own = {key: self._local_values[key] for key in prefixed if key in self._local_values}
+        found = {**await self._snapshot.get_many(prefixed - own.keys()), **own}
         return {self._without_prefix(key): value for key, value in found.items() if value is not None}
 
     async def get_for_update(self, key: bytes) -> bytes | None:
         """Read a key that will be written. A pessimistic transaction locks the key and returns its latest value."""
-        whole = self._codec.key(key)
-        if self._held is not None and whole not in self._known:
-            newest = await self._held.lock(whole)
-            self._write_buffer.update({whole: self._writes.get(whole, newest)})
+        prefixed = self._codec.key(key)
+        if self._pessimistic_locks is not None and prefixed not in self._local_values:
+            newest = await self._pessimistic_locks.lock(prefixed)
+            self._write_buffer.update({prefixed: self._writes.get(prefixed, newest)})
         return await self.get(key)
 
     async def get_many_for_update(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
         """Read keys that will be written. A pessimistic transaction locks them in key order."""
-        if self._held is None:
+        if self._pessimistic_locks is None:
             return await self.get_many(keys)
         found = {key: await self.get_for_update(key) for key in sorted(set(keys))}
         return {key: value for key, value in found.items() if value is not None}
@@ -146,12 +146,12 @@ class Transaction:
 
     async def commit(self) -> None:
         """Commit all writes atomically. If ``CallFailed`` contains an inconclusive failure, the outcome is unknown."""
-        held = self._held
+        held = self._pessimistic_locks
         if not self._writes and not (held and held.keys):
             return
         if held is not None:
             await self._lock_writes(held)
-        commit = Commit(
+        commit = Committer(
             self._locks,
             self.start_ts,
             self._writes,
@@ -175,13 +175,13 @@ class Transaction:
                 await held.lock(key)
         except CallFailed as error:
             self.rollback()
-            nothing_sent = [failure._replace(proof=Proof.ATTEMPT_DEAD) for failure in error.failures]
+            nothing_sent = [failure._replace(guarantee=ApplyGuarantee.NOT_APPLIED) for failure in error.failures]
             raise CallFailed(nothing_sent) from None
 
     def rollback(self) -> None:
         """Abandon the transaction. Pessimistic locks are released in the background."""
-        if self._held is not None:
-            self._held.release()
+        if self._pessimistic_locks is not None:
+            self._pessimistic_locks.release()
 
     def _without_prefix(self, key: bytes) -> bytes:
         return key.removeprefix(self._codec.prefix)

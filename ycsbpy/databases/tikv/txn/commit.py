@@ -17,31 +17,31 @@ import asyncio
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.tikv.errors import LOST_ATTEMPT, WRITE_CONFLICT, Failure, Proof, key_failure
+from ycsbpy.databases.tikv.errors import LOST_ATTEMPT, WRITE_CONFLICT, ApplyGuarantee, Failure, key_failure
 from ycsbpy.databases.tikv.lock_questions import LockState
-from ycsbpy.databases.tikv.region_calls import Call, CallFailed, KeysSplitError
-from ycsbpy.databases.tikv.txn.locks import Pauses, background_deadline
-from ycsbpy.databases.tikv.txn.timestamps import after_ms
+from ycsbpy.databases.tikv.region_calls import CallFailed, KeysSplitError, StoreRpc
+from ycsbpy.databases.tikv.txn.locks import LockBackoff, background_deadline
+from ycsbpy.databases.tikv.txn.timestamps import add_ms
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
-    from ycsbpy.databases.tikv.txn.locks import Locks
+    from ycsbpy.databases.tikv.txn.locks import LockManager
 
-__all__ = ["Commit", "CommitOptions", "wait_for_locks"]
+__all__ = ["CommitOptions", "Committer", "wait_for_locks"]
 
 _BATCH_BYTES = 16 * 1024
 """The size at which a prewrite request takes no further keys, as in TiKV's Go client."""
-_ASYNC_KEYS = 256
-_ASYNC_KEY_BYTES = 4096
+_MAX_ASYNC_COMMIT_KEYS = 256
+_MAX_ASYNC_COMMIT_KEY_BYTES = 4096
 _MAX_COMMIT_MS = 2000
 """How far in the future an async commit's timestamp may lie before stores reject the async commit."""
 _MIN_TTL_MS = 3000
 _MAX_TTL_MS = 20_000
-_TTL_PER_ROOT_MIB_MS = 6000
-_FIRST_PAUSE_S = 0.1
-_SETTLE_S = 1.0
+_TTL_MS_PER_SQRT_MIB = 6000
+_INITIAL_BACKOFF_S = 0.1
+_MIN_STATUS_CHECK_S = 1.0
 """The minimum time allowed for determining whether a transaction was committed, even past its deadline."""
 
 
@@ -58,12 +58,12 @@ class CommitOptions:
 
 def lock_ttl_ms(size: int, age_ms: int) -> int:
     """Return the lock TTL for a transaction of ``size`` bytes, counted from its start timestamp."""
-    by_size = int(_TTL_PER_ROOT_MIB_MS * (size / 2**20) ** 0.5) if size >= _BATCH_BYTES else 0
+    by_size = int(_TTL_MS_PER_SQRT_MIB * (size / 2**20) ** 0.5) if size >= _BATCH_BYTES else 0
     return min(max(by_size, _MIN_TTL_MS), _MAX_TTL_MS) + age_ms
 
 
 async def wait_for_locks(
-    errors: Iterable[kvrpcpb.KeyError], locks: Locks, start_ts: int, pauses: Pauses, deadline: float
+    errors: Iterable[kvrpcpb.KeyError], locks: LockManager, start_ts: int, backoff: LockBackoff, deadline: float
 ) -> bool:
     """Resolve the locks that block a write, backing off if one is still held. Return whether one was held.
 
@@ -75,12 +75,12 @@ async def wait_for_locks(
     for error in errors:
         response = await locks.resolve(error.locked, start_ts, deadline, is_write=True)
         if response.state is LockState.ALIVE:
-            await pauses.wait(response.pause_ms, error.locked, deadline)
+            await backoff.wait(response.pause_ms, error.locked, deadline)
             return True
     return False
 
 
-class Commit:
+class Committer:
     """Runs the commit protocol for one transaction.
 
     ``writes`` maps each key to its value, or to ``None`` for a deletion. With ``for_update_ts``, all keys have
@@ -90,7 +90,7 @@ class Commit:
 
     def __init__(
         self,
-        locks: Locks,
+        locks: LockManager,
         start_ts: int,
         writes: Mapping[bytes, bytes | None],
         options: CommitOptions,
@@ -110,15 +110,15 @@ class Commit:
         self._deadline = deadline
         self._began = began
         self._for_update_ts = for_update_ts
-        self._size = sum(map(self._bytes, self._keys))
-        few = len(self._keys) <= _ASYNC_KEYS and sum(map(len, self._keys)) <= _ASYNC_KEY_BYTES
+        self._size = sum(map(self._mutation_bytes, self._keys))
+        few = len(self._keys) <= _MAX_ASYNC_COMMIT_KEYS and sum(map(len, self._keys)) <= _MAX_ASYNC_COMMIT_KEY_BYTES
         self._is_async = options.async_commit and few
         self._one_pc = options.one_pc
         self._takes_latest_ts = options.timestamps > 1 and (self._is_async or self._one_pc)
         self._latest_ts = 0
-        self._prewrites: list[Call[kvrpcpb.PrewriteResponse]] = []
+        self._prewrites: list[StoreRpc[kvrpcpb.PrewriteResponse]] = []
         self._prewrite_responses: list[kvrpcpb.PrewriteResponse] = []
-        self._with_primary: Sequence[bytes] = ()
+        self._primary_batch: Sequence[bytes] = ()
         """The keys that were locked together with the primary key."""
 
     async def run(self) -> int:
@@ -126,11 +126,13 @@ class Commit:
         try:
             if self._takes_latest_ts:
                 self._latest_ts = await self._locks.timestamps.next(self._deadline)
-            await self._regions.by_region(self._keys, self._prewrite, size=self._bytes, enough=_BATCH_BYTES)
+            await self._regions.run_per_region(
+                self._keys, self._prewrite, size=self._mutation_bytes, target_bytes=_BATCH_BYTES
+            )
         except CallFailed as error:
             may_be_committed = self._is_async or self._one_pc
-            return await self._settle_after_failure(
-                error, is_open=may_be_committed and any(c.may_have_run for c in self._prewrites)
+            return await self._recover_after_failure(
+                error, is_in_doubt=may_be_committed and any(c.may_have_run for c in self._prewrites)
             )
         if commit_ts := self._prewrite_responses[0].one_pc_commit_ts:
             return commit_ts
@@ -143,26 +145,30 @@ class Commit:
     # ---- the first phase
 
     async def _prewrite(self, group: Sequence[bytes]) -> None:
-        call = Call("KvPrewrite", kvrpcpb.PrewriteResponse, lambda: self._prewrite_request(group, call), last=group[-1])
+        call = StoreRpc(
+            "KvPrewrite", kvrpcpb.PrewriteResponse, lambda: self._prewrite_request(group, call), last_key=group[-1]
+        )
         self._prewrites.append(call)
-        pauses = Pauses(_FIRST_PAUSE_S)
+        backoff = LockBackoff(_INITIAL_BACKOFF_S)
         while True:
             response = await self._regions.run(call, group[0], self._deadline)
             if not response.errors:
                 break
             if any(error.locked.lock_version > self._start_ts for error in response.errors) and not self._for_update_ts:
-                raise CallFailed([Failure(WRITE_CONFLICT, Proof.ATTEMPT_DEAD, "a later transaction has locked a key")])
-            await wait_for_locks(response.errors, self._locks, self._start_ts, pauses, self._deadline)
+                raise CallFailed(
+                    [Failure(WRITE_CONFLICT, ApplyGuarantee.NOT_APPLIED, "a later transaction has locked a key")]
+                )
+            await wait_for_locks(response.errors, self._locks, self._start_ts, backoff, self._deadline)
         self._prewrite_responses.append(response)
         if self._primary in group:
-            self._with_primary = group
+            self._primary_batch = group
 
     def _prewrite_request(
-        self, group: Sequence[bytes], call: Call[kvrpcpb.PrewriteResponse]
+        self, group: Sequence[bytes], call: StoreRpc[kvrpcpb.PrewriteResponse]
     ) -> kvrpcpb.PrewriteRequest:
         age_ms = round(1000 * (asyncio.get_running_loop().time() - self._began))
         one_pc = self._one_pc and len(group) == len(self._keys)
-        made = kvrpcpb.PrewriteRequest(
+        request = kvrpcpb.PrewriteRequest(
             context=kvrpcpb.Context(is_retry_request=bool(call.failures)),
             mutations=map(self._mutation, group),
             primary_lock=self._primary,
@@ -175,12 +181,12 @@ class Commit:
             try_one_pc=one_pc,
         )
         if self._for_update_ts:
-            made.pessimistic_actions.extend([kvrpcpb.PrewriteRequest.DO_PESSIMISTIC_CHECK] * len(group))
+            request.pessimistic_actions.extend([kvrpcpb.PrewriteRequest.DO_PESSIMISTIC_CHECK] * len(group))
         if self._is_async and self._primary in group:
-            made.secondaries.extend(key for key in self._keys if key != self._primary)
+            request.secondaries.extend(key for key in self._keys if key != self._primary)
         if self._is_async or one_pc:
-            made.max_commit_ts = after_ms(self._start_ts, age_ms + _MAX_COMMIT_MS)
-        return made
+            request.max_commit_ts = add_ms(self._start_ts, age_ms + _MAX_COMMIT_MS)
+        return request
 
     def _mutation(self, key: bytes) -> kvrpcpb.Mutation:
         if key not in self._writes:
@@ -188,23 +194,23 @@ class Commit:
         value = self._writes[key]
         return kvrpcpb.Mutation(op=kvrpcpb.Del if value is None else kvrpcpb.Put, key=key, value=value or b"")
 
-    def _bytes(self, key: bytes) -> int:
+    def _mutation_bytes(self, key: bytes) -> int:
         return len(key) + len(self._writes.get(key) or b"")
 
     # ---- the second phase
 
     async def _commit_primary(self) -> int:
         """Commit the keys that were locked together with the primary key, and the others in the background."""
-        calls: list[Call[Any]] = []
+        calls: list[StoreRpc[Any]] = []
         if self._is_async or self._one_pc:  # a prewrite with a lost response may have committed everything
             calls += self._prewrites
         try:
             while True:
                 commit_ts = await self._locks.timestamps.next(self._deadline)
                 try:
-                    response = await self._commit(self._with_primary, commit_ts, calls, self._deadline)
+                    response = await self._commit(self._primary_batch, commit_ts, calls, self._deadline)
                 except KeysSplitError:
-                    self._with_primary = [self._primary]
+                    self._primary_batch = [self._primary]
                     continue
                 if not response.error.HasField("commit_ts_expired"):
                     break
@@ -212,17 +218,17 @@ class Commit:
                 calls.clear()  # the store has decided, whatever became of earlier attempts
                 raise CallFailed([key_failure(response.error)])
         except CallFailed as error:
-            return await self._settle_after_failure(error, is_open=any(call.may_have_run for call in calls))
-        self._commit_in_background({*self._keys} - {*self._with_primary}, commit_ts)
+            return await self._recover_after_failure(error, is_in_doubt=any(call.may_have_run for call in calls))
+        self._commit_in_background({*self._keys} - {*self._primary_batch}, commit_ts)
         return commit_ts
 
     async def _commit(
-        self, keys: Sequence[bytes], commit_ts: int, calls: list[Call[Any]], deadline: float
+        self, keys: Sequence[bytes], commit_ts: int, calls: list[StoreRpc[Any]], deadline: float
     ) -> kvrpcpb.CommitResponse:
         def request() -> kvrpcpb.CommitRequest:
             return kvrpcpb.CommitRequest(start_version=self._start_ts, keys=keys, commit_version=commit_ts)
 
-        call = Call("KvCommit", kvrpcpb.CommitResponse, request, last=keys[-1])
+        call = StoreRpc("KvCommit", kvrpcpb.CommitResponse, request, last_key=keys[-1])
         calls.append(call)
         return await self._regions.run(call, keys[0], deadline)
 
@@ -231,23 +237,25 @@ class Commit:
             await self._commit(group, commit_ts, [], max(self._deadline, background_deadline()))
 
         if keys:
-            self._locks.in_background(self._regions.by_region(keys, commit))
+            self._locks.in_background(self._regions.run_per_region(keys, commit))
 
     # ---- failures
 
-    async def _settle_after_failure(self, error: CallFailed, *, is_open: bool) -> int:
+    async def _recover_after_failure(self, error: CallFailed, *, is_in_doubt: bool) -> int:
         """Recover from a failed commit. Return the commit timestamp if it succeeded anyway, else raise ``CallFailed``.
 
-        ``is_open`` is true if an attempt whose response was lost may have committed the transaction.
+        ``is_in_doubt`` is true if an attempt whose response was lost may have committed the transaction.
         """
-        if is_open:
-            deadline = max(self._deadline, asyncio.get_running_loop().time() + _SETTLE_S)
+        if is_in_doubt:
+            deadline = max(self._deadline, asyncio.get_running_loop().time() + _MIN_STATUS_CHECK_S)
             try:
-                commit_ts = await self._locks.settle(self._start_ts, self._primary, self._keys, deadline)
+                commit_ts = await self._locks.resolve_commit(self._start_ts, self._primary, self._keys, deadline)
             except CallFailed:
                 raise CallFailed([LOST_ATTEMPT, *error.failures]) from None
             if commit_ts:
                 return commit_ts
         elif self._prewrite_responses or self._for_update_ts or any(call.may_have_run for call in self._prewrites):
             self._locks.roll_back(self._start_ts, self._keys)
-        raise CallFailed([failure._replace(proof=Proof.ATTEMPT_DEAD) for failure in error.failures]) from None
+        raise CallFailed(
+            [failure._replace(guarantee=ApplyGuarantee.NOT_APPLIED) for failure in error.failures]
+        ) from None

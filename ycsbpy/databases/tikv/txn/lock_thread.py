@@ -20,13 +20,13 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.lock_questions import LockResolution
     from ycsbpy.databases.tikv.txn.client import TxnClient
 
-__all__ = ["LockThread"]
+__all__ = ["LockResolverThread"]
 
 ResultT = TypeVar("ResultT")
-_CLOSED = "the phase has ended"
+_CLOSED_MESSAGE = "the phase has ended"
 
 
-class LockThread:
+class LockResolverThread:
     """A ``LockResolver`` that works on a thread of its own. ``new_client`` is called on that thread."""
 
     def __init__(self, new_client: Callable[[], TxnClient]) -> None:
@@ -43,8 +43,8 @@ class LockThread:
             lambda client, until: client.locks.resolve(parsed, start_ts, until, is_write=is_write), seconds
         )
 
-    def settle(self, start_ts: int, primary: bytes, keys: Sequence[bytes], *, seconds: float) -> Future[int]:
-        return self._submit(lambda client, until: client.locks.settle(start_ts, primary, keys, until), seconds)
+    def resolve_commit(self, start_ts: int, primary: bytes, keys: Sequence[bytes], *, seconds: float) -> Future[int]:
+        return self._submit(lambda client, until: client.locks.resolve_commit(start_ts, primary, keys, until), seconds)
 
     def close(self) -> None:
         with self._lock:
@@ -64,7 +64,7 @@ class LockThread:
     ) -> Future[ResultT]:
         with self._lock:
             if self._is_closed:
-                raise ClusterError(_CLOSED)
+                raise ClusterError(_CLOSED_MESSAGE)
             if self._thread is None:
                 self._thread = threading.Thread(
                     target=lambda: asyncio.run(self._serve()), name="ycsbpy-locks", daemon=True

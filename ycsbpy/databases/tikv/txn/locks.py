@@ -13,43 +13,43 @@ from collections import OrderedDict
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.tikv.errors import Failure, Proof, key_failure
+from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, key_failure
 from ycsbpy.databases.tikv.lock_questions import LockResolution, LockState
-from ycsbpy.databases.tikv.region_calls import Call, CallFailed
+from ycsbpy.databases.tikv.region_calls import CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, ms_between
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine, Iterable, Sequence
 
-    from ycsbpy.databases.tikv.region_calls import RegionCalls
-    from ycsbpy.databases.tikv.txn.timestamps import Timestamps
+    from ycsbpy.databases.tikv.region_calls import RegionClient
+    from ycsbpy.databases.tikv.txn.timestamps import TsoClient
 
-__all__ = ["Locks", "Pauses", "background_deadline", "check_key_error"]
+__all__ = ["LockBackoff", "LockManager", "background_deadline", "check_key_error"]
 
-_KEPT = 2048
+_STATUS_CACHE_SIZE = 2048
 """The number of finished transactions whose status is cached."""
-_LARGE = 16
+_LARGE_TXN_KEYS = 16
 """The transaction size, in keys, from which locks are resolved for a whole Region at once."""
-_LAST_S = 2.0
+_CLOSE_STALL_TIMEOUT_S = 2.0
 """How long ``close`` waits for background lock cleanup that makes no progress."""
-_BACKGROUND_S = 20.0
+_BACKGROUND_TIMEOUT_S = 20.0
 
 
-class _Fate(NamedTuple):
-    """A transaction's status: locked for another ``rest_ms``, committed at ``commit_ts``, or rolled back if both are 0.
+class _TxnStatus(NamedTuple):
+    """A transaction's status: locked for another ``ttl_left_ms``, committed at ``commit_ts``, or rolled back if both are 0.
 
     ``is_pushed`` is true if it can only commit after the reader's timestamp. ``keys`` lists all keys of an async-commit
     transaction.
     """
 
     commit_ts: int = 0
-    rest_ms: int = 0
+    ttl_left_ms: int = 0
     is_pushed: bool = False
     keys: Sequence[bytes] = ()
 
 
-class Pauses:
+class LockBackoff:
     """Exponential backoff with jitter for retrying a request that a lock blocks."""
 
     def __init__(self, first_s: float, max_s: float = 3.0) -> None:
@@ -61,7 +61,7 @@ class Pauses:
         seconds = min((0.5 + random.random() / 2) * self._next_s, max_ms / 1000)  # noqa: S311
         if asyncio.get_running_loop().time() + seconds >= deadline:
             reason = f"the lock of transaction {lock.lock_version} was not removed in time"
-            raise CallFailed([Failure("locked", Proof.ATTEMPT_DEAD, reason)])
+            raise CallFailed([Failure("locked", ApplyGuarantee.NOT_APPLIED, reason)])
         await asyncio.sleep(seconds)
         self._next_s = min(2 * self._next_s, self._max_s)
 
@@ -72,13 +72,13 @@ def check_key_error(response: Any) -> None:
         raise CallFailed([key_failure(response.error)])
 
 
-class Locks:
+class LockManager:
     """Resolves and cleans up transaction locks in one cluster, on one event loop. All methods raise ``CallFailed``."""
 
-    def __init__(self, regions: RegionCalls, timestamps: Timestamps) -> None:
+    def __init__(self, regions: RegionClient, timestamps: TsoClient) -> None:
         self.regions = regions
         self.timestamps = timestamps
-        self._ended: OrderedDict[int, _Fate] = OrderedDict()
+        self._status_cache: OrderedDict[int, _TxnStatus] = OrderedDict()
         self._background: set[asyncio.Task[None]] = set()
 
     async def close(self) -> None:
@@ -86,7 +86,7 @@ class Locks:
         response_count = None
         while self._background and response_count != self.regions.response_count:
             response_count = self.regions.response_count
-            await asyncio.wait(self._background, timeout=_LAST_S)
+            await asyncio.wait(self._background, timeout=_CLOSE_STALL_TIMEOUT_S)
         for task in self._background:
             task.cancel()
 
@@ -106,28 +106,28 @@ class Locks:
         self, lock: kvrpcpb.LockInfo, start_ts: int, deadline: float, *, is_write: bool
     ) -> LockResolution:
         """Resolve a lock that blocks the transaction ``start_ts``, and return how to retry. See ``LockState``."""
-        fate = await self._fate(lock, 0 if is_write else start_ts, deadline)
-        if fate.rest_ms:
-            if fate.is_pushed and not is_write:
+        status = await self._txn_status(lock, 0 if is_write else start_ts, deadline)
+        if status.ttl_left_ms:
+            if status.is_pushed and not is_write:
                 return LockResolution(LockState.IGNORED)
-            return LockResolution(LockState.ALIVE, fate.rest_ms)
+            return LockResolution(LockState.ALIVE, status.ttl_left_ms)
         if is_write:
-            await self._remove(lock, fate, deadline)
+            await self._remove(lock, status, deadline)
             return LockResolution(LockState.REMOVED)
-        self.in_background(self._remove(lock, fate, background_deadline()))
-        return LockResolution(LockState.COMMITTED if 0 < fate.commit_ts <= start_ts else LockState.IGNORED)
+        self.in_background(self._remove(lock, status, background_deadline()))
+        return LockResolution(LockState.COMMITTED if 0 < status.commit_ts <= start_ts else LockState.IGNORED)
 
-    async def settle(self, start_ts: int, primary: bytes, keys: Iterable[bytes], deadline: float) -> int:
+    async def resolve_commit(self, start_ts: int, primary: bytes, keys: Iterable[bytes], deadline: float) -> int:
         """Determine whether one of this client's transactions was committed after a lost response, else roll it back.
 
         Returns the commit timestamp, or 0. The locks are removed in the background.
         """
-        fate = await self._state_of_primary(primary, start_ts, 0, MAX_TS, deadline, must_end=True)
-        if fate.commit_ts:
-            self.in_background(self.end(start_ts, fate.commit_ts, keys, background_deadline()))
+        status = await self._state_of_primary(primary, start_ts, 0, MAX_TS, deadline, roll_back_if_missing=True)
+        if status.commit_ts:
+            self.in_background(self.resolve_keys(start_ts, status.commit_ts, keys, background_deadline()))
         else:
             self.roll_back(start_ts, keys)
-        return fate.commit_ts
+        return status.commit_ts
 
     def roll_back(self, start_ts: int, keys: Iterable[bytes]) -> None:
         """Roll back one of this client's transactions in the background, so that delayed requests cannot lock the
@@ -137,43 +137,43 @@ class Locks:
             def request() -> kvrpcpb.BatchRollbackRequest:
                 return kvrpcpb.BatchRollbackRequest(start_version=start_ts, keys=group)
 
-            call = Call("KvBatchRollback", kvrpcpb.BatchRollbackResponse, request, last=group[-1])
+            call = StoreRpc("KvBatchRollback", kvrpcpb.BatchRollbackResponse, request, last_key=group[-1])
             await self.regions.run(call, group[0], background_deadline())
 
-        self.in_background(self.regions.by_region(keys, roll_back))
+        self.in_background(self.regions.run_per_region(keys, roll_back))
 
-    async def end(self, start_ts: int, commit_ts: int, keys: Iterable[bytes], deadline: float) -> None:
+    async def resolve_keys(self, start_ts: int, commit_ts: int, keys: Iterable[bytes], deadline: float) -> None:
         """Commit or roll back the locks that a transaction has on these keys. Without locks, this changes nothing."""
 
         async def end(group: Sequence[bytes]) -> None:
             await self._resolve_lock(start_ts, commit_ts, group, group[0], deadline)
 
-        await self.regions.by_region(keys, end)
+        await self.regions.run_per_region(keys, end)
 
     # ---- the state of a transaction
 
-    async def _fate(self, lock: kvrpcpb.LockInfo, reader_ts: int, deadline: float) -> _Fate:
+    async def _txn_status(self, lock: kvrpcpb.LockInfo, reader_ts: int, deadline: float) -> _TxnStatus:
         start_ts = lock.lock_version
-        if start_ts in self._ended:
-            return self._ended[start_ts]
+        if start_ts in self._status_cache:
+            return self._status_cache[start_ts]
         now = await self.timestamps.next(deadline) if lock.lock_ttl else MAX_TS
-        rest_ms = lock.lock_ttl - ms_between(start_ts, now)
+        ttl_left_ms = lock.lock_ttl - ms_between(start_ts, now)
         is_pessimistic = lock.lock_type == kvrpcpb.PessimisticLock
-        fate = await self._state_of_primary(
+        status = await self._state_of_primary(
             lock.primary_lock,
             start_ts,
             reader_ts,
             now,
             deadline,
-            must_end=rest_ms < 0,
-            rest_ms=rest_ms,
+            roll_back_if_missing=ttl_left_ms < 0,
+            ttl_left_ms=ttl_left_ms,
             is_pessimistic=is_pessimistic,
         )
-        if not fate.rest_ms and not is_pessimistic:
-            self._ended[start_ts] = fate._replace(keys=())  # the caller removes the locks on all keys
-            if len(self._ended) > _KEPT:
-                self._ended.popitem(last=False)
-        return fate
+        if not status.ttl_left_ms and not is_pessimistic:
+            self._status_cache[start_ts] = status._replace(keys=())  # the caller removes the locks on all keys
+            if len(self._status_cache) > _STATUS_CACHE_SIZE:
+                self._status_cache.popitem(last=False)
+        return status
 
     async def _state_of_primary(
         self,
@@ -183,13 +183,13 @@ class Locks:
         now: int,
         deadline: float,
         *,
-        must_end: bool,
-        rest_ms: int = 0,
+        roll_back_if_missing: bool,
+        ttl_left_ms: int = 0,
         is_pessimistic: bool = False,
-    ) -> _Fate:
+    ) -> _TxnStatus:
         """Check a transaction's status at its primary key, ending the transaction if its lock has expired at ``now``.
 
-        If the primary key was never locked, ``must_end`` rolls the transaction back. Otherwise it counts as running,
+        If the primary key was never locked, ``roll_back_if_missing`` rolls the transaction back. Otherwise it counts as running,
         because the lock may still arrive.
         """
         for is_forced in (False, True):
@@ -200,30 +200,32 @@ class Locks:
                     lock_ts=start_ts,
                     caller_start_ts=reader_ts,
                     current_ts=now,
-                    rollback_if_not_exist=must_end,
+                    rollback_if_not_exist=roll_back_if_missing,
                     force_sync_commit=is_forced,
                     resolving_pessimistic_lock=is_pessimistic,
                     verify_is_primary=True,
                 )
 
-            call = Call("KvCheckTxnStatus", kvrpcpb.CheckTxnStatusResponse, request)
+            call = StoreRpc("KvCheckTxnStatus", kvrpcpb.CheckTxnStatusResponse, request)
             response = await self.regions.run(call, primary, deadline)
-            if response.error.HasField("txn_not_found") and not must_end:
-                return _Fate(rest_ms=max(1, rest_ms))
+            if response.error.HasField("txn_not_found") and not roll_back_if_missing:
+                return _TxnStatus(ttl_left_ms=max(1, ttl_left_ms))
             if response.error.HasField("primary_mismatch") and is_pessimistic:
-                return _Fate()
+                return _TxnStatus()
             check_key_error(response)
             if not response.lock_ttl:
-                return _Fate(response.commit_version)
-            rest_ms = response.lock_ttl - ms_between(start_ts, now)
-            if rest_ms >= 0 or not response.lock_info.use_async_commit or is_forced:
-                return _Fate(rest_ms=max(1, rest_ms), is_pushed=response.action == kvrpcpb.MinCommitTSPushed)
-            fate = await self._state_by_secondaries(response.lock_info, deadline)
-            if fate is not None:
-                return fate
+                return _TxnStatus(response.commit_version)
+            ttl_left_ms = response.lock_ttl - ms_between(start_ts, now)
+            if ttl_left_ms >= 0 or not response.lock_info.use_async_commit or is_forced:
+                return _TxnStatus(
+                    ttl_left_ms=max(1, ttl_left_ms), is_pushed=response.action == kvrpcpb.MinCommitTSPushed
+                )
+            status = await self._state_by_secondaries(response.lock_info, deadline)
+            if status is not None:
+                return status
         raise AssertionError
 
-    async def _state_by_secondaries(self, primary: kvrpcpb.LockInfo, deadline: float) -> _Fate | None:
+    async def _state_by_secondaries(self, primary: kvrpcpb.LockInfo, deadline: float) -> _TxnStatus | None:
         """Determine an async-commit transaction's status from its secondary locks, while its primary key is locked.
 
         Returns ``None`` if a store fell back to two-phase commit, so that only the primary key decides.
@@ -235,44 +237,44 @@ class Locks:
             def request() -> kvrpcpb.CheckSecondaryLocksRequest:
                 return kvrpcpb.CheckSecondaryLocksRequest(keys=group, start_version=primary.lock_version)
 
-            call = Call("KvCheckSecondaryLocks", kvrpcpb.CheckSecondaryLocksResponse, request, last=group[-1])
+            call = StoreRpc("KvCheckSecondaryLocks", kvrpcpb.CheckSecondaryLocksResponse, request, last_key=group[-1])
             response = await self.regions.run(call, group[0], deadline)
             check_key_error(response)
             if len(response.locks) < len(group):
                 decided.append(response.commit_ts)
             locks.extend(response.locks)
 
-        await self.regions.by_region(primary.secondaries, check)
+        await self.regions.run_per_region(primary.secondaries, check)
         keys = (primary.primary_lock, *primary.secondaries)
         if decided:
-            return _Fate(max(decided), keys=keys)
+            return _TxnStatus(max(decided), keys=keys)
         if not all(lock.use_async_commit for lock in locks):
             return None
-        return _Fate(max(lock.min_commit_ts for lock in locks), keys=keys)
+        return _TxnStatus(max(lock.min_commit_ts for lock in locks), keys=keys)
 
     # ---- removing locks
 
-    async def _remove(self, lock: kvrpcpb.LockInfo, fate: _Fate, deadline: float) -> None:
+    async def _remove(self, lock: kvrpcpb.LockInfo, status: _TxnStatus, deadline: float) -> None:
         start_ts = lock.lock_version
         if lock.lock_type == kvrpcpb.PessimisticLock:
             await self._pessimistic_rollback(lock, deadline)
-        elif lock.txn_size >= _LARGE and not fate.keys:
-            await self._resolve_lock(start_ts, fate.commit_ts, (), lock.key, deadline)
+        elif lock.txn_size >= _LARGE_TXN_KEYS and not status.keys:
+            await self._resolve_lock(start_ts, status.commit_ts, (), lock.key, deadline)
         else:
-            await self.end(start_ts, fate.commit_ts, fate.keys or (lock.key,), deadline)
+            await self.resolve_keys(start_ts, status.commit_ts, status.keys or (lock.key,), deadline)
 
     async def _resolve_lock(
-        self, start_ts: int, commit_ts: int, keys: Sequence[bytes], at: bytes, deadline: float
+        self, start_ts: int, commit_ts: int, keys: Sequence[bytes], region_key: bytes, deadline: float
     ) -> None:
         """Send ``ResolveLock`` for ``keys``, or without keys, for all of the transaction's locks in the Region of
-        ``at``."""
-        call = Call(
+        ``region_key``."""
+        call = StoreRpc(
             "KvResolveLock",
             kvrpcpb.ResolveLockResponse,
             lambda: kvrpcpb.ResolveLockRequest(start_version=start_ts, commit_version=commit_ts, keys=keys),
-            last=keys[-1] if keys else b"",
+            last_key=keys[-1] if keys else b"",
         )
-        check_key_error(await self.regions.run(call, at, deadline))
+        check_key_error(await self.regions.run(call, region_key, deadline))
 
     async def _pessimistic_rollback(self, lock: kvrpcpb.LockInfo, deadline: float) -> None:
         def request() -> kvrpcpb.PessimisticRollbackRequest:
@@ -280,7 +282,7 @@ class Locks:
                 start_version=lock.lock_version, for_update_ts=lock.lock_for_update_ts, keys=[lock.key]
             )
 
-        call = Call("KVPessimisticRollback", kvrpcpb.PessimisticRollbackResponse, request)
+        call = StoreRpc("KVPessimisticRollback", kvrpcpb.PessimisticRollbackResponse, request)
         response = await self.regions.run(call, lock.key, deadline)
         if response.errors:
             raise CallFailed([key_failure(response.errors[0])])
@@ -288,4 +290,4 @@ class Locks:
 
 def background_deadline() -> float:
     """Return the deadline for a background call that starts now."""
-    return asyncio.get_running_loop().time() + _BACKGROUND_S
+    return asyncio.get_running_loop().time() + _BACKGROUND_TIMEOUT_S

@@ -11,29 +11,31 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.tikv.errors import Failure, Proof
-from ycsbpy.databases.tikv.region_calls import Call, CallFailed
+from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure
+from ycsbpy.databases.tikv.region_calls import CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.commit import wait_for_locks
-from ycsbpy.databases.tikv.txn.locks import Pauses
+from ycsbpy.databases.tikv.txn.locks import LockBackoff
 from ycsbpy.drivers import access
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.tikv.txn.locks import Locks
+    from ycsbpy.databases.tikv.txn.locks import LockManager
 
 __all__ = ["PessimisticLocks"]
 
-_FIRST_PAUSE_S = 0.01
+_INITIAL_BACKOFF_S = 0.01
 _LOCK_TTL_S = 20.0
-_SPARE_S = 3.0
+_TTL_MARGIN_S = 3.0
 """The maximum time by which a lock outlives its transaction's deadline."""
-_DEADLOCK = Failure("deadlock", Proof.ATTEMPT_DEAD, "it waited long for a lock while it held that of a later key")
+_DEADLOCK = Failure(
+    "deadlock", ApplyGuarantee.NOT_APPLIED, "it waited long for a lock while it held that of a later key"
+)
 
 
 class PessimisticLocks:
     """The locks of one transaction. They are renewed until its deadline, or until ``release`` or ``stop_renewing``."""
 
-    def __init__(self, locks: Locks, start_ts: int, deadline: float, began: float) -> None:
+    def __init__(self, locks: LockManager, start_ts: int, deadline: float, began: float) -> None:
         self.keys: set[bytes] = set()
         self.for_update_ts = start_ts
         """The latest timestamp at which a key was locked."""
@@ -52,16 +54,16 @@ class PessimisticLocks:
             self.primary = key
             self._renew_later()
         self.keys.add(key)  # even if the response is lost
-        pauses = Pauses(_FIRST_PAUSE_S)
+        backoff = LockBackoff(_INITIAL_BACKOFF_S)
         while True:
-            call = Call("KvPessimisticLock", kvrpcpb.PessimisticLockResponse, lambda: self._request(key))
+            call = StoreRpc("KvPessimisticLock", kvrpcpb.PessimisticLockResponse, lambda: self._request(key))
             response = await self._locks.regions.run(call, key, self._deadline)
             if not response.errors:
                 return None if response.not_founds and response.not_founds[0] else response.values[0]
             if any(error.HasField("conflict") for error in response.errors):  # a newer version exists by now
                 self.for_update_ts = await self._locks.timestamps.next(self._deadline)
                 continue
-            is_held = await wait_for_locks(response.errors, self._locks, self._start_ts, pauses, self._deadline)
+            is_held = await wait_for_locks(response.errors, self._locks, self._start_ts, backoff, self._deadline)
             if is_held and key < max(self.keys):
                 raise CallFailed([_DEADLOCK])
 
@@ -90,7 +92,7 @@ class PessimisticLocks:
             )
 
         async def beat() -> None:
-            call = Call("KvTxnHeartBeat", kvrpcpb.TxnHeartBeatResponse, request)
+            call = StoreRpc("KvTxnHeartBeat", kvrpcpb.TxnHeartBeatResponse, request)
             await self._locks.regions.run(call, self.primary, self._deadline)
 
         self._locks.in_background(beat())
@@ -98,7 +100,7 @@ class PessimisticLocks:
 
     def _ttl_ms(self) -> int:
         """Return the TTL for a new or renewed lock, counted from the start of the transaction."""
-        end = min(self._loop.time() + _LOCK_TTL_S, self._deadline + _SPARE_S)
+        end = min(self._loop.time() + _LOCK_TTL_S, self._deadline + _TTL_MARGIN_S)
         return round(1000 * (end - self._began))
 
     def _request(self, key: bytes) -> kvrpcpb.PessimisticLockRequest:

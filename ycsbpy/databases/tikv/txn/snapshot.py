@@ -7,24 +7,24 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.tikv.errors import key_failure
 from ycsbpy.databases.tikv.lock_questions import LockState
-from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS, Call, CallFailed
-from ycsbpy.databases.tikv.txn.locks import Pauses
+from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS, CallFailed, StoreRpc
+from ycsbpy.databases.tikv.txn.locks import LockBackoff
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ycsbpy.databases.tikv.txn.locks import Locks
+    from ycsbpy.databases.tikv.txn.locks import LockManager
 
 __all__ = ["Snapshot"]
 
-_FIRST_PAUSE_S = 0.002
+_INITIAL_BACKOFF_S = 0.002
 
 
 class Snapshot:
     """An MVCC snapshot at one timestamp. Keys include the keyspace prefix. All methods raise ``CallFailed``."""
 
-    def __init__(self, locks: Locks, timestamp: int, deadline: float) -> None:
+    def __init__(self, locks: LockManager, timestamp: int, deadline: float) -> None:
         self.timestamp = timestamp
         self._locks = locks
         self._deadline = deadline
@@ -39,7 +39,7 @@ class Snapshot:
         def request() -> kvrpcpb.GetRequest:
             return kvrpcpb.GetRequest(context=self._context(), key=key, version=self.timestamp)
 
-        response = await self._run(Call("KvGet", kvrpcpb.GetResponse, request), key)
+        response = await self._run(StoreRpc("KvGet", kvrpcpb.GetResponse, request), key)
         return None if response.not_found else response.value
 
     async def get_many(self, keys: Iterable[bytes]) -> dict[bytes, bytes]:
@@ -50,11 +50,11 @@ class Snapshot:
             def request() -> kvrpcpb.BatchGetRequest:
                 return kvrpcpb.BatchGetRequest(context=self._context(), keys=group, version=self.timestamp)
 
-            call = Call("KvBatchGet", kvrpcpb.BatchGetResponse, request, last=group[-1])
+            call = StoreRpc("KvBatchGet", kvrpcpb.BatchGetResponse, request, last_key=group[-1])
             response = await self._run(call, group[0])
-            values.update(await self._without_locks(response.pairs))
+            values.update(await self._reread_locked(response.pairs))
 
-        await self._locks.regions.by_region(keys, get)
+        await self._locks.regions.run_per_region(keys, get)
         return values
 
     async def scan(
@@ -62,7 +62,7 @@ class Snapshot:
     ) -> list[tuple[bytes, bytes]]:
         """Return up to ``count`` pairs from ``start`` (inclusive) to ``end`` (exclusive), in order, across Regions."""
         pairs: list[tuple[bytes, bytes]] = []
-        pauses = Pauses(_FIRST_PAUSE_S)
+        backoff = LockBackoff(_INITIAL_BACKOFF_S)
         while len(pairs) < count and start < end:
             left = min(count - len(pairs), MAX_SCAN_ROWS)
             request = partial(
@@ -75,14 +75,14 @@ class Snapshot:
                 reverse=reverse,
                 key_only=keys_only,
             )
-            call = Call("KvScan", kvrpcpb.ScanResponse, request)
+            call = StoreRpc("KvScan", kvrpcpb.ScanResponse, request)
             response, rest = await self._locks.regions.run_scan(call, start, end, self._deadline, reverse=reverse)
             if response.HasField("error"):
-                await self._get_past_lock(response.error, pauses)
+                await self._handle_lock(response.error, backoff)
                 continue
-            pairs += await self._without_locks(response.pairs)
+            pairs += await self._reread_locked(response.pairs)
             if len(response.pairs) >= left:  # some locked keys have no value, so there may be more in this Region
-                last = _key(response.pairs[-1])
+                last = _pair_key(response.pairs[-1])
                 rest = (start, last) if reverse else (last + b"\0", end)
             start, end = rest
         if keys_only:  # those that were locked were read with their values
@@ -92,41 +92,41 @@ class Snapshot:
     def _context(self) -> kvrpcpb.Context:
         return kvrpcpb.Context(resolved_locks=self._ignored, committed_locks=self._committed)
 
-    async def _run(self, call: Call[Any], key: bytes) -> Any:
+    async def _run(self, call: StoreRpc[Any], key: bytes) -> Any:
         """Send a read, and retry while the whole request fails because of a lock."""
-        pauses = Pauses(_FIRST_PAUSE_S)
+        backoff = LockBackoff(_INITIAL_BACKOFF_S)
         while True:
             response = await self._locks.regions.run(call, key, self._deadline)
             if not response.HasField("error"):
                 return response
-            await self._get_past_lock(response.error, pauses)
+            await self._handle_lock(response.error, backoff)
 
-    async def _without_locks(self, pairs: Iterable[kvrpcpb.KvPair]) -> list[tuple[bytes, bytes]]:
+    async def _reread_locked(self, pairs: Iterable[kvrpcpb.KvPair]) -> list[tuple[bytes, bytes]]:
         """Return the keys and values of a response, re-reading each key that was locked."""
         found: list[tuple[bytes, bytes]] = []
         for pair in pairs:
             if not pair.HasField("error"):
                 found.append((pair.key, pair.value))
                 continue
-            await self._get_past_lock(pair.error, Pauses(_FIRST_PAUSE_S))
-            value = await self.get(_key(pair))
+            await self._handle_lock(pair.error, LockBackoff(_INITIAL_BACKOFF_S))
+            value = await self.get(_pair_key(pair))
             if value is not None:
-                found.append((_key(pair), value))
+                found.append((_pair_key(pair), value))
         return found
 
-    async def _get_past_lock(self, error: kvrpcpb.KeyError, pauses: Pauses) -> None:
+    async def _handle_lock(self, error: kvrpcpb.KeyError, backoff: LockBackoff) -> None:
         """Resolve the lock in a key error so that a retry can bypass it, or back off if the lock is still alive."""
         if not error.HasField("locked"):
             raise CallFailed([key_failure(error)])
         lock = error.locked
         response = await self._locks.resolve(lock, self.timestamp, self._deadline, is_write=False)
         if response.state is LockState.ALIVE:
-            await pauses.wait(response.pause_ms, lock, self._deadline)
+            await backoff.wait(response.pause_ms, lock, self._deadline)
         elif response.state is LockState.COMMITTED:
             self._committed.add(lock.lock_version)
         else:
             self._ignored.add(lock.lock_version)
 
 
-def _key(pair: kvrpcpb.KvPair) -> bytes:
+def _pair_key(pair: kvrpcpb.KvPair) -> bytes:
     return pair.key or pair.error.locked.key

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from ycsbpy.databases.tikv.errors import Failure, Proof
-from ycsbpy.databases.tikv.pd_client import Calls
+from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure
+from ycsbpy.databases.tikv.pd_client import PdCallGroup
 from ycsbpy.databases.tikv.region_calls import CallFailed, connect
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import pdpb_pb2 as pdpb
@@ -20,7 +20,7 @@ from ycsbpy.proto import pdpb_pb2 as pdpb
 if TYPE_CHECKING:
     from ycsbpy.databases.tikv.pd_client import PdClient
 
-__all__ = ["MAX_TS", "Timestamps", "after_ms", "ms_between"]
+__all__ = ["MAX_TS", "TsoClient", "add_ms", "ms_between"]
 
 MAX_TS = 2**64 - 1
 """A timestamp later than any that PD can issue."""
@@ -29,7 +29,7 @@ _COUNTER_BITS = 18
 _MAX_BATCH_SIZE = 10_000
 """The maximum number of timestamps in one request."""
 _RESPONSE_TIMEOUT_S = 3.0
-_FIRST_PAUSE_S = 0.01
+_INITIAL_BACKOFF_S = 0.01
 _MAX_BACKOFF_S = 0.5
 
 
@@ -38,23 +38,23 @@ def ms_between(earlier: int, later: int) -> int:
     return (later >> _COUNTER_BITS) - (earlier >> _COUNTER_BITS)
 
 
-def after_ms(timestamp: int, milliseconds: int) -> int:
+def add_ms(timestamp: int, milliseconds: int) -> int:
     """Add milliseconds to a PD timestamp."""
     return timestamp + (milliseconds << _COUNTER_BITS)
 
 
-class Timestamps:
+class TsoClient:
     """Fetches timestamps from PD in batches, following leader changes. Bound to one event loop."""
 
     def __init__(self, client: PdClient, credentials: grpc.ChannelCredentials | None) -> None:
         self._client = client
         self._credentials = credentials
-        self._calls = Calls()
+        self._calls = PdCallGroup()
         self._waiting: list[asyncio.Future[int]] = []
         self._fetch_task: asyncio.Task[None] | None = None
         self._channel: grpc.aio.Channel | None = None
         self._stream: Any = None
-        self._problem = ""
+        self._last_error = ""
 
     async def close(self) -> None:
         """Close the connection. Callers that still wait are cancelled."""
@@ -75,24 +75,24 @@ class Timestamps:
             async with asyncio.timeout_at(deadline):
                 return await waiter
         except TimeoutError:
-            raise CallFailed([Failure("no_timestamp", Proof.ATTEMPT_DEAD, self._problem)]) from None
+            raise CallFailed([Failure("no_timestamp", ApplyGuarantee.NOT_APPLIED, self._last_error)]) from None
 
     async def _serve_waiters(self) -> None:
-        pause = _FIRST_PAUSE_S
+        pause = _INITIAL_BACKOFF_S
         while self._waiting:
             group, self._waiting = self._waiting[:_MAX_BATCH_SIZE], self._waiting[_MAX_BATCH_SIZE:]
             try:
                 async with asyncio.timeout(_RESPONSE_TIMEOUT_S):
                     last = await self._fetch(len(group))
             except (ClusterError, grpc.aio.AioRpcError, grpc.aio.UsageError, asyncio.InvalidStateError) as error:
-                self._problem = str(getattr(error, "details", lambda: None)() or error)
+                self._last_error = str(getattr(error, "details", lambda: None)() or error)
             except TimeoutError:
-                self._problem = "PD did not respond in time"
+                self._last_error = "PD did not respond in time"
             else:
                 for timestamp, waiter in enumerate(group, last - len(group) + 1):
                     if not waiter.done():
                         waiter.set_result(timestamp)
-                pause = _FIRST_PAUSE_S
+                pause = _INITIAL_BACKOFF_S
                 continue
             self._waiting[:0] = [waiter for waiter in group if not waiter.done()]
             await self._disconnect()
