@@ -27,7 +27,7 @@ from status_ports import status_ports
 from ycsbpy.config import make_config
 from ycsbpy.diagnosis.keys import KeySamples
 from ycsbpy.diagnosis.phases import run_diagnosed
-from ycsbpy.diagnosis.scraper import Scraper, pause_s
+from ycsbpy.diagnosis.scraper import Scraper, scrape_interval_s
 from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.store_facts import StorePoint
@@ -44,7 +44,7 @@ def _serve(addresses: Any) -> None:
     metrics = files()["light/32181.after.prom"] + BUCKET * 21_500
     pages = {"/metrics": lambda: metrics, "/config": lambda: files()["light/config.json"]}
     pages["/pd/api/v1/config/replicate"] = lambda: b'{"max-replicas": 3}'
-    in_a_run = round(SECONDS * STORES / pause_s(STORES, len(metrics)))
+    in_a_run = round(SECONDS * STORES / scrape_interval_s(STORES, len(metrics)))
     with status_ports(pages, STORES) as all_stores, status_ports(pages, in_a_run) as some:
         addresses.put((all_stores, some))
         time.sleep(600)
@@ -56,7 +56,7 @@ def _cpu(address: str) -> None:
     began = time.process_time()
     scraper.begin()
     time.sleep(16)
-    used, pause = time.process_time() - began, pause_s(STORES, 1_800_000)
+    used, pause = time.process_time() - began, scrape_interval_s(STORES, 1_800_000)
     assert sum(bool(store["cores"]) for store in scraper.end(0)["stores"]) == STORES
     print(f"{STORES} stores: {used / STORES * 1e3:.1f} ms a scrape, every {pause:.0f} s: {used / pause:.1%} of a core")
 

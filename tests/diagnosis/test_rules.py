@@ -6,8 +6,8 @@ import pytest
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.diagnosis.figures import PhaseMetrics
-from ycsbpy.diagnosis.metrics import POOLS
-from ycsbpy.diagnosis.rules import store_causes
+from ycsbpy.diagnosis.metrics import THREAD_POOLS
+from ycsbpy.diagnosis.rules import find_tikv_causes
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import Breakdown, KeyMap
 from ycsbpy.measure.objectives import Objective, Verdict
@@ -35,7 +35,7 @@ def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, deb
         rate = RATE * share / sum(shares)
         rates = {"cpu": 2, "requests": rate, **(every or {}), **(first or {} if number == 1 else {})}
         store = Store(number, f"tikv{number}.invalid:1", cores=16, leaders=leaders[number - 1], seconds=SECONDS)
-        config = {pool.setting: "4" for pool in POOLS.values()}
+        config = {pool.setting: "4" for pool in THREAD_POOLS.values()}
         points = tuple(StorePoint(0, None, None, gib << 30) for gib in debts)
         stores.append(replace(store, config=config, points=points, figures={k: v * SECONDS for k, v in rates.items()}))
         served[number] = StoreWindow(counts((service * (slower if number == 1 else 1), rate * SECONDS)).coarse())
@@ -43,7 +43,9 @@ def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, deb
     summary = Summary("run", 0, SECONDS * 10**9, 0, 1000, RATE, done, {"READ": done}, series, attempts=Attempts(count))
     summary = replace(summary, windows=[Window(0, summary.elapsed_ns, {}, served)], **more)
     breakdown = Breakdown("READ", operations or count, {name: ms * MS for name, ms in parts.items()})
-    return [cause.finding.rule for cause in store_causes(PhaseMetrics(summary, [breakdown], stores, keys, is_whole))]
+    return [
+        cause.finding.rule for cause in find_tikv_causes(PhaseMetrics(summary, [breakdown], stores, keys, is_whole))
+    ]
 
 
 def sampled(key, region):

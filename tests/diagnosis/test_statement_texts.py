@@ -8,7 +8,7 @@ import pytest
 import reportkit
 from planted_causes import recorded
 
-from ycsbpy.diagnosis.calls import Call, subject_of
+from ycsbpy.diagnosis.calls import CallProfile, choose_headline_call
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import counters_of, subject_in
@@ -125,8 +125,8 @@ def test_the_statement_whose_time_differs_most(old, new, ending):
 )
 def test_only_a_statement_that_the_user_has_written_is_named(text, is_named):
     counts = StatementCounts(1, sum_ns=50)
-    call = Call("add", text, counts, ns=50, operations=1, operation_ns=100, fastest_operation_ns=100)
-    assert (subject_of([call], None, ["add"]) is not None) == is_named
+    call = CallProfile("add", text, counts, ns=50, operations=1, operation_ns=100, fastest_operation_ns=100)
+    assert (choose_headline_call([call], None, ["add"]) is not None) == is_named
 
 
 @pytest.mark.parametrize(("running_ms", "is_named"), [(8, True), (1, False)])

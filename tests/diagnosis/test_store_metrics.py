@@ -5,8 +5,8 @@ import random
 import pytest
 
 from ycsbpy.diagnosis.keys import KeySamples
-from ycsbpy.diagnosis.metrics import Growth, parse
-from ycsbpy.diagnosis.scraper import pause_s, status_address
+from ycsbpy.diagnosis.metrics import MetricDeltas, parse_metrics
+from ycsbpy.diagnosis.scraper import scrape_interval_s, status_address
 from ycsbpy.measure.store_facts import Store
 
 TEXT = b"""process_cpu_seconds_total 27
@@ -22,23 +22,23 @@ tikv_thread_cpu_seconds_total{name="unified_read_po",tid="7"} 0.5"""
 
 @pytest.mark.parametrize("size", [1, 7, 100, 10_000])
 def test_figures_do_not_depend_on_the_pieces(size):
-    figures = parse(TEXT[at : at + size] for at in range(0, len(TEXT), size))
+    figures = parse_metrics(TEXT[at : at + size] for at in range(0, len(TEXT), size))
     assert figures == {"cpu": 27, "raw_get.count": 25, "thread.read.7": 0.5}
 
 
 def test_the_time_of_a_restart_does_not_count():
-    growth = Growth()
+    growth = MetricDeltas()
     for at_s, cpu in enumerate((100, 102, 1, 3)):
         growth.add(at_s, {"cpu": cpu})
-    store = growth.of(Store(1, ""), 0)
+    store = growth.apply_to(Store(1, ""), 0)
     assert (store.rate("cpu"), [point.cpu for point in store.points]) == (2, [2, None, 2])
 
 
 def test_a_long_run_keeps_few_points_and_exact_sums():
-    growth = Growth(20)
+    growth = MetricDeltas(20)
     for at_s in range(1, 1002):
         growth.add(at_s, {"sync.count": 10 * at_s, "sync.sum": at_s / 100})
-    store = growth.of(Store(1, ""), 0)
+    store = growth.apply_to(Store(1, ""), 0)
     assert len(store.points) <= 20
     assert (store.count("sync"), {point.sync_ns for point in store.points}) == (10_000, {1_000_000})
 
@@ -47,15 +47,15 @@ def test_a_long_run_keeps_few_points_and_exact_sums():
 @pytest.mark.parametrize(("seconds", "rate"), [(10, 0), (20, 7), (25, 7), (60, 7)])
 def test_counters_of_rocksdb_move_every_ten_seconds(first_step_s, seconds, rate):
     """The first step has the many misses of the load before the run."""
-    growth = Growth()
+    growth = MetricDeltas()
     for at_s in range(0, seconds + 1, 5):
         steps = len(range(first_step_s, at_s + 1, 10))
         growth.add(at_s, {"cpu": 1 + at_s, "cache_misses": 90_000 * min(steps, 1) + 70 * steps})
-    assert growth.of(Store(1, ""), 0).rate("cache_misses") == pytest.approx(rate)
+    assert growth.apply_to(Store(1, ""), 0).rate("cache_misses") == pytest.approx(rate)
 
 
 def test_many_stores_are_scraped_less_often():
-    assert [round(pause_s(stores, 1_800_000)) for stores in (3, 20, 100)] == [5, 10, 33]
+    assert [round(scrape_interval_s(stores, 1_800_000)) for stores in (3, 20, 100)] == [5, 10, 33]
 
 
 @pytest.mark.parametrize("host", ["0.0.0.0", "[::]", "127.0.0.1", "a.invalid"])

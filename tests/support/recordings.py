@@ -11,8 +11,8 @@ from functools import cache
 from pathlib import Path
 
 from ycsbpy.diagnosis.conclusion import diagnose
-from ycsbpy.diagnosis.metrics import Growth, parse
-from ycsbpy.diagnosis.scraper import flattened, store_of
+from ycsbpy.diagnosis.metrics import MetricDeltas, parse_metrics
+from ycsbpy.diagnosis.scraper import flatten_settings, parse_store
 from ycsbpy.report.document import from_json
 
 
@@ -27,12 +27,12 @@ def recorded(name):
     """The document of a recording, with its diagnosis."""
     document = from_json(json.loads(files()[f"{name}/run.json"]))
     (summary,) = document.phases
-    config = flattened(json.loads(files()[f"{name}/config.json"]))
+    config = flatten_settings(json.loads(files()[f"{name}/config.json"]))
     stores = []
     for entry in json.loads(files()[f"{name}/stores.json"])["stores"]:
-        growth = Growth()
+        growth = MetricDeltas()
         for port, when, at_s in map(str.split, files()[f"{name}/times.txt"].decode().splitlines()):
             if entry["store"]["status_address"].endswith(port):
-                growth.add(float(at_s), parse([files()[f"{name}/{port}.{when}.prom"]]))
-        stores.append(growth.of(replace(store_of(entry), config=config), summary.started_wall_ns / 1e9))
+                growth.add(float(at_s), parse_metrics([files()[f"{name}/{port}.{when}.prom"]]))
+        stores.append(growth.apply_to(replace(parse_store(entry), config=config), summary.started_wall_ns / 1e9))
     return replace(document, phases=(replace(summary, diagnosis=diagnose(summary, stores)),))

@@ -1,4 +1,4 @@
-"""Real servers that sync each write, on a disk whose speed a test sets (``slow_disk.c``)."""
+"""Real servers that sync each write, on a disk whose speed a test sets (``slow_disk_finding.c``)."""
 
 from __future__ import annotations
 

@@ -10,8 +10,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.client_waits import with_parts
-from ycsbpy.diagnosis.figures import pings_s, round_trip_ns
-from ycsbpy.diagnosis.metrics import READS, WRITES
+from ycsbpy.diagnosis.figures import ping_times_s, round_trip_ns
+from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.measure.diagnosis import IN_STORES, PARTS, Breakdown
 from ycsbpy.measure.windows import added
@@ -23,16 +23,16 @@ if TYPE_CHECKING:
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["breakdown_of", "breakdowns", "stages_of_request"]
+__all__ = ["breakdown_of", "compute_breakdowns", "stages_of_request"]
 
-Parts = dict[str, float]
+LatencyParts = dict[str, float]
 
 _TOLERANCE = 1.25
 """The factor by which a mean from store metrics may exceed the client's, because the two cover different periods."""
-_BUFFERED_S = 1.2
+_METRICS_LAG_S = 1.2
 """The delay before TiKV's metrics include a sample. A busy thread publishes once a second; an idle one does not."""
-_ENDINGS = ["" if outcome is Outcome.OK else f"-{outcome.name}" for outcome in Outcome]
-_USUAL = {
+_OUTCOME_SUFFIXES = ["" if outcome is Outcome.OK else f"-{outcome.name}" for outcome in Outcome]
+_REQUESTS_BY_OPERATION = {
     "READ": ["get"],
     "SCAN": ["scan"],
     "INSERT": ["put"],
@@ -42,24 +42,28 @@ _USUAL = {
 }
 
 
-def breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ...]:
+def compute_breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ...]:
     """Compute a latency breakdown per operation type, or a combined one if requests cannot be attributed to types."""
     series = {name: _series(summary, name) for name, ended in sorted(summary.by_kind.items()) if ended.done}
     if not series:
         return ()
     times = summary.times
-    if TOTAL in times or (not times and not _are_usual(series) and any(one.figures for one in stores)):
+    if TOTAL in times or (not times and not _are_core_operations(series) and any(one.figures for one in stores)):
         name = TOTAL if len(series) > 1 else next(iter(series))
         series = {name: [one for each in series.values() for one in each]}
         times = {name: added(times.values())} if times else {}
-    sums: Mapping[str, Mapping[str, float]] = times or _estimated(summary, stores, series)
-    used = [kind for kind in (*READS, *WRITES) if any(each.get(f"{kind}.count") for each in sums.values())]
-    current = [store for store in stores if _is_current(store, used)]
+    sums: Mapping[str, Mapping[str, float]] = times or _estimate_requests(summary, stores, series)
+    used = [
+        kind
+        for kind in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
+        if any(each.get(f"{kind}.count") for each in sums.values())
+    ]
+    current = [store for store in stores if _has_fresh_metrics(store, used)]
     stages = {kind: stages_of_request(kind, current, used) for kind in used}
-    trip_ns = round_trip_ns(summary, pings_s(stores))
+    trip_ns = round_trip_ns(summary, ping_times_s(stores))
     return tuple(
         _with_network(
-            _breakdown(name, each, sums.get(name, {}), stages, _outside_of_calls(summary, name)),
+            _compute_breakdown(name, each, sums.get(name, {}), stages, _time_outside_calls(summary, name)),
             trip_ns * sum(sums.get(name, {}).get(f"{kind}.count", 0) for kind in used),
         )
         for name, each in series.items()
@@ -76,22 +80,26 @@ def breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]) -> Bre
     """Return the latency breakdown of one operation type. If it is not in ``known``, its call time stays undivided."""
     if found := next((each for each in known if each.operation == name), None):
         return found
-    whole = _breakdown(name, _series(summary, name), {}, {}, _outside_of_calls(summary, name))
+    whole = _compute_breakdown(name, _series(summary, name), {}, {}, _time_outside_calls(summary, name))
     return replace(whole, parts_ns={"calls" if part == "rest" else part: ns for part, ns in whole.parts_ns.items()})
 
 
 def _series(summary: Summary, name: str) -> list[Series]:
-    return [summary.series[name + end] for end in _ENDINGS if name + end in summary.series]
+    return [summary.series[name + end] for end in _OUTCOME_SUFFIXES if name + end in summary.series]
 
 
-def _outside_of_calls(summary: Summary, name: str) -> Parts:
+def _time_outside_calls(summary: Summary, name: str) -> LatencyParts:
     """Return the time that a scenario spent in its own code, and in backoff after conflicts."""
     counts = [each for operation, each in summary.calls.items() if name in (operation, TOTAL)]
     return {"scenario": sum(each.own_ns for each in counts), "locks": sum(each.paused_ns for each in counts)}
 
 
-def _breakdown(
-    name: str, series: Sequence[Series], sums: Mapping[str, float], stages: Mapping[str, Parts], outside: Parts
+def _compute_breakdown(
+    name: str,
+    series: Sequence[Series],
+    sums: Mapping[str, float],
+    stages: Mapping[str, LatencyParts],
+    outside: LatencyParts,
 ) -> Breakdown:
     count, service = sum(one.count for one in series), sum(one.service.sum_ns for one in series)
     response = count * sum(one.latencies().sum_ns for one in series) / sum(one.latencies().total for one in series)
@@ -105,13 +113,13 @@ def _breakdown(
         seen = sums.get(f"{kind}.ns")
         if sum(parts.values()) > _TOLERANCE * (seen or left):
             parts = {}
-        requests.append(_filled(parts, seen, "rest") if seen else parts)
+        requests.append(_fit_to_total(parts, seen, "rest") if seen else parts)
     # The requests of a batch overlap, so their sum can exceed the time of the operation.
-    parts = {"client": response - service, **waits, **_filled(added(requests), left, "rest")}
+    parts = {"client": response - service, **waits, **_fit_to_total(added(requests), left, "rest")}
     return Breakdown(name, count, {part: round(parts[part] / count) for part in PARTS if parts.get(part, 0) >= count})
 
 
-def _stages_from_responses(kind: str, sums: Mapping[str, float], from_metrics: Parts) -> Parts:
+def _stages_from_responses(kind: str, sums: Mapping[str, float], from_metrics: LatencyParts) -> LatencyParts:
     """Return the mean time per store stage from the time details in TiKV's responses. Empty without such details."""
     responses = sums.get(f"{kind}.detailed")
     if not responses:
@@ -126,28 +134,33 @@ def _stages_from_responses(kind: str, sums: Mapping[str, float], from_metrics: P
     # The detailed responses are a sample, whose mean a single slow response can push above the true mean.
     sampled_ns = sums.get(f"{kind}.detailed_ns", 0)
     weight = max(responses, sums[f"{kind}.count"] * sampled_ns / (sums.get(f"{kind}.ns") or 1))
-    parts = _scaled(_filled(parts, sums.get(f"{kind}.store_ns", 0), "store_rest"), 1 / weight)
+    parts = _scaled(_fit_to_total(parts, sums.get(f"{kind}.store_ns", 0), "store_rest"), 1 / weight)
     # If the read pool has a queue, TiKV merges gets, and their responses report neither queue nor read time.
-    untold = {stage: from_metrics.get(stage, 0) - parts.get(stage, 0) for stage in ("read_queue", "read")}
-    untold["read"] -= parts.get("block_read", 0)
+    unreported = {stage: from_metrics.get(stage, 0) - parts.get(stage, 0) for stage in ("read_queue", "read")}
+    unreported["read"] -= parts.get("block_read", 0)
     unexplained = parts.pop("store_rest", 0)
-    return added([parts, _filled(untold, unexplained, "store_rest")])
+    return added([parts, _fit_to_total(unreported, unexplained, "store_rest")])
 
 
-def stages_of_request(kind: str, stores: Sequence[Store], used: Collection[str]) -> Parts:
+def stages_of_request(kind: str, stores: Sequence[Store], used: Collection[str]) -> LatencyParts:
     """Return the mean time that one request type spends in each store stage, according to the stores' metrics."""
     rate = sum(store.rate(f"{kind}.count") for store in stores)
     return added(
         _scaled(
-            _filled(_stages(kind, store, used), store.mean_ns(kind), "store_rest"), store.rate(f"{kind}.count") / rate
+            _fit_to_total(_store_stages(kind, store, used), store.mean_ns(kind), "store_rest"),
+            store.rate(f"{kind}.count") / rate,
         )
         for store in stores
         if store.count(kind)
     )
 
 
-def _stages(kind: str, store: Store, used: Collection[str]) -> Parts:
-    calls = sum(store.count(each) for each in (READS if kind in READS else WRITES) if each in used)
+def _store_stages(kind: str, store: Store, used: Collection[str]) -> LatencyParts:
+    calls = sum(
+        store.count(each)
+        for each in (READ_REQUEST_TYPES if kind in READ_REQUEST_TYPES else WRITE_REQUEST_TYPES)
+        if each in used
+    )
 
     def mean(timer: str) -> float:
         """Return a timer's mean, or 0 if it exceeds the request's mean and so must include other requests."""
@@ -156,60 +169,63 @@ def _stages(kind: str, store: Store, used: Collection[str]) -> Parts:
     def per_call(timer: str) -> float:
         return store.mean_ns(timer) * min(1.0, store.count(timer) / calls)
 
-    if kind in READS:
+    if kind in READ_REQUEST_TYPES:
         return {"read_queue": mean("read_queue"), "read": mean(f"{kind}.work"), "grpc": mean("grpc")}
     raft = {"raft_queue": store.mean_ns("raft_queue"), "sync": store.mean_ns("sync")}
-    raft = _filled(raft, store.mean_ns("raft") or sum(raft.values()), "replication")
-    raft |= _filled({"apply_queue": store.mean_ns("apply_queue")}, store.mean_ns("apply"), "apply")
+    raft = _fit_to_total(raft, store.mean_ns("raft") or sum(raft.values()), "replication")
+    raft |= _fit_to_total({"apply_queue": store.mean_ns("apply_queue")}, store.mean_ns("apply"), "apply")
     proposed = min(1.0, (store.count("apply") or calls) / calls)  # a write that meets a conflict is not proposed
     parts = {"latch": per_call("latch"), "throttle": per_call("throttle"), "grpc": mean("grpc")}
     parts |= _scaled(raft, proposed)
     return parts | {"scheduler": min(mean("scheduler_queue"), store.mean_ns(kind) - sum(parts.values()))}
 
 
-def _is_current(store: Store, used: Collection[str]) -> bool:
+def _has_fresh_metrics(store: Store, used: Collection[str]) -> bool:
     """Return whether a store's timers are free of samples from an earlier run: no more calls timed than received."""
-    received = store.figures.get("requests", 0.0) + _BUFFERED_S * store.rate("requests")
+    received = store.figures.get("requests", 0.0) + _METRICS_LAG_S * store.rate("requests")
     return not received or sum(map(store.count, used)) <= received + 20
 
 
-def _are_usual(names: Collection[str]) -> bool:
-    return all(name.removeprefix("BATCH_") in _USUAL for name in names)
+def _are_core_operations(names: Collection[str]) -> bool:
+    return all(name.removeprefix("BATCH_") in _REQUESTS_BY_OPERATION for name in names)
 
 
-def _estimated(summary: Summary, stores: Sequence[Store], names: Collection[str]) -> dict[str, Parts]:
+def _estimate_requests(summary: Summary, stores: Sequence[Store], names: Collection[str]) -> dict[str, LatencyParts]:
     """Estimate the TiKV requests that each operation type sent, for drivers that do not count them."""
-    seen = {kind: sum(store.rate(f"{kind}.count") for store in stores) * summary.seconds for kind in (*READS, *WRITES)}
-    if not _are_usual(names):
+    seen = {
+        kind: sum(store.rate(f"{kind}.count") for store in stores) * summary.seconds
+        for kind in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
+    }
+    if not _are_core_operations(names):
         return {name: {f"{kind}.count": count for kind, count in seen.items()} for name in names}
     is_raw = max(seen, key=seen.__getitem__).startswith("raw")
     done = {name: summary.by_kind[name].done for name in names}
-    usual = {name: _USUAL[name.removeprefix("BATCH_")] for name in names}
+    usual = {name: _REQUESTS_BY_OPERATION[name.removeprefix("BATCH_")] for name in names}
     writers = {name: count for name, count in done.items() if usual[name][-1] in ("put", "delete")}
     conflicts = summary.attempts.failed.get(WRITE_CONFLICT, 0) if summary.attempts else 0
-    other_reads = sum(seen[kind] for kind in READS) - sum(done.values()) + sum(writers.values())
-    sums: dict[str, Parts] = {name: {} for name in names}
+    other_reads = sum(seen[kind] for kind in READ_REQUEST_TYPES) - sum(done.values()) + sum(writers.values())
+    sums: dict[str, LatencyParts] = {name: {} for name in names}
     for name in names:
         batch = "batch_" * name.startswith("BATCH_")
         tries = 1 + conflicts / sum(writers.values()) if name in writers else 1
         for call in usual[name]:
             kind = f"{'raw' if is_raw else 'kv'}_{batch}{call}"
-            kind = kind if is_raw or kind in READS else "kv_prewrite"
+            kind = kind if is_raw or kind in READ_REQUEST_TYPES else "kv_prewrite"
             if not (name.endswith("UPDATE") and call == "get" and other_reads < done[name] / 2):  # writeallfields
                 sums[name][f"{kind}.count"] = done[name] * tries
     return sums
 
 
-def _scaled(parts: Mapping[str, float], factor: float) -> Parts:
+def _scaled(parts: Mapping[str, float], factor: float) -> LatencyParts:
     return {name: ns * factor for name, ns in parts.items() if ns > 0}
 
 
-def _shrink_to_fit(parts: Mapping[str, float], whole: float) -> Parts:
+def _shrink_to_fit(parts: Mapping[str, float], whole: float) -> LatencyParts:
     """Scale the parts down so that their sum does not exceed ``whole``."""
     return _scaled(parts, min(1.0, whole / (sum(ns for ns in parts.values() if ns > 0) or 1)))
 
 
-def _filled(parts: Mapping[str, float], whole: float, rest: str) -> Parts:
+def _fit_to_total(parts: Mapping[str, float], whole: float, rest: str) -> LatencyParts:
     """Make the parts add up to ``whole``: scale them down, or add the remainder to the part named ``rest``."""
     fitted = _shrink_to_fit(parts, whole)
     return fitted | {rest: fitted.get(rest, 0.0) + max(0.0, whole - sum(fitted.values()))}

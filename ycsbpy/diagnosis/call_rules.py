@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.diagnosis.calls import Blame
-from ycsbpy.diagnosis.causes import FAR_NS
+from ycsbpy.diagnosis.calls import Cause
+from ycsbpy.diagnosis.causes import SLOW_ROUND_TRIP_NS
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import SLOW_NETWORK, Finding
 from ycsbpy.ops import TOTAL
@@ -14,37 +14,37 @@ from ycsbpy.wording import counted, duration
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.diagnosis.calls import Call
+    from ycsbpy.diagnosis.calls import CallProfile
     from ycsbpy.diagnosis.figures import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
-__all__ = ["MANY_BYTES", "large_results", "round_trips", "slow_network"]
+__all__ = ["LARGE_RESULT_BYTES", "detect_large_results", "detect_many_round_trips", "detect_slow_network"]
 
 _MIN_TIME_FRACTION = 0.5
-_MANY_CALLS = 20
+_MIN_REPEATED_CALLS = 20
 """The number of similar calls per operation from which round trips are reported."""
-_MANY_DIFFERENT_CALLS = 100
-_AT_ONCE = 1.5
+_MIN_TOTAL_CALLS = 100
+_OVERLAP_FACTOR = 1.5
 """Calls count as concurrent if their total time exceeds this multiple of the operation's time."""
-_MANY_ROWS, MANY_BYTES = 500, 100_000
+_LARGE_RESULT_ROWS, LARGE_RESULT_BYTES = 500, 100_000
 """The row count and size from which one request or response counts as large."""
 _ROW_NS, _BYTE_NS = 10_000, 50
 """Rough upper bounds for reading, sending and decoding one row or byte, without waiting for a CPU."""
-_AT_ONCE_ON_KEYS = {"db.get": "db.get_many", "db.put": "db.put_many", "db.delete": "db.delete_many"}
+_BATCH_EQUIVALENTS = {"db.get": "db.get_many", "db.put": "db.put_many", "db.delete": "db.delete_many"}
 
 
-def slow_network(run: PhaseMetrics, operation: Breakdown, round_trip_ns: float) -> Blame | None:
+def detect_slow_network(run: PhaseMetrics, operation: Breakdown, round_trip_ns: float) -> Cause | None:
     """Detect a long network round trip to the server."""
-    if round_trip_ns < FAR_NS:
+    if round_trip_ns < SLOW_ROUND_TRIP_NS:
         return None
     trips = max(1, round(operation.of("network") / round_trip_ns))
     name = "an operation" if operation.operation == TOTAL else operation.operation
     evidence = f"{name} waits for {counted(trips, 'round trip')} of {duration(round_trip_ns)}"
     advice = "Run ycsbpy nearer to the server" + ", or make fewer calls" * (trips > 1 and bool(run.summary.calls))
-    return Blame(Finding(SLOW_NETWORK, "Slow network", evidence, advice, run.time_in("network").ns))
+    return Cause(Finding(SLOW_NETWORK, "Slow network", evidence, advice, run.time_in("network").ns))
 
 
-def round_trips(run: PhaseMetrics, calls: Sequence[Call]) -> Blame | None:
+def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[CallProfile]) -> Cause | None:
     """Detect an operation that makes many sequential calls."""
     if run.summary.phase == "load":  # an operation is a batch of records
         return None
@@ -54,25 +54,30 @@ def round_trips(run: PhaseMetrics, calls: Sequence[Call]) -> Blame | None:
             continue
         all_calls = counts.calls / call.operations  # a pipeline counts as one call
         together = [each for each in run.calls if each.operation == call.operation]
-        if all_calls < _MANY_CALLS or sum(each.counts.sum_ns for each in together) > _AT_ONCE * call.operation_ns:
+        if (
+            all_calls < _MIN_REPEATED_CALLS
+            or sum(each.counts.sum_ns for each in together) > _OVERLAP_FACTOR * call.operation_ns
+        ):
             continue
-        if call.per_operation >= _MANY_CALLS and call.time_fraction >= _MIN_TIME_FRACTION:
+        if call.per_operation >= _MIN_REPEATED_CALLS and call.time_fraction >= _MIN_TIME_FRACTION:
             sends, ns = f"sends {call.name} {min(call.per_operation, all_calls):,.0f} times", call.ns
             each_ns = call.mean_ns
-        elif all_calls >= _MANY_DIFFERENT_CALLS:
+        elif all_calls >= _MIN_TOTAL_CALLS:
             sends, ns = f"makes {all_calls:,.0f} calls", sum(each.ns for each in together)
             each_ns = ns / counts.calls
         else:
             continue
         if ns >= _MIN_TIME_FRACTION * call.operation_ns:
             evidence = f"{call.operation} {sends}, one after the other, and waits {duration(each_ns)} for each"
-            return Blame(Finding("round_trips", "Many small calls", evidence, _fewer(call), ns / run.operations), call)
+            return Cause(
+                Finding("round_trips", "Many small calls", evidence, _batching_advice(call), ns / run.operations), call
+            )
     return None
 
 
-def _fewer(call: Call) -> str:
-    if call.text in _AT_ONCE_ON_KEYS:
-        return f"Pass the keys to one {_AT_ONCE_ON_KEYS[call.text]}"
+def _batching_advice(call: CallProfile) -> str:
+    if call.text in _BATCH_EQUIVALENTS:
+        return f"Pass the keys to one {_BATCH_EQUIVALENTS[call.text]}"
     if call.text.startswith("db."):
         return "Make fewer calls, or make them at once with asyncio.gather"
     if " " not in call.text:
@@ -80,18 +85,20 @@ def _fewer(call: Call) -> str:
     return "Let one statement handle many rows, for example with a list of keys or a join"
 
 
-def large_results(run: PhaseMetrics, calls: Sequence[Call], record_bytes: int = 0) -> Blame | None:
+def detect_large_results(run: PhaseMetrics, calls: Sequence[CallProfile], record_bytes: int = 0) -> Cause | None:
     """Detect requests or responses large enough to explain the time of an operation's most expensive call.
 
     ``record_bytes`` is the record size of a built-in workload.
     """
     for call in calls:
-        of_records = CallCounts(bytes_read=record_bytes * call.operations)
-        counts = run.summary.calls.get(call.operation, of_records)
+        record_counts = CallCounts(bytes_read=record_bytes * call.operations)
+        counts = run.summary.calls.get(call.operation, record_counts)
         written = 0 if run.summary.phase == "load" else counts.bytes_written  # a load sends whole batches
         rows, size = counts.keys_found, max(counts.bytes_read, written)
-        has_many_rows = rows >= _MANY_ROWS * call.counts.count
-        if call.time_fraction < _MIN_TIME_FRACTION or not (has_many_rows or size >= MANY_BYTES * call.counts.count):
+        has_many_rows = rows >= _LARGE_RESULT_ROWS * call.counts.count
+        if call.time_fraction < _MIN_TIME_FRACTION or not (
+            has_many_rows or size >= LARGE_RESULT_BYTES * call.counts.count
+        ):
             continue
         if (rows * _ROW_NS + size * _BYTE_NS) / call.operations < _MIN_TIME_FRACTION * call.fastest_operation_ns:
             continue
@@ -100,11 +107,11 @@ def large_results(run: PhaseMetrics, calls: Sequence[Call], record_bytes: int = 
             amount = f"{rows / call.operations:,.0f} {'keys' if call.text.startswith('db.') else 'rows'} ({amount})"
         title, evidence = "Large results", f"each {call.operation} receives {amount}"
         advice = "Ask for less: fewer rows or fields, or let the server add them up"
-        if counts is of_records:
+        if counts is record_counts:
             title, evidence, advice = "Large values", f"a record has {amount}", "Lower fieldlength or fieldcount"
         elif written > counts.bytes_read and not has_many_rows:
             title, evidence, advice = "Large values", f"each {call.operation} sends {amount}", "Write smaller values"
         elif call.text == "db.scan":
             title, advice = "Long scans", "Give db.scan a smaller limit or range, or keys_only=True"
-        return Blame(Finding("large_results", title, evidence, advice, call.ns / run.operations), call)
+        return Cause(Finding("large_results", title, evidence, advice, call.ns / run.operations), call)
     return None

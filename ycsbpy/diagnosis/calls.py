@@ -19,18 +19,20 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Finding
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Blame", "Call", "calls_of", "subject_of"]
+__all__ = ["CallProfile", "Cause", "choose_headline_call", "profile_calls"]
 
-_TAKING = {
+_LOCKING_PATTERNS = {
     Activity.TABLE_LOCK: re.compile(r"^(LOCK|ALTER|TRUNCATE|OPTIMIZE|REFRESH|createIndexes|collMod)\b", re.IGNORECASE),
     Activity.GLOBAL_LOCK: re.compile(r"^(FLUSH|BACKUP|fsync)\b", re.IGNORECASE),
 }
-_ON_DOCUMENTS = re.compile(r"(find|aggregate|count|distinct|findAndModify|insert|update|delete) ([^\s:]+)($|:| by )")
+_MONGODB_COMMAND_PATTERN = re.compile(
+    r"(find|aggregate|count|distinct|findAndModify|insert|update|delete) ([^\s:]+)($|:| by )"
+)
 _MIN_HEADLINE_FRACTION = 0.2
-_SHORT_TEXT = 40
+_MAX_LABEL_CHARS = 40
 
 
-class Call(NamedTuple):
+class CallProfile(NamedTuple):
     """The aggregated timings of one statement or command within one operation type.
 
     ``ns`` is the statement's part of ``operation_ns``, the total time of all ``operations`` of this type. It is less
@@ -64,13 +66,13 @@ class Call(NamedTuple):
         return self.text.lower() in ("commit", "committransaction")
 
     @property
-    def is_on_documents(self) -> bool:
+    def is_mongodb_command(self) -> bool:
         """Whether the call is a MongoDB command."""
-        return _ON_DOCUMENTS.match(self.text) is not None
+        return _MONGODB_COMMAND_PATTERN.match(self.text) is not None
 
     def takes_lock(self, kind: Activity) -> bool:
         """Return whether the statement's text shows that it takes a table lock or global lock of this kind."""
-        return kind in _TAKING and _TAKING[kind].match(self.text) is not None
+        return kind in _LOCKING_PATTERNS and _LOCKING_PATTERNS[kind].match(self.text) is not None
 
     @property
     def name(self) -> str:
@@ -79,14 +81,14 @@ class Call(NamedTuple):
             return self.operation
         if self.text == OTHER_STATEMENTS:
             return f"a statement of {self.operation}"
-        if len(self.text) <= _SHORT_TEXT and " " not in self.text:
+        if len(self.text) <= _MAX_LABEL_CHARS and " " not in self.text:
             return self.text
         if self.counts.places:
             return f"the statement ({self.counts.places[0]})"
-        return f'"{self.text[:_SHORT_TEXT]}…"' if len(self.text) > _SHORT_TEXT else f'"{self.text}"'
+        return f'"{self.text[:_MAX_LABEL_CHARS]}…"' if len(self.text) > _MAX_LABEL_CHARS else f'"{self.text}"'
 
 
-class Blame(NamedTuple):
+class Cause(NamedTuple):
     """A diagnosed bottleneck, with the statement that causes it.
 
     ``server_share`` is the statement's fraction of the server's time, if the finding is based on that. ``operation`` is
@@ -94,18 +96,18 @@ class Blame(NamedTuple):
     """
 
     finding: Finding
-    call: Call | None = None
+    call: CallProfile | None = None
     server_share: float = 0.0
     operation: str = ""
 
 
-def calls_of(summary: Summary) -> list[Call]:
+def profile_calls(summary: Summary) -> list[CallProfile]:
     """Return the timings of all statements in a phase, sorted by descending total time."""
-    calls = [call for name in summary.by_kind for call in _calls_in(summary, name)]
+    calls = [call for name in summary.by_kind for call in _profile_operation(summary, name)]
     return sorted(calls, key=lambda call: -call.ns)
 
 
-def _calls_in(summary: Summary, operation: str) -> Iterator[Call]:
+def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile]:
     series = [each.service for name, each in summary.series.items() if name != TOTAL and kind_of(name) == operation]
     count, all_ns = sum(each.total for each in series), sum(each.sum_ns for each in series)
     if not count or not all_ns:
@@ -113,7 +115,7 @@ def _calls_in(summary: Summary, operation: str) -> Iterator[Call]:
     fastest_ns = min(each.min_ns for each in series if each.total)
     counts = summary.calls.get(operation)
     if counts is None:
-        yield Call(operation, "", StatementCounts(count, sum_ns=all_ns), all_ns, count, all_ns, fastest_ns)
+        yield CallProfile(operation, "", StatementCounts(count, sum_ns=all_ns), all_ns, count, all_ns, fastest_ns)
         return
     named, groups = grouped(timed_calls(counts)), groups_of(timed_calls(counts))
     if OTHER_STATEMENTS in named:  # merge rare statements, which are listed only because they came first
@@ -127,13 +129,15 @@ def _calls_in(summary: Summary, operation: str) -> Iterator[Call]:
     fitted = min(1.0, waited_ns / (sum(each.sum_ns for each in named.values()) or 1))
     for text, each in named.items():
         texts = tuple(groups.get(text, [text]))
-        yield Call(operation, text, each, each.sum_ns * fitted, count, all_ns, fastest_ns, texts)
+        yield CallProfile(operation, text, each, each.sum_ns * fitted, count, all_ns, fastest_ns, texts)
 
 
-def subject_of(calls: Sequence[Call], blame: Blame | None, operations: Collection[str]) -> Subject | None:
+def choose_headline_call(
+    calls: Sequence[CallProfile], cause: Cause | None, operations: Collection[str]
+) -> Subject | None:
     """Choose the statement that heads a diagnosis: the blamed one, or else the most expensive in ``operations``."""
-    if blame is not None and blame.call is not None:
-        call, server_share = blame.call, blame.server_share
+    if cause is not None and cause.call is not None:
+        call, server_share = cause.call, cause.server_share
     else:
         candidates = (call for call in calls if call.operation in operations or TOTAL in operations)
         call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]

@@ -9,49 +9,49 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.wording import duration
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.figures import Time
+    from ycsbpy.diagnosis.figures import LatencyComponent
 
 __all__ = [
-    "FAR_NS",
-    "FEWER_WRITERS",
-    "MEETING_OR_OTHERS",
-    "NOTABLE",
+    "CONTENTION_ADVICE",
+    "NOTABLE_FRACTION",
+    "SLOW_ROUND_TRIP_NS",
+    "SPREAD_WRITES_ADVICE",
+    "cache_miss_finding",
+    "format_possible_causes",
     "format_time_fraction",
-    "misses_in_cache",
-    "other_clients",
-    "slow_disk",
-    "suspects",
+    "other_traffic_finding",
+    "slow_disk_finding",
 ]
 
-NOTABLE = 0.25
+NOTABLE_FRACTION = 0.25
 """The minimum fraction of an operation type's time that a cause must explain to be reported."""
-FEWER_WRITERS = "Spread the writes over more keys, or use fewer clients"
+SPREAD_WRITES_ADVICE = "Spread the writes over more keys, or use fewer clients"
 """The advice for conflicts and locks when the benchmark's clients are known to contend for a few keys."""
-FAR_NS = 2_000_000
+SLOW_ROUND_TRIP_NS = 2_000_000
 """The round-trip time from which the network counts as slow. A round trip within one data centre takes less."""
-_FEW_REQUESTS = 20
+_MIN_FOREIGN_RATE = 20
 
 
-def suspects(*causes: str, test: str) -> str:
+def format_possible_causes(*causes: str, test: str) -> str:
     """Format advice that lists several possible causes. ``test`` explains how to distinguish them."""
     *others, last = causes
     return f"Usual suspects: {', '.join(others)}, or {last}. {test}"
 
 
-MEETING_OR_OTHERS = suspects(
+CONTENTION_ADVICE = format_possible_causes(
     "the clients contend for a few records",
     "another program uses them",
     test="With --threads 1, only the second remains",
 )
 
 
-def format_time_fraction(time: Time) -> str:
+def format_time_fraction(time: LatencyComponent) -> str:
     """Format a fraction of latency, such as ``90% of UPDATE's time``."""
     whose = "the" if time.operation == TOTAL else f"{time.operation}'s"
     return f"{min(1.0, time.fraction):.0%} of {whose} time"
 
 
-def slow_disk(log: str, sync_ns: float, where: str, time: Time, setting: str = "") -> Finding:
+def slow_disk_finding(log: str, sync_ns: float, where: str, time: LatencyComponent, setting: str = "") -> Finding:
     """Build the finding for slow log syncs.
 
     ``where`` is appended to the sync duration. ``setting`` is the server setting for the log's location.
@@ -64,23 +64,25 @@ def slow_disk(log: str, sync_ns: float, where: str, time: Time, setting: str = "
     return Finding("slow_syncs", "Slow disk", evidence, advice, time.ns)
 
 
-def misses_in_cache(title: str, unit: str, missed: float, time: Time | None, setting: str) -> Finding:
-    """Build the finding for cache misses. ``missed`` is the miss ratio; ``time`` is ``None`` if misses are not
+def cache_miss_finding(
+    title: str, unit: str, miss_ratio: float, time: LatencyComponent | None, setting: str
+) -> Finding:
+    """Build the finding for cache misses. ``miss_ratio`` is the miss ratio; ``time`` is ``None`` if misses are not
     timed."""
     evidence = [] if time is None else [f"reading {unit} from disk explains {format_time_fraction(time)}"]
-    if missed:
-        evidence.append(f"{missed:.0%} of the {unit} are not in the cache")
+    if miss_ratio:
+        evidence.append(f"{miss_ratio:.0%} of the {unit} are not in the cache")
     advice = f"Raise {setting}, or warm the cache (warmuptime)"
     return Finding("cache_misses", title, "; ".join(evidence), advice, 0.0 if time is None else time.ns)
 
 
-def other_clients(others: float, received: float, what: str, of_ns: float) -> Finding | None:
+def other_traffic_finding(others: float, received: float, what: str, affected_ns: float) -> Finding | None:
     """Return a finding if much of the server's request rate comes from other clients.
 
-    The finding attributes a proportional part of ``of_ns`` to those clients.
+    The finding attributes a proportional part of ``affected_ns`` to those clients.
     """
-    if others < max(_FEW_REQUESTS, NOTABLE * received):
+    if others < max(_MIN_FOREIGN_RATE, NOTABLE_FRACTION * received):
         return None
     evidence = f"at least {others:,.0f} of the {received:,.0f} {what} are not ours"
     advice = "Stop the other clients, or read the result as the capacity that they leave free"
-    return Finding("other_traffic", "Other traffic", evidence, advice, of_ns * others / received)
+    return Finding("other_traffic", "Other traffic", evidence, advice, affected_ns * others / received)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["is_builtin_scenario", "load_of", "scenario_thread_fraction", "with_client_waits", "with_parts"]
+__all__ = ["busiest_thread_load", "is_builtin_scenario", "scenario_thread_fraction", "with_client_waits", "with_parts"]
 
 _SLOW_SCENARIO_CODE_NS = 1_000_000
 
@@ -31,7 +31,7 @@ def with_parts(whole: Breakdown, parts_ns: Mapping[str, float]) -> Breakdown:
     return replace(whole, parts_ns={part: round(parts[part]) for part in PARTS if parts.get(part, 0) >= 1})
 
 
-def load_of(summary: Summary) -> ClientLoad:
+def busiest_thread_load(summary: Summary) -> ClientLoad:
     """Return the CPU load of the busiest client thread. Python threads that share an interpreter count as one."""
     processes = max(1, len(summary.load_generators))
     cpu = min(1.0, summary.cpu_ns / max(1, summary.elapsed_ns) / processes)
@@ -47,7 +47,7 @@ def is_builtin_scenario(summary: Summary) -> bool:
 
 def scenario_thread_fraction(summary: Summary) -> float:
     """Return the fraction of time that scenario code occupied a thread, or 0 if Python delayed no operations."""
-    load = load_of(summary)
+    load = busiest_thread_load(summary)
     scenario_ns = sum(counts.own_ns for counts in summary.calls.values())
     share = scenario_ns / (max(1, summary.elapsed_ns) * load.threads)
     is_long = any(
@@ -63,7 +63,7 @@ def scenario_thread_fraction(summary: Summary) -> float:
 
 def with_client_waits(breakdowns: Sequence[Breakdown], summary: Summary, rest: str) -> tuple[Breakdown, ...]:
     """Reassign the estimated client-side waits from the unexplained component, named by ``rest``, to their own."""
-    load = load_of(summary)
+    load = busiest_thread_load(summary)
     busy = min(1.0, load.cpu + load.waiting + scenario_thread_fraction(summary))
     rest_ns = sum(each.parts_ns.get(rest, 0) * each.count for each in breakdowns)
     if not busy or not rest_ns:

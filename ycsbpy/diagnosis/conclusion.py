@@ -5,17 +5,17 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.diagnosis.breakdown import breakdown_of, breakdowns
-from ycsbpy.diagnosis.calls import subject_of
+from ycsbpy.diagnosis.breakdown import breakdown_of, compute_breakdowns
+from ycsbpy.diagnosis.calls import choose_headline_call
 from ycsbpy.diagnosis.client_waits import with_client_waits
-from ycsbpy.diagnosis.division import divided
+from ycsbpy.diagnosis.division import server_breakdowns
 from ycsbpy.diagnosis.figures import PhaseMetrics
-from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
+from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
 from ycsbpy.diagnosis.plan_cache import low_hit_rates
-from ycsbpy.diagnosis.rules import store_causes
+from ycsbpy.diagnosis.rules import find_tikv_causes
 from ycsbpy.diagnosis.server_figures import ServerMetrics
-from ycsbpy.diagnosis.server_rules import events, server_causes
-from ycsbpy.diagnosis.server_time import server_time
+from ycsbpy.diagnosis.server_rules import find_server_causes, server_event_findings
+from ycsbpy.diagnosis.server_time import attribute_server_time
 from ycsbpy.measure.diagnosis import IN_CLIENT, MIN_DIAGNOSED_DURATION_S, Diagnosis, counters_of
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.measure.store_facts import later_by
@@ -25,7 +25,7 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from ycsbpy.diagnosis.calls import Blame
+    from ycsbpy.diagnosis.calls import Cause
     from ycsbpy.measure.diagnosis import Breakdown, Finding, KeyMap, Subject
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
@@ -33,11 +33,11 @@ if TYPE_CHECKING:
 __all__ = ["diagnose", "diagnose_merged", "diagnose_recorded"]
 
 _MIN_OPERATIONS = 30
-_MIN_SLOW_CALLS, _LONG_WAITING_S = 3, 2.0
+_MIN_SLOW_CALLS, _MIN_TOTAL_WAIT_S = 3, 2.0
 """The minimum sample for diagnosing slow calls: this many calls, with this much total waiting time."""
-_SCRAPED_S = 2.0
+_MIN_SCRAPED_PHASE_S = 2.0
 """The minimum phase duration for store metrics. A shorter phase may end before the second scrape."""
-_IDLE = 0.7
+_MAX_UNSATURATED_CPU = 0.7
 _NAME_COLLISION_MESSAGE = "what the clients waited for (sessions of others have the same name)"
 
 
@@ -53,17 +53,23 @@ def diagnose(
 
     ``is_whole`` is false for a single shard of a phase. ``problem`` is the reason why ``stores`` is empty.
     """
-    parts = with_client_waits(breakdowns(summary, stores), summary, "rest")
-    late = _late_kinds(summary)
+    parts = with_client_waits(compute_breakdowns(summary, stores), summary, "rest")
+    late = _operations_missing_slo(summary)
     missed = tuple(breakdown_of(summary, name, parts) for name in late if name != TOTAL)
-    run = PhaseMetrics(summary, parts, stores, keys, is_whole, () if TOTAL in late else _focus(missed))
+    run = PhaseMetrics(summary, parts, stores, keys, is_whole, () if TOTAL in late else _operations_to_explain(missed))
     diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys, missed=missed)
-    if _is_short(run, few_slow_calls_are_enough=bool(summary.calls)):
-        return replace(diagnosis, is_short=True, gap=problem or _unreachable(stores))
-    causes = store_causes(run)
+    if _is_too_short(run, few_slow_calls_are_enough=bool(summary.calls)):
+        return replace(diagnosis, is_short=True, gap=problem or _describe_unreachable(stores))
+    causes = find_tikv_causes(run)
     found = tuple(cause.finding for cause in causes)
-    gap = problem or _unreachable(stores) or _missing(run)
-    return replace(diagnosis, findings=found, ruled_out=_ruled_out(run, found), gap=gap, _subject=_subject(run, causes))
+    gap = problem or _describe_unreachable(stores) or _describe_missing_metrics(run)
+    return replace(
+        diagnosis,
+        findings=found,
+        ruled_out=_rule_out_store_cpu(run, found),
+        gap=gap,
+        _subject=_headline_call(run, causes),
+    )
 
 
 def diagnose_recorded(summary: Summary, recorded: Diagnosis, *, is_whole: bool = True) -> Diagnosis:
@@ -71,45 +77,52 @@ def diagnose_recorded(summary: Summary, recorded: Diagnosis, *, is_whole: bool =
     counters = counters_of(recorded)
     if counters is None:
         return replace(diagnose(summary, recorded.stores, recorded.keys), gap=recorded.gap, setup=recorded.setup)
-    undivided = PhaseMetrics(summary, breakdowns(replace(summary, times={}), ()), recorded.stores, is_whole=is_whole)
+    undivided = PhaseMetrics(
+        summary, compute_breakdowns(replace(summary, times={}), ()), recorded.stores, covers_all_shards=is_whole
+    )
     if not undivided.breakdowns or not undivided.service_ns:
-        return replace(recorded, rate=summary.throughput, findings=events(counters), is_short=True, _subject=None)
+        return replace(
+            recorded, rate=summary.throughput, findings=server_event_findings(counters), is_short=True, _subject=None
+        )
     server = ServerMetrics(undivided, counters, recorded.setup or Setup())
-    server = replace(server, spent=server_time(server))
-    parts, late = divided(server), _late_kinds(summary)
+    server = replace(server, activity_times=attribute_server_time(server))
+    parts, late = server_breakdowns(server), _operations_missing_slo(summary)
     missed = tuple(each for each in parts if each.operation in late)
-    run = replace(undivided, breakdowns=parts, focus=() if TOTAL in late else _focus(missed))
-    is_short = _is_short(run, few_slow_calls_are_enough=True)
-    causes = [] if is_short or counters.restarted else server_causes(replace(server, run=run))
-    further = (_NAME_COLLISION_MESSAGE * server.has_session_name_collision, _unreachable(run.stores) or _missing(run))
+    run = replace(undivided, breakdowns=parts, focus_operations=() if TOTAL in late else _operations_to_explain(missed))
+    is_short = _is_too_short(run, few_slow_calls_are_enough=True)
+    causes = [] if is_short or counters.restarted else find_server_causes(replace(server, run=run))
+    further = (
+        _NAME_COLLISION_MESSAGE * server.has_session_name_collision,
+        _describe_unreachable(run.stores) or _describe_missing_metrics(run),
+    )
     gap = ", and ".join(filter(None, (recorded.gap, *(text for text in further if text not in recorded.gap))))
     return replace(
         recorded,
         rate=summary.throughput,
-        findings=(*events(counters), *(cause.finding for cause in causes))[:3],
+        findings=(*server_event_findings(counters), *(cause.finding for cause in causes))[:3],
         breakdowns=parts,
         missed=missed,
-        ruled_out="" if is_short else _ruled_out(run, [cause.finding for cause in causes]),
+        ruled_out="" if is_short else _rule_out_store_cpu(run, [cause.finding for cause in causes]),
         gap=gap,
         is_short=is_short,
-        _subject=None if is_short or counters.restarted else _subject(run, causes),
+        _subject=None if is_short or counters.restarted else _headline_call(run, causes),
         _operation=causes[0].operation if causes else "",
         _counters=replace(counters, low_plan_cache=low_hit_rates(summary, counters) if is_whole else ()),
     )
 
 
-def _subject(run: PhaseMetrics, causes: Sequence[Blame]) -> Subject | None:
+def _headline_call(run: PhaseMetrics, causes: Sequence[Cause]) -> Subject | None:
     """Choose the statement that heads the diagnosis.
 
     Returns ``None`` if the time is spent in the client or network, which delay all statements alike.
     """
     blame = next((cause for cause in causes if cause.call), None)
-    explained = [cause.operation for cause in causes[:1] if cause.operation] or run.focus
+    explained = [cause.operation for cause in causes[:1] if cause.operation] or run.focus_operations
     operation = max(run.breakdowns, key=lambda each: (each.operation in explained, each.count * each.mean_ns))
     is_outside = operation.of(*IN_CLIENT, "network", "scenario") >= operation.service_ns / 2
     if blame is None and is_outside and not any(cause.finding.rule == "conflicts" for cause in causes):
         return None
-    return subject_of(run.calls, blame, explained or [operation.operation])
+    return choose_headline_call(run.calls, blame, explained or [operation.operation])
 
 
 def diagnose_merged(
@@ -137,15 +150,15 @@ def diagnose_merged(
     return replace(diagnosis, setup=first.diagnosis.setup)
 
 
-def _is_short(run: PhaseMetrics, *, few_slow_calls_are_enough: bool) -> bool:
+def _is_too_short(run: PhaseMetrics, *, few_slow_calls_are_enough: bool) -> bool:
     samples = max(run.operations, sum(counts.calls for counts in run.summary.calls.values()))
     if not run.breakdowns or run.summary.seconds < MIN_DIAGNOSED_DURATION_S or not run.service_ns:
         return True
-    has_slow_calls = few_slow_calls_are_enough and run.in_flight * run.summary.seconds >= _LONG_WAITING_S
+    has_slow_calls = few_slow_calls_are_enough and run.in_flight * run.summary.seconds >= _MIN_TOTAL_WAIT_S
     return samples < (_MIN_SLOW_CALLS if has_slow_calls else _MIN_OPERATIONS)
 
 
-def _late_kinds(summary: Summary) -> list[str]:
+def _operations_missing_slo(summary: Summary) -> list[str]:
     """Return the operation types that missed a latency or throughput SLO. A throughput SLO applies to ``TOTAL``."""
     missed = [each.objective for each in summary.objectives if not each.met and each.value is not None]
     kinds = {objective.kind.upper() for objective in missed if objective.figure != "errors"}
@@ -153,7 +166,7 @@ def _late_kinds(summary: Summary) -> list[str]:
     return [name for name in (*sorted(ended), TOTAL) if name.upper() in kinds]
 
 
-def _focus(missed: Sequence[Breakdown]) -> list[str]:
+def _operations_to_explain(missed: Sequence[Breakdown]) -> list[str]:
     """Return the operation types that the diagnosis must explain. An empty list means all.
 
     If a type mostly waits for a free client, the cause is whatever keeps the clients busy, so all types count.
@@ -163,12 +176,12 @@ def _focus(missed: Sequence[Breakdown]) -> list[str]:
     return [each.operation for each in missed]
 
 
-def _ruled_out(run: PhaseMetrics, found: Sequence[Finding]) -> str:
+def _rule_out_store_cpu(run: PhaseMetrics, found: Sequence[Finding]) -> str:
     if not run.hosts or not all(store.seconds for store in run.stores):
         return ""
     host = run.hosts[0]
-    thread = max(store.rate(f"busiest.{pool}") for store in run.stores for pool in POOLS)
-    if max(thread, host.used / host.cores, run.machine_busy) > _IDLE or any(
+    thread = max(store.rate(f"busiest.{pool}") for store in run.stores for pool in THREAD_POOLS)
+    if max(thread, host.used / host.cores, run.machine_busy) > _MAX_UNSATURATED_CPU or any(
         finding.rule == "full_pool" for finding in found
     ):
         return ""
@@ -176,35 +189,38 @@ def _ruled_out(run: PhaseMetrics, found: Sequence[Finding]) -> str:
     return f"The stores' CPU is not the bottleneck ({host.used:.1f} of {host.cores:g} cores{where})"
 
 
-def _unreachable(stores: Sequence[Store]) -> str:
+def _describe_unreachable(stores: Sequence[Store]) -> str:
     silent = [store for store in stores if store.problem and not store.seconds]
-    return f"no metrics from {_some(silent)} ({silent[0].problem})" if silent else ""
+    return f"no metrics from {_format_stores(silent)} ({silent[0].problem})" if silent else ""
 
 
-def _missing(run: PhaseMetrics) -> str:
+def _describe_missing_metrics(run: PhaseMetrics) -> str:
     if late := [store for store in run.stores if not store.seconds]:
-        if run.summary.seconds < _SCRAPED_S:
-            return f"the stores' metrics need a run of {_SCRAPED_S:g} s"
-        return f"the metrics of {_some(late)} were read only once"
-    lacks = {store.id: names for store in run.stores if (names := _lacks(store))}
+        if run.summary.seconds < _MIN_SCRAPED_PHASE_S:
+            return f"the stores' metrics need a run of {_MIN_SCRAPED_PHASE_S:g} s"
+        return f"the metrics of {_format_stores(late)} were read only once"
+    lacks = {store.id: names for store in run.stores if (names := _missing_metric_names(store))}
     if not lacks:
         return ""
     names = [*dict.fromkeys(name for each in lacks.values() for name in each)]
-    return f"no {', '.join(names)} from {_some([store for store in run.stores if store.id in lacks])}"
+    return f"no {', '.join(names)} from {_format_stores([store for store in run.stores if store.id in lacks])}"
 
 
-def _lacks(store: Store) -> list[str]:
+def _missing_metric_names(store: Store) -> list[str]:
     is_idle = store.figures.get("requests", 0) < _MIN_OPERATIONS
-    syncs = sum(map(store.count, WRITES)) >= _MIN_OPERATIONS and store.config.get("raftstore.sync-log") != "false"
+    syncs = (
+        sum(map(store.count, WRITE_REQUEST_TYPES)) >= _MIN_OPERATIONS
+        and store.config.get("raftstore.sync-log") != "false"
+    )
     has = {
         "/config": store.config,
         "tikv_server_cpu_cores_quota": store.cores,
-        "tikv_thread_cpu_seconds_total": is_idle or any(store.rate(f"cpu.{pool}") for pool in POOLS),
-        "tikv_grpc_msg_duration_seconds": is_idle or any(map(store.count, (*READS, *WRITES))),
+        "tikv_thread_cpu_seconds_total": is_idle or any(store.rate(f"cpu.{pool}") for pool in THREAD_POOLS),
+        "tikv_grpc_msg_duration_seconds": is_idle or any(map(store.count, (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES))),
         "raft_engine_sync_log_duration_seconds": not syncs or store.count("sync"),
     }
     return [name for name, value in has.items() if not value]
 
 
-def _some(stores: Sequence[Store]) -> str:
+def _format_stores(stores: Sequence[Store]) -> str:
     return f"store {stores[0].id}" if len(stores) == 1 else counted(len(stores), "store")

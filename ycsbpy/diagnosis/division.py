@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.breakdown import stages_of_request
-from ycsbpy.diagnosis.causes import FAR_NS
+from ycsbpy.diagnosis.causes import SLOW_ROUND_TRIP_NS
 from ycsbpy.diagnosis.client_waits import with_client_waits, with_parts
-from ycsbpy.diagnosis.metrics import READS, WRITES
+from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.measure.call_counts import BEGINNINGS
 from ycsbpy.measure.waits import PART_OF
 from ycsbpy.runner.contention import conflict_fraction
@@ -22,33 +22,35 @@ from ycsbpy.runner.contention import conflict_fraction
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.diagnosis.calls import Call
+    from ycsbpy.diagnosis.calls import CallProfile
     from ycsbpy.diagnosis.server_figures import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.store_facts import Store
 
-__all__ = ["divided"]
+__all__ = ["server_breakdowns"]
 
 
-def divided(server: ServerMetrics) -> tuple[Breakdown, ...]:
+def server_breakdowns(server: ServerMetrics) -> tuple[Breakdown, ...]:
     """Return the run's latency breakdowns, with the unexplained call time split into server, network and client
     time."""
     times_work = any(name.startswith(("running_s", "command_s")) for name in server.counters.growth)
     has_samples = server.waits.samples and not server.counters.is_tidb  # TiDB's samples show only locks
     rest = "unexplained" if has_samples or times_work else "server"
-    return with_client_waits([_divided(each, server, rest) for each in server.run.breakdowns], server.run.summary, rest)
+    return with_client_waits(
+        [_split_call_time(each, server, rest) for each in server.run.breakdowns], server.run.summary, rest
+    )
 
 
-def _divided(whole: Breakdown, server: ServerMetrics, rest: str) -> Breakdown:
+def _split_call_time(whole: Breakdown, server: ServerMetrics, rest: str) -> Breakdown:
     calls = [call for call in server.run.calls if call.operation == whole.operation]
     parts: defaultdict[str, float] = defaultdict(float)
     for call in calls:
-        for activity, ns in server.spent[call].items():
+        for activity, ns in server.activity_times[call].items():
             parts[PART_OF[activity]] += ns / whole.count
     if server.counters.is_tidb:
-        _divide_behind_tidb(parts, server.run.stores)
+        _split_store_time(parts, server.run.stores)
     left_ns = max(0.0, whole.of("rest") - sum(parts.values()))
-    parts["network"] = min(left_ns, _round_trips(calls, server) * server.round_trip_ns)
+    parts["network"] = min(left_ns, _estimate_round_trips(calls, server) * server.round_trip_ns)
     parts[rest] = left_ns - parts["network"]
     # An attempt that ended in a conflict counts entirely as conflict time.
     lost = conflict_fraction(server.run.summary, whole.operation)
@@ -57,17 +59,17 @@ def _divided(whole: Breakdown, server: ServerMetrics, rest: str) -> Breakdown:
     return with_parts(whole, {**kept, "locks": whole.of("locks") + lost_ns, "rest": 0})
 
 
-def _divide_behind_tidb(parts: defaultdict[str, float], stores: Sequence[Store]) -> None:
+def _split_store_time(parts: defaultdict[str, float], stores: Sequence[Store]) -> None:
     """Split TiDB's waits for TiKV into store stages, using the stores' metrics.
 
     The remaining time is labelled ``tidb``, but may include store requests that TiDB does not time.
     """
     parts["tidb"] = parts.pop("running", 0.0)
-    for part, kinds in (("store_reads", READS), ("store_writes", ("kv_prewrite", "kv_commit"))):
+    for part, kinds in (("store_reads", READ_REQUEST_TYPES), ("store_writes", ("kv_prewrite", "kv_commit"))):
         seen_s = {kind: sum(store.figures.get(f"tidb.{kind}.sum", 0.0) for store in stores) for kind in kinds}
         whole_ns = parts[part]
         for kind in filter(seen_s.__getitem__, kinds):
-            stages = stages_of_request(kind, stores, (*READS, *WRITES))
+            stages = stages_of_request(kind, stores, (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES))
             seen_ns = seen_s[kind] * NS_PER_SECOND / sum(store.count(f"tidb.{kind}") for store in stores)
             factor = whole_ns * seen_s[kind] / sum(seen_s.values()) / max(seen_ns, sum(stages.values()))
             for stage, ns in stages.items():
@@ -75,7 +77,7 @@ def _divide_behind_tidb(parts: defaultdict[str, float], stores: Sequence[Store])
                 parts[part] -= ns * factor
 
 
-def _round_trips(calls: Sequence[Call], server: ServerMetrics) -> float:
+def _estimate_round_trips(calls: Sequence[CallProfile], server: ServerMetrics) -> float:
     """Estimate the number of sequential round trips per operation."""
     if not calls:
         return 0.0
@@ -94,6 +96,6 @@ def _round_trips(calls: Sequence[Call], server: ServerMetrics) -> float:
         min_trips = min(
             max_trips, sum(call.ns / call.mean_ns for call in calls if call.ns) / first.operations
         )  # calls at once
-    if server.round_trip_ns < FAR_NS:
+    if server.round_trip_ns < SLOW_ROUND_TRIP_NS:
         return min_trips
     return max(min_trips, min(max_trips, math.floor(first.fastest_operation_ns / server.round_trip_ns + 0.25)))

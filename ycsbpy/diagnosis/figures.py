@@ -11,8 +11,8 @@ from statistics import median
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.calls import calls_of
-from ycsbpy.diagnosis.metrics import POOLS, READS, WRITES
+from ycsbpy.diagnosis.calls import profile_calls
+from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.store_facts import host_of
 from ycsbpy.measure.window_index import index_of
@@ -21,19 +21,28 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
 
     from ycsbpy._native.recording import CoarseCounts
-    from ycsbpy.diagnosis.calls import Call
+    from ycsbpy.diagnosis.calls import CallProfile
     from ycsbpy.measure.diagnosis import Breakdown, KeyMap
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import StoreWindow
 
-__all__ = ["Host", "PhaseMetrics", "Served", "Time", "pings_s", "pool_size", "round_trip_ns", "stalled_ns"]
+__all__ = [
+    "HostLoad",
+    "LatencyComponent",
+    "PhaseMetrics",
+    "StoreRequestStats",
+    "ping_times_s",
+    "pool_size",
+    "round_trip_ns",
+    "stalled_ns",
+]
 
 _STALL_NS = 100_000_000
-_NOTABLE_OPERATION = 0.05
+_MIN_OPERATION_FRACTION = 0.05
 
 
-class Time(NamedTuple):
+class LatencyComponent(NamedTuple):
     """A component of latency.
 
     ``ns`` is its mean over all operations. ``operation`` is the type that it affects most, and ``fraction`` is its
@@ -45,7 +54,7 @@ class Time(NamedTuple):
     operation: str
 
 
-class Host(NamedTuple):
+class HostLoad(NamedTuple):
     """A group of stores that share CPU cores. ``used`` counts the busy cores, including those of a co-located
     client."""
 
@@ -54,7 +63,7 @@ class Host(NamedTuple):
     used: float
 
 
-class Served(NamedTuple):
+class StoreRequestStats(NamedTuple):
     """The count and latency of requests to one store. ``stalled_ns`` is the part of the mean that stalls cause."""
 
     requests: float
@@ -76,13 +85,13 @@ def round_trip_ns(summary: Summary, times_s: Iterable[float]) -> float:
     return min([min(filter(None, times_s), default=0.0) * NS_PER_SECOND, *fastest_ns])
 
 
-def pings_s(stores: Sequence[Store]) -> list[float]:
+def ping_times_s(stores: Sequence[Store]) -> list[float]:
     return [store.figures.get("round_trip_s", 0.0) for store in stores]
 
 
 def pool_size(store: Store, pool: str) -> int:
     """Return the number of threads in one of a store's thread pools, or 0 if it is unknown."""
-    size = store.config.get(POOLS[pool].setting, "") if POOLS[pool].setting else "1"
+    size = store.config.get(THREAD_POOLS[pool].setting, "") if THREAD_POOLS[pool].setting else "1"
     return int(size) if size.isdecimal() else 0
 
 
@@ -90,7 +99,7 @@ def pool_size(store: Store, pool: str) -> int:
 class PhaseMetrics:
     """The metrics of one phase, which are the input of the diagnosis rules.
 
-    ``is_whole`` is false for a single shard of a phase. ``focus`` names the operation types to explain; empty means
+    ``covers_all_shards`` is false for a single shard of a phase. ``focus_operations`` names the operation types to explain; empty means
     all.
     """
 
@@ -98,8 +107,8 @@ class PhaseMetrics:
     breakdowns: Sequence[Breakdown]
     stores: Sequence[Store] = ()
     keys: KeyMap | None = None
-    is_whole: bool = True
-    focus: Collection[str] = ()
+    covers_all_shards: bool = True
+    focus_operations: Collection[str] = ()
 
     @cached_property
     def operations(self) -> int:
@@ -108,10 +117,10 @@ class PhaseMetrics:
     @cached_property
     def service_ns(self) -> float:
         """The mean service time."""
-        return self.time(lambda each: each.service_ns).ns
+        return self.component(lambda each: each.service_ns).ns
 
     @property
-    def all_ns(self) -> float:
+    def total_service_ns(self) -> float:
         """The service time of all operations together."""
         return self.service_ns * self.operations
 
@@ -125,34 +134,36 @@ class PhaseMetrics:
         return (self.service_ns - self.time_in("scenario").ns) * self.operations / self.summary.elapsed_ns
 
     @cached_property
-    def calls(self) -> list[Call]:
+    def calls(self) -> list[CallProfile]:
         """The timings of all statements, sorted by descending total time."""
-        return calls_of(self.summary)
+        return profile_calls(self.summary)
 
     @cached_property
-    def notable_calls(self) -> list[Call]:
-        """The statements of the operation types in ``focus``, or else of types with a notable fraction of the time."""
-        if self.focus:
-            return [call for call in self.calls if call.operation in self.focus]
-        min_ns = _NOTABLE_OPERATION * self.service_ns * self.operations
+    def notable_calls(self) -> list[CallProfile]:
+        """The statements of the operation types in ``focus_operations``, or else of types with a notable fraction of the time."""
+        if self.focus_operations:
+            return [call for call in self.calls if call.operation in self.focus_operations]
+        min_ns = _MIN_OPERATION_FRACTION * self.service_ns * self.operations
         return [call for call in self.calls if call.operation_ns >= min_ns]
 
     @property
     def round_trip_ns(self) -> float:
-        return round_trip_ns(self.summary, pings_s(self.stores))
+        return round_trip_ns(self.summary, ping_times_s(self.stores))
 
-    def time(self, part: Callable[[Breakdown], float]) -> Time:
+    def component(self, part: Callable[[Breakdown], float]) -> LatencyComponent:
         """Summarise, over all operation types, the latency component that ``part`` extracts from each breakdown."""
         mean = sum(part(each) * each.count for each in self.breakdowns) / self.operations
         frequent = [each for each in self.breakdowns if each.count >= self.operations / 100] or self.breakdowns
-        relevant = [each for each in self.breakdowns if each.operation in self.focus] or frequent
-        return Time(mean, *max((part(each) / max(1.0, each.service_ns), each.operation) for each in relevant))
+        relevant = [each for each in self.breakdowns if each.operation in self.focus_operations] or frequent
+        return LatencyComponent(
+            mean, *max((part(each) / max(1.0, each.service_ns), each.operation) for each in relevant)
+        )
 
-    def time_in(self, *parts: str) -> Time:
-        return self.time(lambda each: each.of(*parts))
+    def time_in(self, *parts: str) -> LatencyComponent:
+        return self.component(lambda each: each.of(*parts))
 
     @cached_property
-    def served(self) -> dict[int, Served]:
+    def requests_by_store(self) -> dict[int, StoreRequestStats]:
         """The request statistics of each store, as measured by the driver, or else by the store itself."""
         totals = index_of(self.summary.windows).stores
         medians = (
@@ -160,47 +171,47 @@ class PhaseMetrics:
         )
         usual_ns = max(medians, default=0)
         served = {
-            store: Served(
+            store: StoreRequestStats(
                 counts.total, counts.sum_ns / counts.total, stalled_ns(counts, usual_ns) / counts.total, counts
             )
             for store, total in totals.items()
             if (counts := total.service).total
         }
         for store in () if served else self.stores:
-            if rate := sum(store.rate(f"{kind}.count") for kind in (*READS, *WRITES)):
-                busy = sum(store.rate(f"{kind}.sum") for kind in (*READS, *WRITES))
-                served[store.id] = Served(rate * self.summary.seconds, busy / rate * NS_PER_SECOND)
+            if rate := sum(store.rate(f"{kind}.count") for kind in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)):
+                busy = sum(store.rate(f"{kind}.sum") for kind in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES))
+                served[store.id] = StoreRequestStats(rate * self.summary.seconds, busy / rate * NS_PER_SECOND)
         return served
 
     def share_of_requests(self, stores: Collection[int]) -> float:
-        served = self.served
+        served = self.requests_by_store
         return sum(served[each].requests for each in stores if each in served) / (
             sum(each.requests for each in served.values()) or 1
         )
 
     def share_of_time(self, stores: Collection[int]) -> float:
         """Return the fraction of total request time that was spent on these stores."""
-        times = {store: each.requests * each.mean_ns for store, each in self.served.items()}
+        times = {store: each.requests * each.mean_ns for store, each in self.requests_by_store.items()}
         return sum(times.get(store, 0.0) for store in stores) / (sum(times.values()) or 1)
 
-    def usual_ns(self, store: int) -> float:
+    def expected_latency_ns(self, store: int) -> float:
         """Estimate the mean latency that the other stores would have for this store's requests.
 
         A store that gets more writes is expected to be slower. Returns 0 if the others got too few requests.
         """
-        others = [other for other, each in self.served.items() if other != store and each.requests >= 10]
+        others = [other for other, each in self.requests_by_store.items() if other != store and each.requests >= 10]
         if not others:
             return 0.0
-        usual = median(self.served[other].mean_ns for other in others)
-        costs = [self._costs[other] for other in others if other in self._costs]
-        return usual * max(1.0, self._costs.get(store, 0.0) / median(costs)) if costs else usual
+        usual = median(self.requests_by_store[other].mean_ns for other in others)
+        costs = [self._request_mix_costs[other] for other in others if other in self._request_mix_costs]
+        return usual * max(1.0, self._request_mix_costs.get(store, 0.0) / median(costs)) if costs else usual
 
     @cached_property
-    def _costs(self) -> dict[int, float]:
+    def _request_mix_costs(self) -> dict[int, float]:
         """The mean latency of each store's request mix if every request type ran as fast as on the best store."""
         best = {
             kind: min(means)
-            for kind in (*READS, *WRITES)
+            for kind in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
             if (means := [store.mean_ns(kind) for store in self.stores if store.mean_ns(kind)])
             and (not self.summary.times or any(f"{kind}.count" in each for each in self.summary.times.values()))
         }
@@ -211,7 +222,7 @@ class PhaseMetrics:
         }
 
     @cached_property
-    def hosts(self) -> list[Host]:
+    def hosts(self) -> list[HostLoad]:
         """The machines of the stores, the busiest first."""
         groups = defaultdict(list)
         for store in self.stores:
@@ -221,10 +232,10 @@ class PhaseMetrics:
         for name, stores in groups.items():
             cores, used = max(store.cores for store in stores), sum(store.rate("cpu") for store in stores)
             if used > 1.1 * cores or any(store.cores != cores for store in stores):  # each has cores of its own
-                hosts += [Host((store.id,), store.cores, store.rate("cpu")) for store in stores]
+                hosts += [HostLoad((store.id,), store.cores, store.rate("cpu")) for store in stores]
             else:
                 client = self.summary.cpu_ns / self.summary.elapsed_ns if name == "localhost" else 0.0
-                hosts.append(Host(tuple(store.id for store in stores), cores, min(cores, used + client)))
+                hosts.append(HostLoad(tuple(store.id for store in stores), cores, min(cores, used + client)))
         return sorted(hosts, key=lambda host: -host.used / host.cores)
 
     @property
@@ -238,18 +249,18 @@ class PhaseMetrics:
     def request_rates(self) -> tuple[float, float]:
         """The stores' total requests per second, and a lower bound for those from other clients. Zeros if unknown."""
         stores = [store for store in self.stores if store.rate("requests")]
-        if not self.is_whole or self.summary.attempts is None or not stores:
+        if not self.covers_all_shards or self.summary.attempts is None or not stores:
             return 0.0, 0.0
         windows, sent = self.summary.windows, 0.0
         index = index_of(windows)
-        timed = sum(map(_requests, index.stores.values()))
+        timed = sum(map(_request_count, index.stores.values()))
         for store in stores:
-            doubt_s = store.figures.get("doubt_s", 0.0)  # a busy store takes long for a scrape
-            first = bisect_right(index.ends_ns, (store.begin_s - doubt_s) * NS_PER_SECOND)
-            end = bisect_left(index.starts_ns, (store.begin_s + store.seconds + doubt_s) * NS_PER_SECOND)
+            uncertainty_s = store.figures.get("doubt_s", 0.0)  # a busy store takes long for a scrape
+            first = bisect_right(index.ends_ns, (store.begin_s - uncertainty_s) * NS_PER_SECOND)
+            end = bisect_left(index.starts_ns, (store.begin_s + store.seconds + uncertainty_s) * NS_PER_SECOND)
             # A window that overlaps the time between the scrapes counts in full.
             outside = (windows[number].stores.get(store.id) for number in chain(range(first), range(end, len(windows))))
-            sent += (_requests(index.stores.get(store.id)) - sum(map(_requests, outside))) / store.seconds
+            sent += (_request_count(index.stores.get(store.id)) - sum(map(_request_count, outside))) / store.seconds
         if not timed:
             return 0.0, 0.0
         sent *= max(1.0, self.summary.attempts.requests / timed)  # some requests run in the background, untimed
@@ -257,7 +268,7 @@ class PhaseMetrics:
         return received, max(0.0, received - sent)
 
 
-def _requests(served: StoreWindow | None) -> int:
+def _request_count(served: StoreWindow | None) -> int:
     return 0 if served is None else served.service.total + served.failed
 
 

@@ -15,22 +15,22 @@ if TYPE_CHECKING:
 
 __all__ = ["KeySamples"]
 
-Sample: TypeAlias = tuple[bytes, int, int]
+KeySample: TypeAlias = tuple[bytes, int, int]
 """A sampled request: its key, Region ID and store ID."""
 
-_RANGES, _MAX_COLUMNS, _MAX_SAMPLES = 24, 96, 512
-_HOTTEST = 10
+_KEY_RANGE_COUNT, _MAX_COLUMNS, _MAX_SAMPLES = 24, 96, 512
+_HOT_LIST_SIZE = 10
 _MAX_KEY_BYTES = 64
 
 
 @dataclass(frozen=True, slots=True)
-class _Column:
+class _HeatmapColumn:
     end_s: float
     windows: int
     requests: int
-    samples: Sequence[Sample]
+    samples: Sequence[KeySample]
 
-    def until(self, later: _Column) -> _Column:
+    def merge(self, later: _HeatmapColumn) -> _HeatmapColumn:
         """Merge this heat map column with the next. Each contributes samples in proportion to its requests."""
         both, requests = [one for one in (self, later) if one.samples and one.requests], self.requests + later.requests
         density = min([_MAX_SAMPLES / max(1, requests), *(len(one.samples) / one.requests for one in both)])
@@ -38,22 +38,22 @@ class _Column:
         for one in both:
             kept = round(one.requests * density)
             samples += [one.samples[index * len(one.samples) // kept] for index in range(kept)]
-        return _Column(later.end_s, self.windows + later.windows, requests, samples)
+        return _HeatmapColumn(later.end_s, self.windows + later.windows, requests, samples)
 
 
 class KeySamples:
     """Collects a phase's sampled keys for the heat map. Adjacent time columns are merged to keep memory constant."""
 
     def __init__(self) -> None:
-        self._columns: list[_Column] = []
+        self._columns: list[_HeatmapColumn] = []
 
-    def add(self, end_s: float, requests: int, samples: Sequence[Sample]) -> None:
+    def add(self, end_s: float, requests: int, samples: Sequence[KeySample]) -> None:
         """Add the samples of one time window. Merges at most two columns, because this runs on the event loop."""
         columns = self._columns
-        columns.append(_Column(end_s, 1, max(requests, len(samples)), samples))
+        columns.append(_HeatmapColumn(end_s, 1, max(requests, len(samples)), samples))
         if len(columns) > _MAX_COLUMNS:
             at = min(range(_MAX_COLUMNS), key=lambda at: columns[at].windows + columns[at + 1].windows)
-            columns[at : at + 2] = [columns[at].until(columns[at + 1])]
+            columns[at : at + 2] = [columns[at].merge(columns[at + 1])]
 
     def key_map(self) -> KeyMap | None:
         """Build the key heat map, or return ``None`` if there are no samples."""
@@ -61,7 +61,10 @@ class KeySamples:
         keys = sorted({key for column in columns for key, _, _ in column.samples})
         if not keys:
             return None
-        ranges = [[key for key, _ in group] for _, group in groupby(_placed(keys, 0, _RANGES), lambda pair: pair[1])]
+        ranges = [
+            [key for key, _ in group]
+            for _, group in groupby(_assign_ranges(keys, 0, _KEY_RANGE_COUNT), lambda pair: pair[1])
+        ]
         range_of = {key: index for index, group in enumerate(ranges) for key in group}
         by_key, by_region, leaders = Counter[bytes](), Counter[int](), {}
         rates, begin_s = [], 0.0
@@ -78,17 +81,20 @@ class KeySamples:
         whole = by_key.total()
         return KeyMap(
             samples=sum(len(column.samples) for column in columns),
-            first_keys=tuple(_text(group[0]) for group in ranges),
+            first_keys=tuple(_format_key(group[0]) for group in ranges),
             ends_s=tuple(round(column.end_s, 2) for column in columns),
             rates=tuple(rates),
-            hot_keys=tuple((_text(key), round(count / whole, 4)) for key, count in by_key.most_common(_HOTTEST)),
+            hot_keys=tuple(
+                (_format_key(key), round(count / whole, 4)) for key, count in by_key.most_common(_HOT_LIST_SIZE)
+            ),
             hot_regions=tuple(
-                (region, leaders[region], round(count / whole, 4)) for region, count in by_region.most_common(_HOTTEST)
+                (region, leaders[region], round(count / whole, 4))
+                for region, count in by_region.most_common(_HOT_LIST_SIZE)
             ),
         )
 
 
-def _placed(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple[bytes, int]]:
+def _assign_ranges(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple[bytes, int]]:
     """Yield each sorted key with the index of its key range in the heat map.
 
     At the first position where keys differ, each byte value that occurs gets the same width. So a range's width does
@@ -100,11 +106,11 @@ def _placed(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple
     at = len(os.path.commonprefix([keys[0], keys[-1]]))  # noqa: RUF071  these are no paths
     groups = [[*group] for _, group in groupby(keys, lambda key: key[at : at + 1])]
     for index, group in enumerate(groups):
-        yield from _placed(group, begin + index * width / len(groups), width / len(groups))
+        yield from _assign_ranges(group, begin + index * width / len(groups), width / len(groups))
 
 
-def _text(key: bytes) -> str:
+def _format_key(key: bytes) -> str:
     text = key[:_MAX_KEY_BYTES].decode(errors="backslashreplace")
-    return "".join(sign if sign.isprintable() else ascii(sign)[1:-1] for sign in text) + "…" * (
+    return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text) + "…" * (
         len(key) > _MAX_KEY_BYTES
     )

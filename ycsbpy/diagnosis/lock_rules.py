@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.calls import Blame
-from ycsbpy.diagnosis.causes import MEETING_OR_OTHERS, NOTABLE, format_time_fraction, suspects
+from ycsbpy.diagnosis.calls import Cause
+from ycsbpy.diagnosis.causes import CONTENTION_ADVICE, NOTABLE_FRACTION, format_possible_causes, format_time_fraction
 from ycsbpy.diagnosis.server_figures import MIN_EVENTS
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import LOCKS, PART_OF, Activity
@@ -14,17 +14,17 @@ from ycsbpy.runner.contention import failed_by_conflicts, lost_attempts
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.calls import Call
+    from ycsbpy.diagnosis.calls import CallProfile
     from ycsbpy.diagnosis.server_figures import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
-__all__ = ["conflicts", "lost_attempts_only", "may_follow_from_calls"]
+__all__ = ["detect_conflicts", "detect_frequent_aborts", "may_be_caused_by_slow_calls"]
 
 _SLOW_SCENARIO_CODE_NS = 1_000_000
 """The time between a transaction's calls above which the scenario must be computing or sleeping."""
-_FEW_ROWS = 100
+_MAX_NORMAL_ROWS = 100
 """The number of rows per operation above which the advice is to lock fewer rows."""
-_LOCKED = {
+_LOCK_LABELS = {
     Activity.ROW_LOCK: "locks on rows",
     Activity.TABLE_LOCK: "a table's lock",
     Activity.GLOBAL_LOCK: "the global lock of the server",
@@ -36,22 +36,26 @@ _SELF_CONTENTION_ADVICE = {
     Activity.GLOBAL_LOCK: "Leave that statement out of the run",
     Activity.ADVISORY_LOCK: "Use more different locks, or fewer clients",
 }
-_FIND_IT = "Look for it among the server's other sessions"
-_IF_UNKNOWN = {
-    Activity.ROW_LOCK: MEETING_OR_OTHERS,
-    Activity.TABLE_LOCK: suspects("a backup", "LOCK TABLES", "a change of the schema", test=_FIND_IT),
-    Activity.GLOBAL_LOCK: suspects("a backup", "FLUSH TABLES WITH READ LOCK", "fsyncLock", test=_FIND_IT),
-    Activity.ADVISORY_LOCK: suspects(
+_FIND_SESSION_ADVICE = "Look for it among the server's other sessions"
+_UNKNOWN_HOLDER_ADVICE = {
+    Activity.ROW_LOCK: CONTENTION_ADVICE,
+    Activity.TABLE_LOCK: format_possible_causes(
+        "a backup", "LOCK TABLES", "a change of the schema", test=_FIND_SESSION_ADVICE
+    ),
+    Activity.GLOBAL_LOCK: format_possible_causes(
+        "a backup", "FLUSH TABLES WITH READ LOCK", "fsyncLock", test=_FIND_SESSION_ADVICE
+    ),
+    Activity.ADVISORY_LOCK: format_possible_causes(
         "the clients take the same lock", "another program holds it", test="With --threads 1, only the second remains"
     ),
 }
 
 
-def conflicts(server: ServerMetrics, operation: Breakdown) -> Blame | None:
+def detect_conflicts(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect operations that wait for locks or are retried after conflicts."""
-    title, facts, advice = _repetitions(server)
-    if operation.of("lock_waits") >= NOTABLE * operation.of("lock_waits", "locks") > 0:
-        fact, for_locks = _waits_for_locks(server, operation)
+    title, facts, advice = _describe_aborts(server)
+    if operation.of("lock_waits") >= NOTABLE_FRACTION * operation.of("lock_waits", "locks") > 0:
+        fact, for_locks = _describe_lock_waits(server, operation)
         title, facts, advice = title or "Locks", [*facts, fact], advice or for_locks
     if not facts:
         return None
@@ -60,33 +64,37 @@ def conflicts(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     if holding := _describe_idle_in_transaction(server, operation):
         facts.append(holding)
         advice = advice if title == "Deadlocks" else "Move that out of the transaction, or before its first lock"
-    return Blame(Finding("conflicts", title, "; ".join(facts), advice or MEETING_OR_OTHERS))
+    return Cause(Finding("conflicts", title, "; ".join(facts), advice or CONTENTION_ADVICE))
 
 
-def lost_attempts_only(server: ServerMetrics) -> Blame | None:
+def detect_frequent_aborts(server: ServerMetrics) -> Cause | None:
     """Detect frequent conflicts even when they do not dominate the latency."""
-    title, facts, advice = _repetitions(server)
-    finding = Finding("conflicts", title, "; ".join(facts), advice or MEETING_OR_OTHERS, server.run.time_in("locks").ns)
-    return Blame(finding) if facts else None
+    title, facts, advice = _describe_aborts(server)
+    finding = Finding("conflicts", title, "; ".join(facts), advice or CONTENTION_ADVICE, server.run.time_in("locks").ns)
+    return Cause(finding) if facts else None
 
 
-def may_follow_from_calls(server: ServerMetrics, operation: Breakdown) -> bool:
+def may_be_caused_by_slow_calls(server: ServerMetrics, operation: Breakdown) -> bool:
     """Return whether the lock waits may be a side effect of slow statements. Table and global locks never are."""
-    kind = _kind_of_lock(server, operation)
-    return server.holder != Activity.FOREIGN and kind in (Activity.ROW_LOCK, Activity.ADVISORY_LOCK)
+    kind = _main_lock_kind(server, operation)
+    return server.lock_holder_activity != Activity.FOREIGN and kind in (Activity.ROW_LOCK, Activity.ADVISORY_LOCK)
 
 
 def _is_held_by_others(server: ServerMetrics, operation: Breakdown) -> bool:
     """Return whether the awaited lock must be held by another program, not by the benchmark's clients."""
-    kind = _kind_of_lock(server, operation)
+    kind = _main_lock_kind(server, operation)
     is_foreign_kind = kind in (Activity.TABLE_LOCK, Activity.GLOBAL_LOCK) and not _locking_call(server, kind)
-    return server.holder == Activity.FOREIGN or (not server.holder and is_foreign_kind)
+    return server.lock_holder_activity == Activity.FOREIGN or (not server.lock_holder_activity and is_foreign_kind)
 
 
-def _repetitions(server: ServerMetrics) -> tuple[str, list[str], str]:
+def _describe_aborts(server: ServerMetrics) -> tuple[str, list[str], str]:
     """Return a title, evidence and any specific advice if conflicts or deadlocks aborted many attempts."""
     run, counters = server.run, server.counters
-    lost = [each for each in lost_attempts(run.summary) if not run.focus or each.operation in run.focus]
+    lost = [
+        each
+        for each in lost_attempts(run.summary)
+        if not run.focus_operations or each.operation in run.focus_operations
+    ]
     facts, failed = [each.text for each in lost[:1]], failed_by_conflicts(run.summary)
     of_statements = [counts for counts in run.summary.calls.values() if not counts.key_calls]
     ended = failed + sum(counts.repeated_transactions for counts in of_statements)
@@ -95,7 +103,9 @@ def _repetitions(server: ServerMetrics) -> tuple[str, list[str], str]:
     if "serialization_failures" in counters.growth:
         deadlocks = ended - others
     is_frequent = bool(lost) or failed >= max(MIN_EVENTS, run.operations / 10)
-    if deadlocks >= max(1, others) and (is_frequent or _stalled_ns(server, deadlocks) >= NOTABLE * run.all_ns):
+    if deadlocks >= max(1, others) and (
+        is_frequent or _max_deadlock_wait_ns(server, deadlocks) >= NOTABLE_FRACTION * run.total_service_ns
+    ):
         advice = "Let all transactions lock their rows in the same order"
         return "Deadlocks", [f"the server ended {counted(deadlocks, 'deadlock')}", *facts], advice
     if is_frequent and others:
@@ -108,35 +118,37 @@ def _repetitions(server: ServerMetrics) -> tuple[str, list[str], str]:
     if is_frequent and not lost:
         facts.append(f"{failed:,} of {counted(run.operations, 'operation')} failed with a conflict")
     repeated = counters.of("conflicts") * server.benchmark_fraction
-    if server.writes and repeated >= max(MIN_EVENTS, NOTABLE * server.writes * server.records / run.operations):
+    if server.writes and repeated >= max(
+        MIN_EVENTS, NOTABLE_FRACTION * server.writes * server.records / run.operations
+    ):
         facts.append(f"{counted(server.writes, 'write')} met {repeated:,.0f} write conflicts")
     return "Contention" if facts else "", facts, ""
 
 
-def _stalled_ns(server: ServerMetrics, deadlocks: int) -> float:
+def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:
     """Return an upper bound for the waiting that deadlocks caused. PostgreSQL detects one only after a second."""
     summary = server.run.summary
     longest_ns = max(series.service.max_ns for series in summary.series.values())
     return deadlocks * summary.clients * NS_PER_SECOND if longest_ns >= NS_PER_SECOND else 0.0
 
 
-def _kind_of_lock(server: ServerMetrics, operation: Breakdown) -> Activity:
+def _main_lock_kind(server: ServerMetrics, operation: Breakdown) -> Activity:
     return max(LOCKS, key=lambda kind: sum(server.spent_ns(call, kind) for call in server.calls_of(operation)))
 
 
-def _locking_call(server: ServerMetrics, kind: Activity) -> Call | None:
+def _locking_call(server: ServerMetrics, kind: Activity) -> CallProfile | None:
     """Return a workload statement that is known to take this kind of lock, if any."""
     return next((call for call in server.run.calls if call.takes_lock(kind)), None)
 
 
-def _waits_for_locks(server: ServerMetrics, operation: Breakdown) -> tuple[str, str]:
+def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[str, str]:
     """Return the evidence and advice for an operation's lock waits."""
-    run, kind, holder = server.run, _kind_of_lock(server, operation), server.holder
-    time = run.time(lambda each: each.of("lock_waits") if each is operation else 0.0)
+    run, kind, holder = server.run, _main_lock_kind(server, operation), server.lock_holder_activity
+    time = run.component(lambda each: each.of("lock_waits") if each is operation else 0.0)
     clients, waiting = run.summary.clients, round(time.ns * run.operations / run.summary.elapsed_ns)
-    evidence = f"{format_time_fraction(time)} is spent waiting for {_LOCKED[kind]}"
-    if waiting >= max(2, NOTABLE * clients):
-        evidence = f"{min(waiting, clients):,} of {clients:,} clients wait for {_LOCKED[kind]}"
+    evidence = f"{format_time_fraction(time)} is spent waiting for {_LOCK_LABELS[kind]}"
+    if waiting >= max(2, NOTABLE_FRACTION * clients):
+        evidence = f"{min(waiting, clients):,} of {clients:,} clients wait for {_LOCK_LABELS[kind]}"
     if holder == Activity.FOREIGN:
         session = server.waits.foreign_session
         return f"{evidence}, held by another program" + f" ({session})" * bool(session), "End its transaction"
@@ -144,24 +156,26 @@ def _waits_for_locks(server: ServerMetrics, operation: Breakdown) -> tuple[str, 
         return f"{evidence}, which {call.name} of {call.operation} takes", _SELF_CONTENTION_ADVICE[kind]
     if not holder:
         evidence += ", which no statement of this run takes" * _is_held_by_others(server, operation)
-        return evidence, _IF_UNKNOWN[kind]
+        return evidence, _UNKNOWN_HOLDER_ADVICE[kind]
     evidence += ", held by other clients of this run"
     if PART_OF.get(holder) in ("log", "replicas", "store_writes"):
         evidence += " while they commit"
     counts = run.summary.calls.get(operation.operation)
     rows = server.counters.of("changed_rows") / run.operations + (counts.keys_found / operation.count if counts else 0)
     scanned = sum(server.counters.by_name("scanned_rows").values()) / run.operations
-    if kind is Activity.ROW_LOCK and max(rows, scanned / MIN_EVENTS) > _FEW_ROWS:
+    if kind is Activity.ROW_LOCK and max(rows, scanned / MIN_EVENTS) > _MAX_NORMAL_ROWS:
         return evidence, "Let a transaction read and lock fewer rows"
     if kind is Activity.TABLE_LOCK:
-        return evidence, suspects("an engine such as MyISAM", "a procedure that locks it", test="See the schema")
+        return evidence, format_possible_causes(
+            "an engine such as MyISAM", "a procedure that locks it", test="See the schema"
+        )
     return evidence, _SELF_CONTENTION_ADVICE[kind]
 
 
 def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -> str:
     """Return evidence that the scenario computes or sleeps while holding locks, or an empty string."""
     summary = server.run.summary
-    if not summary.calls or _is_held_by_others(server, operation) or server.holder in PART_OF:
+    if not summary.calls or _is_held_by_others(server, operation) or server.lock_holder_activity in PART_OF:
         return ""
     name, counts = max(summary.calls.items(), key=lambda item: item[1].own_in_transactions_ns)
     holder = next((each for each in server.run.breakdowns if each.operation == name), operation)

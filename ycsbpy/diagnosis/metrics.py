@@ -19,10 +19,18 @@ from ycsbpy.observe.thinned import Thinned
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-__all__ = ["POOLS", "READS", "SLOW_SYNC_S", "WRITES", "Growth", "Pool", "parse"]
+__all__ = [
+    "READ_REQUEST_TYPES",
+    "SLOW_SYNC_S",
+    "THREAD_POOLS",
+    "WRITE_REQUEST_TYPES",
+    "MetricDeltas",
+    "TikvThreadPool",
+    "parse_metrics",
+]
 
-READS = ("raw_get", "raw_batch_get", "raw_scan", "kv_get", "kv_batch_get", "kv_scan", "coprocessor")
-WRITES = (
+READ_REQUEST_TYPES = ("raw_get", "raw_batch_get", "raw_scan", "kv_get", "kv_batch_get", "kv_scan", "coprocessor")
+WRITE_REQUEST_TYPES = (
     *("raw_put", "raw_batch_put", "raw_delete", "raw_batch_delete", "raw_compare_and_swap"),
     *("kv_prewrite", "kv_commit", "kv_pessimistic_lock"),
 )
@@ -35,7 +43,7 @@ SSDs sync in less than 1 ms, and cloud disks in 1 to 3 ms.
 """
 
 
-class Pool(NamedTuple):
+class TikvThreadPool(NamedTuple):
     """A TiKV thread pool: its display name, thread name pattern, size setting, and the stages that wait for it.
 
     The metric ``cpu.NAME`` is the pool's CPU time, and ``busiest.NAME`` is the CPU time of its busiest thread.
@@ -47,16 +55,20 @@ class Pool(NamedTuple):
     stages: tuple[str, ...]
 
 
-POOLS = {
-    "grpc": Pool("gRPC pool", "grpc.server", "server.grpc-concurrency", ("grpc", "rest")),
-    "read": Pool("read pool", "unified.read", "readpool.unified.max-thread-count", ("read_queue",)),
-    "scheduler": Pool("scheduler pool", "sched.", "storage.scheduler-worker-pool-size", ("scheduler", "store_rest")),
-    "raft": Pool("raftstore pool", "raftstore.|rs_", "raftstore.store-pool-size", ("raft_queue", "replication")),
-    "log": Pool("log writer pool", "store.write", "raftstore.store-io-pool-size", ("replication",)),
-    "apply": Pool("apply pool", r"apply.\d", "raftstore.apply-pool-size", ("apply_queue",)),
-    "loop": Pool("event loop", "event_loop", "", ("store_rest", "rest")),  # of an embedded store
+THREAD_POOLS = {
+    "grpc": TikvThreadPool("gRPC pool", "grpc.server", "server.grpc-concurrency", ("grpc", "rest")),
+    "read": TikvThreadPool("read pool", "unified.read", "readpool.unified.max-thread-count", ("read_queue",)),
+    "scheduler": TikvThreadPool(
+        "scheduler pool", "sched.", "storage.scheduler-worker-pool-size", ("scheduler", "store_rest")
+    ),
+    "raft": TikvThreadPool(
+        "raftstore pool", "raftstore.|rs_", "raftstore.store-pool-size", ("raft_queue", "replication")
+    ),
+    "log": TikvThreadPool("log writer pool", "store.write", "raftstore.store-io-pool-size", ("replication",)),
+    "apply": TikvThreadPool("apply pool", r"apply.\d", "raftstore.apply-pool-size", ("apply_queue",)),
+    "loop": TikvThreadPool("event loop", "event_loop", "", ("store_rest", "rest")),  # of an embedded store
 }
-_POOL = re.compile("|".join(f"(?P<{name}>{pool.threads})" for name, pool in POOLS.items()))
+_THREAD_NAME_PATTERN = re.compile("|".join(f"(?P<{name}>{pool.threads})" for name, pool in THREAD_POOLS.items()))
 
 _TIMERS = {
     "tikv_grpc_msg_duration_seconds": "call",
@@ -73,7 +85,7 @@ _TIMERS = {
     "tikv_raftstore_apply_duration_secs": "apply",
     "raft_engine_sync_log_duration_seconds": "sync",
 }
-_NAMES = {
+_METRIC_NAMES = {
     **{f"{metric}_{end}": f"{name}.{end}" for metric, name in _TIMERS.items() for end in ("sum", "count")},
     "raft_engine_sync_log_duration_seconds_bucket": "quick_syncs",
     "process_cpu_seconds_total": "cpu",
@@ -89,31 +101,31 @@ _NAMES = {
     "tikv_engine_pending_compaction_bytes": "debt",
 }
 _GAUGES = ("cores", "started", "debt", "block_read_us")
-_PUBLISHED_S = 10.0
-_OF_ROCKSDB = ("cache_hits", "cache_misses", "stall_us")
-"""The RocksDB counters, which TiKV updates only every ``_PUBLISHED_S``."""
-_BY_TYPE = {
+_ROCKSDB_UPDATE_INTERVAL_S = 10.0
+_ROCKSDB_COUNTERS = ("cache_hits", "cache_misses", "stall_us")
+"""The RocksDB counters, which TiKV updates only every ``_ROCKSDB_UPDATE_INTERVAL_S``."""
+_METRIC_BY_TYPE_LABEL = {
     "block_cache_data_hit": "cache_hits",
     "block_cache_data_miss": "cache_misses",
     "sst_read_micros_average": "block_read_us",
 }
 
 
-def _any_of(names: Iterable[str]) -> str:
+def _trie_regex(names: Iterable[str]) -> str:
     """Build a regular expression that matches any of the names, with common prefixes factored out for speed."""
     rests = defaultdict(list)
     for name in names:
         first, gap, rest = name.partition("_")
         rests[first + gap].append(rest)
-    return f"(?:{'|'.join(first + (_any_of(rest) if any(rest) else '') for first, rest in rests.items())})"
+    return f"(?:{'|'.join(first + (_trie_regex(rest) if any(rest) else '') for first, rest in rests.items())})"
 
 
-_METRIC_LINE = re.compile(rf"\n({_any_of(_NAMES)})(\{{.*\}})? (?!0\n)(\S+)".encode())
+_METRIC_LINE = re.compile(rf"\n({_trie_regex(_METRIC_NAMES)})(\{{.*\}})? (?!0\n)(\S+)".encode())
 _LABEL = re.compile(r'(\w+)="([^"]*)"')
 _MAX_LINE_BYTES = 1 << 16
 
 
-def parse(chunks: Iterable[bytes]) -> dict[str, float]:
+def parse_metrics(chunks: Iterable[bytes]) -> dict[str, float]:
     """Parse the text of ``/metrics`` into the metrics for the diagnosis. Zero and non-numeric values are skipped."""
     lines, rest = [], b"\n"
     for chunk in chunks:
@@ -124,7 +136,7 @@ def parse(chunks: Iterable[bytes]) -> dict[str, float]:
     metrics: dict[str, float] = defaultdict(float)
     for metric, labels, number in (*lines, *_METRIC_LINE.findall(rest)):
         try:
-            name = _name(_NAMES[metric.decode()], dict(_LABEL.findall(labels.decode())))
+            name = _metric_name(_METRIC_NAMES[metric.decode()], dict(_LABEL.findall(labels.decode())))
             value = float(number)
         except ValueError:
             continue
@@ -133,28 +145,28 @@ def parse(chunks: Iterable[bytes]) -> dict[str, float]:
     return dict(metrics)
 
 
-def _name(name: str, labels: Mapping[str, str]) -> str:
+def _metric_name(name: str, labels: Mapping[str, str]) -> str:
     """Return the internal metric name for a Prometheus series, or an empty string if the series is not needed."""
     timer, _, end = name.partition(".")
     kind = labels.get("type", "").replace("batch_get_command", "get")  # gets that the store has merged
     if timer == "call":
-        name = f"{kind}.{end}" if kind in READS or kind in WRITES else ""
+        name = f"{kind}.{end}" if kind in READ_REQUEST_TYPES or kind in WRITE_REQUEST_TYPES else ""
     elif timer == "work":
-        kind = kind if kind in READS else f"kv_{kind}"
-        name = f"{kind}.{name}" if kind in READS else ""
+        kind = kind if kind in READ_REQUEST_TYPES else f"kv_{kind}"
+        name = f"{kind}.{name}" if kind in READ_REQUEST_TYPES else ""
     elif timer in ("queue", "thread"):
-        pool = found.lastgroup if (found := _POOL.match(labels.get("name", ""))) else "other"
+        pool = found.lastgroup if (found := _THREAD_NAME_PATTERN.match(labels.get("name", ""))) else "other"
         if timer == "thread":
             return f"thread.{pool}.{labels.get('tid') or labels.get('name')}"
         name = f"{pool}_{name}" if pool in ("read", "scheduler") else ""
     elif name == "quick_syncs":
         name = name if float(labels.get("le", "inf")) <= SLOW_SYNC_S else ""
     elif name in ("cache", "block_read_us"):
-        name = _BY_TYPE.get(kind, "")
+        name = _METRIC_BY_TYPE_LABEL.get(kind, "")
     return name if labels.get("db", "kv") == "kv" else ""
 
 
-class _Total(NamedTuple):
+class _ScrapeTotals(NamedTuple):
     """A store's cumulative metrics at one scrape."""
 
     at_s: float
@@ -162,38 +174,38 @@ class _Total(NamedTuple):
     cpu: float
     syncs: float
     sync_s: float
-    debt: float
+    compaction_debt: float
 
 
-class _RocksdbGrowth:
+class _RocksdbDeltas:
     """Accumulates the increases of RocksDB's counters, which TiKV updates every ten seconds.
 
     Updates in the first ten seconds are ignored, because they may belong to a preceding load or warm-up.
     """
 
     def __init__(self) -> None:
-        self._grown: dict[str, float] = defaultdict(float)
+        self._deltas: dict[str, float] = defaultdict(float)
         self._steps = 0
         self._seconds = 0.0
 
-    def add(self, grown: Mapping[str, float], begin_s: float, seconds: float) -> None:
+    def add(self, deltas: Mapping[str, float], begin_s: float, seconds: float) -> None:
         """Add the increases between two scrapes. The interval starts ``begin_s`` after the first scrape."""
-        if begin_s >= _PUBLISHED_S:
+        if begin_s >= _ROCKSDB_UPDATE_INTERVAL_S:
             self._seconds += seconds
-            self._steps += bool(grown)
-            for name, value in grown.items():
-                self._grown[name] += value
+            self._steps += bool(deltas)
+            for name, value in deltas.items():
+                self._deltas[name] += value
 
-    def in_seconds(self, seconds: float) -> dict[str, float]:
+    def scaled_to(self, seconds: float) -> dict[str, float]:
         """Scale the observed increases to a period of ``seconds``.
 
         Not every update is visible: one can be zero, and several can fall between two scrapes.
         """
-        covered_s = max(self._steps * _PUBLISHED_S, self._seconds - _PUBLISHED_S)
-        return {name: value * seconds / covered_s for name, value in self._grown.items()}
+        covered_s = max(self._steps * _ROCKSDB_UPDATE_INTERVAL_S, self._seconds - _ROCKSDB_UPDATE_INTERVAL_S)
+        return {name: value * seconds / covered_s for name, value in self._deltas.items()}
 
 
-class Growth:
+class MetricDeltas:
     """Accumulates the increases of one store's metrics between scrapes, in constant memory."""
 
     MIN_INTERVAL_S = 0.5
@@ -201,54 +213,56 @@ class Growth:
 
     def __init__(self, max_points: int = 240) -> None:
         self._last: Mapping[str, float] = {}
-        self._grown: dict[str, float] = defaultdict(float)
-        self._rocksdb = _RocksdbGrowth()
+        self._deltas: dict[str, float] = defaultdict(float)
+        self._rocksdb = _RocksdbDeltas()
         self._seconds = 0.0
-        self._totals: Thinned[_Total] = Thinned(max_points)
+        self._totals: Thinned[_ScrapeTotals] = Thinned(max_points)
 
-    def add(self, at_s: float, scraped: Mapping[str, float], doubt_s: float = 0.0) -> None:
-        """Add a scrape, taken within ``doubt_s`` of ``at_s``. The time around a restart does not count."""
+    def add(self, at_s: float, scraped: Mapping[str, float], uncertainty_s: float = 0.0) -> None:
+        """Add a scrape, taken within ``uncertainty_s`` of ``at_s``. The time around a restart does not count."""
         if self._totals and at_s - self._totals[-1].at_s < self.MIN_INTERVAL_S:
             return
-        self._grown["doubt_s"] = max(self._grown["doubt_s"], doubt_s)
+        self._deltas["doubt_s"] = max(self._deltas["doubt_s"], uncertainty_s)
         last, self._last = self._last, scraped
         restarted = scraped.get("started") != last.get("started") or scraped.get("cpu", 0) < last.get("cpu", 0)
         if last and scraped and not restarted:
             seconds = at_s - self._totals[-1].at_s
-            grown = {
+            deltas = {
                 name: value - last.get(name, 0.0) for name, value in scraped.items() if value > last.get(name, 0.0)
             }
-            self._rocksdb.add({name: grown.pop(name) for name in _OF_ROCKSDB if name in grown}, self._seconds, seconds)
+            self._rocksdb.add(
+                {name: deltas.pop(name) for name in _ROCKSDB_COUNTERS if name in deltas}, self._seconds, seconds
+            )
             self._seconds += seconds
-            for name, value in grown.items():
+            for name, value in deltas.items():
                 if name not in _GAUGES:
-                    self._grown[name] += value
+                    self._deltas[name] += value
         metrics = self._metrics()
         cpu, syncs, sync_s = (metrics.get(name, 0.0) for name in ("cpu", "sync.count", "sync.sum"))
-        self._totals.add(_Total(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
+        self._totals.add(_ScrapeTotals(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
 
-    def of(self, store: Store, origin_s: float) -> Store:
+    def apply_to(self, store: Store, origin_s: float) -> Store:
         """Return ``store`` with the accumulated metrics. ``origin_s`` is the phase's start, on the clock of ``add``."""
         store = replace(store, cores=self._last.get("cores", 0.0))
         if not self._seconds:
             return store
         metrics = self._metrics() | {
-            **self._rocksdb.in_seconds(self._seconds),
+            **self._rocksdb.scaled_to(self._seconds),
             "block_read_us": self._last.get("block_read_us", 0.0),
-            "first_debt": self._totals[0].debt,
+            "first_debt": self._totals[0].compaction_debt,
         }
         return replace(
             store,
             begin_s=round(self._totals[0].at_s - origin_s, 3),
             seconds=round(self._seconds, 3),
             figures={name: round(value, 6) for name, value in sorted(metrics.items()) if value},
-            points=tuple(_point(first, last, origin_s) for first, last in pairwise(self._totals)),
+            points=tuple(_timeline_point(first, last, origin_s) for first, last in pairwise(self._totals)),
         )
 
     def _metrics(self) -> dict[str, float]:
         metrics: dict[str, float] = defaultdict(float)
         threads = 0.0
-        for name, value in self._grown.items():
+        for name, value in self._deltas.items():
             if name.startswith("thread."):
                 pool = name.split(".")[1]
                 metrics[f"cpu.{pool}"] += value
@@ -264,11 +278,11 @@ class Growth:
         return dict(metrics)
 
 
-def _point(first: _Total, last: _Total, origin_s: float) -> StorePoint:
+def _timeline_point(first: _ScrapeTotals, last: _ScrapeTotals, origin_s: float) -> StorePoint:
     seconds, syncs = last.seconds - first.seconds, last.syncs - first.syncs
     return StorePoint(
         round((first.at_s + last.at_s) / 2 - origin_s, 1),
         round(max(0.0, last.cpu - first.cpu) / seconds, 2) if seconds and last.cpu else None,
         round((last.sync_s - first.sync_s) / syncs * 1e9) if syncs > 0 else None,
-        last.debt,
+        last.compaction_debt,
     )

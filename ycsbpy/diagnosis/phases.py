@@ -33,9 +33,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner
 
-__all__ = ["Scraped", "StoreWatcher", "run_diagnosed"]
+__all__ = ["ScrapeResult", "StoreWatcher", "run_diagnosed"]
 
-_START_S = 0.5
+_SCRAPER_START_DELAY_S = 0.5
 """The delay before the scraper process starts. After a shorter phase, the stores are scraped once, in this process."""
 _SCRAPER_TIMEOUT_S = 5.0
 
@@ -51,7 +51,7 @@ async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | Non
     return with_diagnosis(summary, diagnosis)
 
 
-class Scraped(NamedTuple):
+class ScrapeResult(NamedTuple):
     """The scraped stores and their durability settings. ``problem`` is the reason why ``stores`` is empty."""
 
     stores: Sequence[Store] = ()
@@ -82,7 +82,7 @@ class StoreWatcher(NullObserver):
         self._ended.set()
         self._begun.set()
 
-    def result(self, origin_s: float) -> Scraped:
+    def result(self, origin_s: float) -> ScrapeResult:
         """Take the final scrape and return the stores' metrics, with times relative to ``origin_s``."""
         self._origin_s = origin_s
         self.close()
@@ -94,20 +94,20 @@ class StoreWatcher(NullObserver):
                 else scraper.Scraper(self._pd, self._tls).end(origin_s)
             )
             stores = _without_secrets(stores_from_json(data))
-            return Scraped(stores, setup_of_stores(stores, data["replicas"]), data["problem"])
+            return ScrapeResult(stores, setup_of_stores(stores, data["replicas"]), data["problem"])
         except Exception as error:  # noqa: BLE001  whatever a store has sent, the figures of the run must not be lost
-            return Scraped(problem=_failed(error))
+            return ScrapeResult(problem=_failure_message(error))
 
     def diagnosis(self, summary: Summary, *, is_whole: bool) -> Diagnosis:
         stores, setup, problem = self.result(summary.started_wall_ns / NS_PER_SECOND)
         try:
             found = diagnose(summary, stores, self._keys.key_map(), is_whole=is_whole, problem=problem)
         except Exception as error:  # noqa: BLE001  the same
-            return Diagnosis(summary.throughput, gap=_failed(error))
+            return Diagnosis(summary.throughput, gap=_failure_message(error))
         return replace(found, setup=setup)
 
     def _scrape(self) -> None:
-        if self._ended.wait(_START_S):
+        if self._ended.wait(_SCRAPER_START_DELAY_S):
             return
         tls, pipe = self._tls, subprocess.PIPE
         files = [str(path) for path in (tls.ca, tls.cert, tls.key) if path] if tls else []
@@ -130,16 +130,16 @@ class StoreWatcher(NullObserver):
                 process.kill()
 
 
-def _failed(error: Exception) -> str:
+def _failure_message(error: Exception) -> str:
     return f"the diagnosis failed: {type(error).__name__}: {error}"
 
 
 def _without_secrets(stores: Sequence[Store]) -> list[Store]:
     @cache  # the stores share most of their thousand settings
-    def shown(name: str, value: str) -> str:
+    def redact(name: str, value: str) -> str:
         return MASK if "master-key." in name and not name.endswith(".type") else masked(name, value)
 
-    def all_shown(values: Mapping[str, str]) -> dict[str, str]:
-        return {name: shown(name, value) for name, value in values.items()}
+    def redact_all(values: Mapping[str, str]) -> dict[str, str]:
+        return {name: redact(name, value) for name, value in values.items()}
 
-    return [replace(store, config=all_shown(store.config), labels=all_shown(store.labels)) for store in stores]
+    return [replace(store, config=redact_all(store.config), labels=redact_all(store.labels)) for store in stores]

@@ -19,7 +19,7 @@ from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.diagnosis.metrics import Growth, parse
+from ycsbpy.diagnosis.metrics import MetricDeltas, parse_metrics
 from ycsbpy.diagnosis.store_ping import round_trip_s
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.store_facts import Store, host_of, is_on_this_machine, stores_to_json
@@ -33,19 +33,27 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["Scraper", "flattened", "pause_s", "settings_of_store", "status_address", "status_page", "store_of"]
+__all__ = [
+    "Scraper",
+    "fetch_store_settings",
+    "flatten_settings",
+    "parse_store",
+    "scrape_interval_s",
+    "status_address",
+    "status_page",
+]
 
 TIMEOUT_S = 5.0
-LAST_WAIT_S = 0.5
+FINAL_SCRAPE_WAIT_S = 0.5
 """How long to wait for the final scrapes. Each store adds another 10 ms."""
 _STAGGER_S = 0.15
 """The offset between the scrapes of different stores, which spreads their cost in client network and CPU."""
-_NEW_STORES_S = 10.0
+_STORE_LIST_INTERVAL_S = 10.0
 _MAX_RESPONSE_BYTES = 64 << 20
-_ALL_POINTS = 2000
+_MAX_TOTAL_POINTS = 2000
 
 
-def pause_s(stores: int, size: int) -> float:
+def scrape_interval_s(stores: int, size: int) -> float:
     """Return the interval between scrapes of a store whose response has ``size`` bytes.
 
     A small cluster sends about 1 MB per second in total. In a large cluster, three stores are scraped per second.
@@ -53,7 +61,7 @@ def pause_s(stores: int, size: int) -> float:
     return max(1.0, min(10.0, stores * size / 1e6), stores / 3)
 
 
-def store_of(entry: Mapping[str, Any]) -> Store:
+def parse_store(entry: Mapping[str, Any]) -> Store:
     """Parse an entry of PD's ``/stores`` response."""
     meta = entry["store"]
     return Store(
@@ -77,39 +85,39 @@ def status_address(address: str, advertised: str) -> str:
     return advertised
 
 
-def flattened(config: Mapping[str, Any], prefix: str = "") -> dict[str, str]:
+def flatten_settings(config: Mapping[str, Any], prefix: str = "") -> dict[str, str]:
     """Flatten nested settings into strings with dotted names."""
     flat: dict[str, str] = {}
     for name, value in config.items():
         if isinstance(value, list) and any(isinstance(each, dict) for each in value):
-            flat |= flattened({str(index): each for index, each in enumerate(value)}, f"{prefix}{name}.")
+            flat |= flatten_settings({str(index): each for index, each in enumerate(value)}, f"{prefix}{name}.")
         elif isinstance(value, dict):
-            flat |= flattened(value, f"{prefix}{name}.")
+            flat |= flatten_settings(value, f"{prefix}{name}.")
         else:
             flat[prefix + name] = value if isinstance(value, str) else json.dumps(value)
     return flat
 
 
-def settings_of_store(address: str, advertised: str, tls: TlsFiles | None, seconds: float) -> dict[str, str]:
+def fetch_store_settings(address: str, advertised: str, tls: TlsFiles | None, seconds: float) -> dict[str, str]:
     """Fetch a store's settings, keyed by dotted names. The result is empty if its status port does not respond."""
-    return _single_source(status_address(address, advertised), tls, seconds).read_config()
+    return _status_client(status_address(address, advertised), tls, seconds).read_config()
 
 
 def status_page(address: str, path: str, tls: TlsFiles | None, seconds: float) -> str:
     """Fetch a page from a node's HTTP status port. Return an empty string on failure."""
     try:
-        return b"".join(_single_source(address, tls, seconds).get(path)).decode(errors="replace")
+        return b"".join(_status_client(address, tls, seconds).get(path)).decode(errors="replace")
     except (OSError, HTTPException, ValueError):
         return ""
 
 
-def _single_source(address: str, tls: TlsFiles | None, seconds: float) -> _Source:
-    source = _Source(Store(0, address), address, None if tls is None else ssl_context(tls), 0)
+def _status_client(address: str, tls: TlsFiles | None, seconds: float) -> _StoreStatusClient:
+    source = _StoreStatusClient(Store(0, address), address, None if tls is None else ssl_context(tls), 0)
     source.timeout_s = seconds
     return source
 
 
-class _Source:
+class _StoreStatusClient:
     """Reads the settings and metrics of one store from its HTTP status port."""
 
     def __init__(self, store: Store, address: str, context: ssl.SSLContext | None, max_points: int) -> None:
@@ -122,20 +130,20 @@ class _Source:
         self._address = address
         self._context = context
         self._config: dict[str, str] = {}
-        self._growth = Growth(max_points)
+        self._deltas = MetricDeltas(max_points)
         self._lock = threading.Lock()
         self._problem = f"{address}: no response in time"
 
     def read_config(self) -> dict[str, str]:
         if not self._config:
             with suppress(OSError, HTTPException, ValueError, AttributeError, RecursionError):
-                self._config = flattened(json.loads(b"".join(self.get("/config"))))
+                self._config = flatten_settings(json.loads(b"".join(self.get("/config"))))
         return self._config
 
     def scrape(self) -> None:
         began_s = time.time()
         try:
-            metrics = parse(self.get("/metrics"))
+            metrics = parse_metrics(self.get("/metrics"))
         except (OSError, HTTPException, ValueError) as error:
             reason = "no valid HTTP" if isinstance(error, HTTPException) else getattr(error, "strerror", "") or error
             self._problem = f"{self._address}: {reason}" if self._address else "PD knows no status address"
@@ -144,12 +152,12 @@ class _Source:
             metrics |= machine_ticks()
         with self._lock:
             half_s = (time.time() - began_s) / 2
-            self._growth.add(began_s + half_s, metrics, half_s)
+            self._deltas.add(began_s + half_s, metrics, half_s)
             self._problem = "" if metrics else f"{self._address}: no metrics of TiKV"
 
     def result(self, origin_s: float) -> Store:
         with self._lock:
-            store = self._growth.of(replace(self.store, config=self._config, problem=self._problem), origin_s)
+            store = self._deltas.apply_to(replace(self.store, config=self._config, problem=self._problem), origin_s)
         if store.figures and self.round_trip_s:
             return replace(store, figures={**store.figures, "round_trip_s": round(self.round_trip_s, 6)})
         return store
@@ -181,11 +189,11 @@ class Scraper:
     """Scrapes all stores between ``begin`` and ``end``. Each store has a thread, so a hung store delays no other."""
 
     def __init__(self, pd: Sequence[str], tls: TlsFiles | None) -> None:
-        self._sources: dict[int, tuple[_Source, threading.Thread]] = {}
+        self._sources: dict[int, tuple[_StoreStatusClient, threading.Thread]] = {}
         self._begun, self._ended, self._listed = threading.Event(), threading.Event(), threading.Event()
         self._problem = "PD did not list the stores in time"
         self._replicas, self._tls = 0, tls
-        threading.Thread(target=self._follow_pd, args=(pd, tls), name="stores", daemon=True).start()
+        threading.Thread(target=self._poll_pd, args=(pd, tls), name="stores", daemon=True).start()
 
     def begin(self) -> None:
         """Start scraping.
@@ -203,16 +211,16 @@ class Scraper:
         now_s = time.monotonic()
         self._ended.set()
         self._begun.set()
-        self._listed.wait(LAST_WAIT_S)
+        self._listed.wait(FINAL_SCRAPE_WAIT_S)
         sources = [pair for _, pair in sorted(self._sources.copy().items())]
-        until_s = now_s + LAST_WAIT_S + len(sources) / 100
+        until_s = now_s + FINAL_SCRAPE_WAIT_S + len(sources) / 100
         for source, thread in sources:
-            if now_s - (source.pending_since_s or now_s) < LAST_WAIT_S:
+            if now_s - (source.pending_since_s or now_s) < FINAL_SCRAPE_WAIT_S:
                 thread.join(max(0.0, until_s - time.monotonic()))
         stores = [source.result(origin_s) for source, _ in sources]
         return {**stores_to_json(stores), "problem": "" if stores else self._problem, "replicas": self._replicas}
 
-    def _follow_pd(self, endpoints: Sequence[str], tls: TlsFiles | None) -> None:
+    def _poll_pd(self, endpoints: Sequence[str], tls: TlsFiles | None) -> None:
         while True:
             try:
                 entries = PdHttp(endpoints, TIMEOUT_S, tls).get("/stores")["stores"]
@@ -224,22 +232,24 @@ class Scraper:
             except (KeyError, TypeError, ValueError, AttributeError):
                 self._problem = "PD's list of stores is invalid"
             self._listed.set()
-            if self._ended.wait(_NEW_STORES_S):
+            if self._ended.wait(_STORE_LIST_INTERVAL_S):
                 return
 
     def _update(self, entries: Sequence[Mapping[str, Any]], context: ssl.SSLContext | None) -> None:
         for index, entry in enumerate(entries):
-            store = store_of(entry)
+            store = parse_store(entry)
             if store.id in self._sources:
                 self._sources[store.id][0].store = store
             elif not store.labels.get("engine", "").startswith("tiflash"):
                 address = status_address(store.address, str(entry["store"].get("status_address", "")))
-                source = _Source(store, address, context, min(240, max(16, _ALL_POINTS // len(entries))))
-                thread = threading.Thread(target=self._follow_store, args=(source, index), name="scrapes", daemon=True)
+                source = _StoreStatusClient(
+                    store, address, context, min(240, max(16, _MAX_TOTAL_POINTS // len(entries)))
+                )
+                thread = threading.Thread(target=self._poll_store, args=(source, index), name="scrapes", daemon=True)
                 thread.start()
                 self._sources[store.id] = source, thread
 
-    def _follow_store(self, source: _Source, index: int) -> None:
+    def _poll_store(self, source: _StoreStatusClient, index: int) -> None:
         if source.read_config() and not self._ended.is_set():
             source.round_trip_s = round_trip_s(source.store.address, self._tls)
         self._begun.wait()
@@ -247,7 +257,7 @@ class Scraper:
         size = 0  # scrape again early, because a busy store may miss the final scrape of a short run
         while not self._ended.wait(pause):
             source.scrape()
-            pause, size = pause_s(len(self._sources), size), source.size
+            pause, size = scrape_interval_s(len(self._sources), size), source.size
         source.scrape()
         source.read_config()
 

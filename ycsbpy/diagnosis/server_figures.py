@@ -17,12 +17,12 @@ from ycsbpy.measure.waits import Activity, Waits
 from ycsbpy.ops import READING_KINDS
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.calls import Call
+    from ycsbpy.diagnosis.calls import CallProfile
     from ycsbpy.diagnosis.figures import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.server_facts import Counters, Setup
 
-    Spent = dict[Call, dict[str, float]]
+    ActivityTimesByCall = dict[CallProfile, dict[str, float]]
 
 __all__ = ["MIN_EVENTS", "TOLERANCE", "ServerMetrics"]
 
@@ -30,12 +30,12 @@ TOLERANCE = 1.25
 MIN_EVENTS = 10
 """The minimum number of events from which a counter counts as evidence."""
 _MIN_LOCK_HOLDER_SAMPLES = 3
-_FULL_MACHINE = 0.95
-_SLOW_SYNC_WITHOUT_CORES_S = 0.01
-_FOR_A_CLIENT, _FOR_A_FAILURE = 8, 4
+_SATURATED_CPU_FRACTION = 0.95
+_SLOW_SYNC_WHEN_SATURATED_S = 0.01
+_EXTRA_REQUESTS_PER_CLIENT, _EXTRA_REQUESTS_PER_FAILURE = 8, 4
 """The maximum extra requests for setting up one connection, and after one error or missing record."""
-_METADATA_REQUESTS_PER_S, _FOR_A_SAMPLE = 6, 2
-_FOR_A_GENERATOR = 50
+_METADATA_REQUESTS_PER_S, _REQUESTS_PER_SAMPLE = 6, 2
+_EXTRA_REQUESTS_PER_GENERATOR = 50
 """The maximum requests that a load generator sends for table metadata and checks."""
 
 
@@ -47,16 +47,16 @@ def _is_write(operation: Breakdown) -> bool:
 class ServerMetrics:
     """The client and server metrics that the diagnosis rules use for databases other than TiKV.
 
-    ``spent`` is the result of ``server_time``.
+    ``activity_times`` is the result of ``attribute_server_time``.
     """
 
     run: PhaseMetrics
     counters: Counters
     setup: Setup
-    spent: Spent = field(default_factory=dict)
+    activity_times: ActivityTimesByCall = field(default_factory=dict)
 
     @property
-    def knows_writes(self) -> bool:
+    def has_write_timings(self) -> bool:
         """Whether all waits of a write are measured. Waits for replicas appear only in session samples."""
         if self.waits.samples:
             return True
@@ -74,11 +74,11 @@ class ServerMetrics:
     def benchmark_fraction(self) -> float:
         """The fraction of the server's work that this phase or shard caused, or 0 if unknown."""
         requests = self.counters.of("requests")
-        if self.run.is_whole:
-            return 1 - self.others("requests") / (requests or 1)
+        if self.run.covers_all_shards:
+            return 1 - self.count_from_other_clients("requests") / (requests or 1)
         return min(1.0, self.run.operations / requests) if requests else 0.0
 
-    def others(self, counter: str) -> float:
+    def count_from_other_clients(self, counter: str) -> float:
         """Return a lower bound for the server's ``requests`` or ``writes`` that came from other clients."""
         summary, counters = self.run.summary, self.counters
         factors = counters.requests_per_record
@@ -87,26 +87,28 @@ class ServerMetrics:
             factor = factors.get(each.operation.removeprefix("BATCH_"), math.inf)
             if counter == "requests" or _is_write(each):
                 ours += each.count * summary.batch * factor
-        troubles = summary.accounting.done - summary.accounting.ok
+        failures = summary.accounting.done - summary.accounting.ok
         if summary.attempts is not None:
-            troubles += sum(summary.attempts.failed.values())
-        ours += _FOR_A_FAILURE * troubles * summary.batch
+            failures += sum(summary.attempts.failed.values())
+        ours += _EXTRA_REQUESTS_PER_FAILURE * failures * summary.batch
         ours *= 1 + 2 * counters.lag_s / summary.seconds  # the step before this one may have had twice the rate
-        ours += _FOR_A_SAMPLE * counters.waits.samples if counters.waits and counter == "requests" else 0
-        ours += _FOR_A_CLIENT * summary.clients * max(1, counters.servers)
-        ours += (_FOR_A_GENERATOR + _METADATA_REQUESTS_PER_S * counters.seconds) * max(1, len(summary.load_generators))
+        ours += _REQUESTS_PER_SAMPLE * counters.waits.samples if counters.waits and counter == "requests" else 0
+        ours += _EXTRA_REQUESTS_PER_CLIENT * summary.clients * max(1, counters.servers)
+        ours += (_EXTRA_REQUESTS_PER_GENERATOR + _METADATA_REQUESTS_PER_S * counters.seconds) * max(
+            1, len(summary.load_generators)
+        )
         return max(0.0, counters.of(counter) - ours)
 
     @property
     def round_trip_ns(self) -> float:
         return round_trip_ns(self.run.summary, [self.counters.round_trip_s])
 
-    def calls_of(self, operation: Breakdown) -> list[Call]:
+    def calls_of(self, operation: Breakdown) -> list[CallProfile]:
         return [call for call in self.run.calls if call.operation == operation.operation]
 
-    def spent_ns(self, call: Call, *activities: str) -> float:
+    def spent_ns(self, call: CallProfile, *activities: str) -> float:
         """Return the total time that a statement spent in these server activities."""
-        return sum(self.spent[call].get(activity, 0.0) for activity in activities)
+        return sum(self.activity_times[call].get(activity, 0.0) for activity in activities)
 
     @cached_property
     def commands(self) -> dict[str, tuple[float, float]]:
@@ -120,7 +122,7 @@ class ServerMetrics:
     def waits(self) -> Waits:
         """The sampled session waits. Empty if they include sessions of other shards or programs."""
         waits, run = self.counters.waits, self.run
-        if waits is None or not run.is_whole or self.has_session_name_collision:
+        if waits is None or not run.covers_all_shards or self.has_session_name_collision:
             return Waits()
         return waits
 
@@ -130,14 +132,14 @@ class ServerMetrics:
         waits, run = self.counters.waits, self.run
         if (
             waits is None
-            or not run.is_whole
+            or not run.covers_all_shards
             or waits.sessions <= run.summary.clients + len(run.summary.load_generators)
         ):
             return False
         return waits.seconds_in(*Activity) * NS_PER_SECOND > 2 * run.service_ns * run.operations
 
     @property
-    def holder(self) -> str:
+    def lock_holder_activity(self) -> str:
         """The most common activity of sessions that held locks, or an empty string if unknown."""
         holders = self.waits.holders
         return max(holders, key=holders.__getitem__) if sum(holders.values()) >= _MIN_LOCK_HOLDER_SAMPLES else ""
@@ -157,10 +159,10 @@ class ServerMetrics:
         return self.counters.of("machine_busy_ticks") / (self.counters.of("machine_ticks") or 1)
 
     @property
-    def is_machine_full(self) -> bool:
-        return self.machine_busy >= _FULL_MACHINE
+    def is_machine_saturated(self) -> bool:
+        return self.machine_busy >= _SATURATED_CPU_FRACTION
 
     @property
     def slow_sync_ns(self) -> float:
         """The threshold for a slow sync. It is higher on a saturated machine, where a thread then waits for a core."""
-        return (_SLOW_SYNC_WITHOUT_CORES_S if self.is_machine_full else SLOW_SYNC_S) * NS_PER_SECOND
+        return (_SLOW_SYNC_WHEN_SATURATED_S if self.is_machine_saturated else SLOW_SYNC_S) * NS_PER_SECOND

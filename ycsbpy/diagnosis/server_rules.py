@@ -10,10 +10,10 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.diagnosis import call_rules, lock_rules, tidb_rules, wait_rules, work_rules
-from ycsbpy.diagnosis.calls import Blame
-from ycsbpy.diagnosis.causes import NOTABLE, other_clients
-from ycsbpy.diagnosis.client_waits import load_of
-from ycsbpy.diagnosis.rules import client_cpu, few_clients
+from ycsbpy.diagnosis.calls import Cause
+from ycsbpy.diagnosis.causes import NOTABLE_FRACTION, other_traffic_finding
+from ycsbpy.diagnosis.client_waits import busiest_thread_load
+from ycsbpy.diagnosis.rules import detect_client_cpu, detect_too_few_clients
 from ycsbpy.measure.diagnosis import EVICTIONS, IN_CLIENT, RESTART, SLOW_NETWORK, UNDIVIDED, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE, Kind, has_problem
 from ycsbpy.measure.silences import has_outage
@@ -27,49 +27,60 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.server_facts import Counters
 
-    Rule = Callable[[ServerMetrics, Breakdown], Blame | None]
+    Rule = Callable[[ServerMetrics, Breakdown], Cause | None]
 
-__all__ = ["events", "server_causes"]
+__all__ = ["find_server_causes", "server_event_findings"]
 
-_NOTABLE_OPERATION = 0.1
+_MIN_OPERATION_FRACTION = 0.1
 """The minimum fraction of total time for which an operation type is diagnosed."""
 
 
-def _large_results(server: ServerMetrics, operation: Breakdown) -> Blame | None:
-    return call_rules.large_results(server.run, server.calls_of(operation), server.counters.record_bytes)
+def _detect_large_results(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+    return call_rules.detect_large_results(server.run, server.calls_of(operation), server.counters.record_bytes)
 
 
-def _round_trips(server: ServerMetrics, operation: Breakdown) -> Blame | None:
-    return call_rules.round_trips(server.run, server.calls_of(operation))
+def _detect_many_round_trips(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+    return call_rules.detect_many_round_trips(server.run, server.calls_of(operation))
 
 
-def _slow_network(server: ServerMetrics, operation: Breakdown) -> Blame | None:
-    return call_rules.slow_network(server.run, operation, server.round_trip_ns)
+def _detect_slow_network(server: ServerMetrics, operation: Breakdown) -> Cause | None:
+    return call_rules.detect_slow_network(server.run, operation, server.round_trip_ns)
 
 
-def _client_cpu(server: ServerMetrics, _: Breakdown) -> Blame | None:
-    return None if (finding := client_cpu(server.run)) is None else Blame(finding)
+def _detect_client_cpu(server: ServerMetrics, _: Breakdown) -> Cause | None:
+    return None if (finding := detect_client_cpu(server.run)) is None else Cause(finding)
 
 
-_LOCKS = ("lock_waits", "locks")
-_OF_CALLS = (_large_results, _round_trips)
-_OF_WORK = (work_rules.slow_command, work_rules.scans, wait_rules.untimed_cache_misses, _large_results)
+_LOCK_PARTS = ("lock_waits", "locks")
+_CALL_RULES = (_detect_large_results, _detect_many_round_trips)
+_WORK_RULES = (
+    work_rules.detect_slow_command,
+    work_rules.detect_wasteful_scans,
+    wait_rules.detect_untimed_cache_misses,
+    _detect_large_results,
+)
 _RULES: dict[tuple[str, ...], tuple[Rule, ...]] = {
-    IN_CLIENT: (work_rules.slow_command, *_OF_CALLS, _client_cpu),
-    ("network",): (_round_trips, _slow_network),
-    ("running",): (*_OF_WORK, work_rules.slow_statement, _round_trips),
-    _LOCKS: (lock_rules.conflicts,),
-    ("log",): (wait_rules.slow_syncs, *_OF_CALLS),
-    ("replicas",): (wait_rules.slow_replicas, *_OF_CALLS),
-    ("disk",): (work_rules.scans, wait_rules.cache_misses, work_rules.slow_statement),
-    ("queues",): (work_rules.slow_command, wait_rules.inner_locks, *_OF_CALLS),
-    ("sleep",): (work_rules.sleep,),
-    ("other_waits",): (_large_results, work_rules.slow_statement),
-    tidb_rules.BEHIND: (work_rules.scans, tidb_rules.old_versions, _large_results, tidb_rules.in_cluster, _round_trips),
-    ("timestamps",): (tidb_rules.slow_timestamps,),
-    ("retries",): (tidb_rules.in_cluster, tidb_rules.retries),
-    ("quota",): (tidb_rules.quota,),
-    UNDIVIDED: (wait_rules.full_pooler, *_OF_WORK, _round_trips),
+    IN_CLIENT: (work_rules.detect_slow_command, *_CALL_RULES, _detect_client_cpu),
+    ("network",): (_detect_many_round_trips, _detect_slow_network),
+    ("running",): (*_WORK_RULES, work_rules.detect_slow_statement, _detect_many_round_trips),
+    _LOCK_PARTS: (lock_rules.detect_conflicts,),
+    ("log",): (wait_rules.detect_slow_syncs, *_CALL_RULES),
+    ("replicas",): (wait_rules.detect_slow_replicas, *_CALL_RULES),
+    ("disk",): (work_rules.detect_wasteful_scans, wait_rules.report_cache_misses, work_rules.detect_slow_statement),
+    ("queues",): (work_rules.detect_slow_command, wait_rules.detect_latch_contention, *_CALL_RULES),
+    ("sleep",): (work_rules.report_sleep,),
+    ("other_waits",): (_detect_large_results, work_rules.detect_slow_statement),
+    tidb_rules.CLUSTER_LATENCY_PARTS: (
+        work_rules.detect_wasteful_scans,
+        tidb_rules.detect_old_versions,
+        _detect_large_results,
+        tidb_rules.detect_cluster_bottleneck,
+        _detect_many_round_trips,
+    ),
+    ("timestamps",): (tidb_rules.detect_slow_timestamps,),
+    ("retries",): (tidb_rules.detect_cluster_bottleneck, tidb_rules.report_backoff),
+    ("quota",): (tidb_rules.report_throttling,),
+    UNDIVIDED: (wait_rules.detect_exhausted_pooler, *_WORK_RULES, _detect_many_round_trips),
     ("scenario",): (),
 }
 """The rules for each group of latency components. The first rule that returns a finding wins."""
@@ -89,10 +100,12 @@ class _ComponentTime(NamedTuple):
         The client's CPU wait could mask a cause, so it is discounted, but by at most half of the service time.
         """
         service_ns = self.operation.service_ns
-        return self.operation.of(*self.parts) >= NOTABLE * max(service_ns / 2, service_ns - self.operation.of("core"))
+        return self.operation.of(*self.parts) >= NOTABLE_FRACTION * max(
+            service_ns / 2, service_ns - self.operation.of("core")
+        )
 
 
-def events(counters: Counters) -> tuple[Finding, ...]:
+def server_event_findings(counters: Counters) -> tuple[Finding, ...]:
     """Return findings for restarts, evictions and schema changes. These are reported even for a short phase."""
     found = []
     if counters.restarted:
@@ -117,29 +130,31 @@ def events(counters: Counters) -> tuple[Finding, ...]:
     return tuple(found)
 
 
-def server_causes(server: ServerMetrics) -> list[Blame]:
+def find_server_causes(server: ServerMetrics) -> list[Cause]:
     """Apply the server diagnosis rules, and return the causes in order of importance."""
     run = server.run
-    relevant = [each for each in run.breakdowns if each.operation in run.focus] or [
+    relevant = [each for each in run.breakdowns if each.operation in run.focus_operations] or [
         each
         for each in run.breakdowns
-        if each.service_ns * each.count >= min(_NOTABLE_OPERATION, 1 / len(run.breakdowns)) * run.all_ns
+        if each.service_ns * each.count >= min(_MIN_OPERATION_FRACTION, 1 / len(run.breakdowns)) * run.total_service_ns
     ]
     components = [one for one in _component_times(relevant) if one.is_large]
     if not run.has_responses:  # nothing can be tuned, but a lock may be the reason
-        return _explained(
-            [one for one in components if one.parts == _LOCKS and one.operation.of("lock_waits")], server
+        return _explain_largest(
+            [one for one in components if one.parts == _LOCK_PARTS and one.operation.of("lock_waits")], server
         )[-1:]
-    causes = _explained(components, server)
+    causes = _explain_largest(components, server)
     if not any(cause.finding.rule == "conflicts" for cause in causes):
-        causes += filter(None, [lock_rules.lost_attempts_only(server)])
-    if traffic := other_traffic(server):
-        causes.append(Blame(traffic))
+        causes += filter(None, [lock_rules.detect_frequent_aborts(server)])
+    if traffic := detect_other_traffic(server):
+        causes.append(Cause(traffic))
     if not causes and components and components[0].parts == UNDIVIDED:
-        causes += filter(None, [_by_rules(components[0], [work_rules.unexplained_time], server)])
+        causes += filter(None, [_apply_rules(components[0], [work_rules.detect_unexplained_time], server)])
     if not causes or causes[0].finding.rule == SLOW_NETWORK:
-        last = None if causes else client_cpu(run) or busy_machine(server)
-        causes += map(Blame, filter(None, [last or few_clients(run, knows_writes=server.knows_writes)]))
+        last = None if causes else detect_client_cpu(run) or detect_busy_machine(server)
+        causes += map(
+            Cause, filter(None, [last or detect_too_few_clients(run, has_write_timings=server.has_write_timings)])
+        )
     return causes
 
 
@@ -149,23 +164,23 @@ def _component_times(operations: Iterable[Breakdown]) -> list[_ComponentTime]:
     return sorted(components, key=lambda component: -component.ns)
 
 
-def _explained(components: Sequence[_ComponentTime], server: ServerMetrics) -> list[Blame]:
+def _explain_largest(components: Sequence[_ComponentTime], server: ServerMetrics) -> list[Cause]:
     """Return the cause of the largest latency component that a rule can explain.
 
     The search continues after finding a saturated client, which may only be a symptom of a busy machine.
     """
-    causes: list[Blame] = []
+    causes: list[Cause] = []
     for component in components:
-        cause = _by_rules(component, _RULES[component.parts], server)
+        cause = _apply_rules(component, _RULES[component.parts], server)
         if cause is not None and cause.finding.rule != "client_cpu":
-            found = [*_cause_of_locks(component, server), cause] if component.parts == _LOCKS else [cause]
+            found = [*_cause_of_locks(component, server), cause] if component.parts == _LOCK_PARTS else [cause]
             is_largest_part = component.operation.of(*component.parts) >= component.operation.of(*IN_CLIENT)
             return [*found, *causes] if is_largest_part else [*causes, *found]
         causes = causes or [*filter(None, [cause])]
     return causes
 
 
-def _by_rules(component: _ComponentTime, rules: Sequence[Rule], server: ServerMetrics) -> Blame | None:
+def _apply_rules(component: _ComponentTime, rules: Sequence[Rule], server: ServerMetrics) -> Cause | None:
     cause = next(filter(None, (rule(server, component.operation) for rule in rules)), None)
     if cause is None:
         return None
@@ -173,12 +188,12 @@ def _by_rules(component: _ComponentTime, rules: Sequence[Rule], server: ServerMe
     return cause._replace(finding=finding, operation=component.operation.operation)
 
 
-def _cause_of_locks(locks: _ComponentTime, server: ServerMetrics) -> list[Blame]:
+def _cause_of_locks(locks: _ComponentTime, server: ServerMetrics) -> list[Cause]:
     """Find out why locks are held so long, by diagnosing the largest other latency component of their holders."""
-    holder = server.holder
-    if not lock_rules.may_follow_from_calls(server, locks.operation):
+    holder = server.lock_holder_activity
+    if not lock_rules.may_be_caused_by_slow_calls(server, locks.operation):
         return []
-    components = [component for component in _component_times(server.run.breakdowns) if component.parts != _LOCKS]
+    components = [component for component in _component_times(server.run.breakdowns) if component.parts != _LOCK_PARTS]
     if holder in PART_OF:
         part = "tidb" if server.counters.is_tidb else PART_OF[holder]
         components = [component for component in components if part in component.parts]
@@ -186,34 +201,39 @@ def _cause_of_locks(locks: _ComponentTime, server: ServerMetrics) -> list[Blame]
         components = [component for component in components if component.operation is locks.operation]
     largest = components[0]
     if largest.parts in (IN_CLIENT, UNDIVIDED):  # on a busy machine, these hide the work of a server
-        cause = _by_rules(largest, [work_rules.scans], server)
+        cause = _apply_rules(largest, [work_rules.detect_wasteful_scans], server)
     else:
-        cause = _by_rules(largest._replace(ns=largest.ns + locks.ns), _RULES[largest.parts], server)
+        cause = _apply_rules(largest._replace(ns=largest.ns + locks.ns), _RULES[largest.parts], server)
     return [] if cause is None else [cause]
 
 
-def other_traffic(server: ServerMetrics) -> Finding | None:
+def detect_other_traffic(server: ServerMetrics) -> Finding | None:
     """Detect that the server receives many requests from other clients."""
     counters, run = server.counters, server.run
-    in_server_ns = run.time_in("running", "queues", *UNDIVIDED, *tidb_rules.BEHIND).ns
-    for counter in ("requests", "writes") if run.is_whole and counters.seconds else ():
-        others, received = server.others(counter) / counters.seconds, counters.of(counter) / counters.seconds
-        if found := other_clients(others, received, f"{counter} per second to the server", in_server_ns / 2):
+    in_server_ns = run.time_in("running", "queues", *UNDIVIDED, *tidb_rules.CLUSTER_LATENCY_PARTS).ns
+    for counter in ("requests", "writes") if run.covers_all_shards and counters.seconds else ():
+        others, received = (
+            server.count_from_other_clients(counter) / counters.seconds,
+            counters.of(counter) / counters.seconds,
+        )
+        if found := other_traffic_finding(others, received, f"{counter} per second to the server", in_server_ns / 2):
             return found
     return None
 
 
-def busy_machine(server: ServerMetrics) -> Finding | None:
+def detect_busy_machine(server: ServerMetrics) -> Finding | None:
     """Detect that the server and client share a saturated machine, so that more clients would not help."""
     run = server.run
-    has_its_rate = run.summary.target and not has_problem(run.summary.problems, Kind.TARGET_MISSED)
-    if has_its_rate or not server.counters.servers or has_outage(run.summary):
+    meets_target = run.summary.target and not has_problem(run.summary.problems, Kind.TARGET_MISSED)
+    if meets_target or not server.counters.servers or has_outage(run.summary):
         return None
     # A server thread that the client preempts is sampled as sending its result, which is among the other waits.
-    needs_cores_ns = run.time_in(*IN_CLIENT, "running", "queues", "other_waits", *UNDIVIDED, *tidb_rules.BEHIND).ns
-    if not server.is_machine_full or run.in_flight <= 2 or needs_cores_ns < run.service_ns / 2:
+    needs_cores_ns = run.time_in(
+        *IN_CLIENT, "running", "queues", "other_waits", *UNDIVIDED, *tidb_rules.CLUSTER_LATENCY_PARTS
+    ).ns
+    if not server.is_machine_saturated or run.in_flight <= 2 or needs_cores_ns < run.service_ns / 2:
         return None
     evidence = f"the server shares this machine with the client, and it is {server.machine_busy:.0%} busy"
-    if run.time_in("core").ns >= NOTABLE * run.service_ns:
-        evidence += f"; the client waits for a core {load_of(run.summary).waiting:.0%} of the time"
+    if run.time_in("core").ns >= NOTABLE_FRACTION * run.service_ns:
+        evidence += f"; the client waits for a core {busiest_thread_load(run.summary).waiting:.0%} of the time"
     return Finding("other_programs", BUSY_MACHINE, evidence, "Give the server a machine of its own")

@@ -21,19 +21,19 @@ from ycsbpy.ops import READING_KINDS
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.diagnosis.calls import Call
-    from ycsbpy.diagnosis.server_figures import ServerMetrics, Spent
+    from ycsbpy.diagnosis.calls import CallProfile
+    from ycsbpy.diagnosis.server_figures import ActivityTimesByCall, ServerMetrics
 
-__all__ = ["call_of_command", "calls_matching", "is_of_driver", "server_time", "timed_sync_ns"]
+__all__ = ["attribute_server_time", "call_of_command", "calls_matching", "is_driver_command", "timed_sync_ns"]
 
 Key = TypeVar("Key")
 
 _MIN_SAMPLE_HITS = 5
 """The minimum number of session samples in a latency component. With fewer, a finding could be due to chance."""
-_OF_WRITES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.REPLICA)
-_ONLY_WRITING = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
-_ONLY_READING = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
-_OF_RECORDS = re.compile(r"H?M?[GS]ET(ALL)?|DEL|UNLINK")
+_WRITE_ACTIVITIES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.REPLICA)
+_WRITE_ONLY_CALLS = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
+_READ_ONLY_CALLS = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
+_RECORD_COMMAND_PATTERN = re.compile(r"H?M?[GS]ET(ALL)?|DEL|UNLINK")
 _TIMERS = {
     **{f"{activity}_s": activity for activity in Activity if activity in PART_OF and activity is not Activity.SYNC},
     "lock_s": Activity.ROW_LOCK,
@@ -42,9 +42,9 @@ _TIMERS = {
 """The activity that each time counter measures. Excludes ``sync_s``, because many commits wait for one sync."""
 
 
-def server_time(server: ServerMetrics) -> Spent:
+def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
     """Return each statement's total time in each server activity."""
-    spent: Spent = {call: defaultdict(float) for call in server.run.calls}
+    spent: ActivityTimesByCall = {call: defaultdict(float) for call in server.run.calls}
     _add_statements(spent, server)
     _add_samples(spent, server)
     _add_commands(spent, server)
@@ -59,7 +59,7 @@ def server_time(server: ServerMetrics) -> Spent:
     return spent
 
 
-def _add_statements(spent: Spent, server: ServerMetrics) -> None:
+def _add_statements(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Add the server's per-statement timings to ``spent``.
 
     If several calls match a statement, they split its time in proportion to their unexplained time. ``select`` and
@@ -75,12 +75,12 @@ def _add_statements(spent: Spent, server: ServerMetrics) -> None:
             1.0, sum(_max_executions(server, call, fingerprint) for call in calls) / executions[fingerprint]
         )
         all_ns = min(sum(times_s.values()) * NS_PER_SECOND * benchmark_fraction, sum(left.values()))
-        for call, call_ns in _shared(all_ns, left).items():
-            for activity, ns in _shared(call_ns, times_s).items():
+        for call, call_ns in _apportion(all_ns, left).items():
+            for activity, ns in _apportion(call_ns, times_s).items():
                 spent[call][activity] += ns
 
 
-def calls_matching(calls: Sequence[Call], fingerprint: str) -> list[Call]:
+def calls_matching(calls: Sequence[CallProfile], fingerprint: str) -> list[CallProfile]:
     """Return the calls that may have sent the statement with this normalised text."""
     if fingerprint == "begin":
         beginnings = [call for call in calls if call.text.startswith(BEGINNINGS)]
@@ -88,32 +88,32 @@ def calls_matching(calls: Sequence[Call], fingerprint: str) -> list[Call]:
     if same := [call for call in calls if fingerprint in map(normalize_statement, call.texts)]:
         return same
     unnamed = [call for call in calls if call.text in ("", OTHER_STATEMENTS) or call.text.startswith("db.")]
-    others = _ONLY_WRITING if fingerprint.startswith("select") else _ONLY_READING
+    others = _WRITE_ONLY_CALLS if fingerprint.startswith("select") else _READ_ONLY_CALLS
     return [call for call in unnamed if not (call.text or call.operation).endswith(others)]
 
 
-def _max_executions(server: ServerMetrics, call: Call, fingerprint: str) -> float:
+def _max_executions(server: ServerMetrics, call: CallProfile, fingerprint: str) -> float:
     """Return how often a call can at most have sent a statement. Any excess comes from other programs or shards."""
     if len(call.texts) > 1:
         statements = server.run.summary.calls[call.operation].statements
         return sum(statements[text].count for text in call.texts if normalize_statement(text) == fingerprint)
     if call.text and not call.text.startswith("db.") and fingerprint != "begin":
         return call.counts.count
-    for_a_record = server.counters.requests_per_record.get(call.operation.removeprefix("BATCH_"), math.inf)
-    return call.counts.count * server.run.summary.batch * for_a_record
+    per_record = server.counters.requests_per_record.get(call.operation.removeprefix("BATCH_"), math.inf)
+    return call.counts.count * server.run.summary.batch * per_record
 
 
-def _add_samples(spent: Spent, server: ServerMetrics) -> None:
+def _add_samples(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Add the sampled time of each activity, except for what the per-statement timings already cover."""
-    sampled: Spent = {call: defaultdict(float) for call in spent}
+    sampled: ActivityTimesByCall = {call: defaultdict(float) for call in spent}
     waits = [wait for wait in server.waits.waits if wait.activity in PART_OF]
     hits: Counter[str] = Counter()
     for wait in waits:
         hits[PART_OF[wait.activity]] += wait.hits
     for wait in waits:
         if hits[PART_OF[wait.activity]] >= _MIN_SAMPLE_HITS:
-            calls = _candidates(server.run.calls, wait.activity, wait.statement)
-            for call, ns in _shared(wait.seconds * NS_PER_SECOND, {call: call.ns for call in calls}).items():
+            calls = _candidate_calls(server.run.calls, wait.activity, wait.statement)
+            for call, ns in _apportion(wait.seconds * NS_PER_SECOND, {call: call.ns for call in calls}).items():
                 sampled[call][wait.activity] += ns
     for call, times in spent.items():
         missed = {activity: max(0.0, ns - times[activity]) for activity, ns in sampled[call].items()}
@@ -121,18 +121,18 @@ def _add_samples(spent: Spent, server: ServerMetrics) -> None:
         times.update({activity: times[activity] + ns for activity, ns in missed.items()})
 
 
-def _add_timer(spent: Spent, server: ServerMetrics, activity: Activity, ns: float) -> None:
+def _add_timer(spent: ActivityTimesByCall, server: ServerMetrics, activity: Activity, ns: float) -> None:
     """Add the part of a time counter that session sampling missed, or misclassified as running."""
-    calls = _candidates(server.run.calls, activity, "")
+    calls = _candidate_calls(server.run.calls, activity, "")
     if ns > TOLERANCE * sum(call.ns for call in calls):  # it is the time of other clients
         return
     missed_ns = max(0.0, ns - sum(spent[call][activity] for call in calls))
     unclear = {call: max(0.0, call.ns - sum(spent[call].values()) + spent[call][Activity.RUNNING]) for call in calls}
-    for call, part_ns in _shared(missed_ns, unclear).items():
-        _add_instead_of_work(spent[call], activity, part_ns, server)
+    for call, part_ns in _apportion(missed_ns, unclear).items():
+        _reassign_running_time(spent[call], activity, part_ns, server)
 
 
-def _add_instead_of_work(times: dict[str, float], activity: Activity, ns: float, server: ServerMetrics) -> None:
+def _reassign_running_time(times: dict[str, float], activity: Activity, ns: float, server: ServerMetrics) -> None:
     if (server.waits.samples or server.counters.is_tidb) and activity is not Activity.RUNNING:
         times[Activity.RUNNING] = max(0.0, times[Activity.RUNNING] - ns)
     times[activity] += ns
@@ -142,12 +142,12 @@ def timed_sync_ns(server: ServerMetrics) -> float:
     """Return the mean sync duration that the server measured, or 0 if it timed too few syncs."""
     counters = server.counters
     count = counters.of("syncs")
-    if "syncs" not in counters.growth and server.run.is_whole:
-        count = min(counters.of("most_syncs"), server.writes + server.others("requests"))
+    if "syncs" not in counters.growth and server.run.covers_all_shards:
+        count = min(counters.of("most_syncs"), server.writes + server.count_from_other_clients("requests"))
     return counters.of("sync_s") / count * NS_PER_SECOND if count >= MIN_EVENTS else 0.0
 
 
-def _add_syncs(spent: Spent, server: ServerMetrics) -> None:
+def _add_syncs(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Add the estimated log sync waits of commits. A write waits for any sync in progress, and then for its own."""
     counters, sync_ns = server.counters, timed_sync_ns(server)
     if not sync_ns or server.setup.syncs is False:
@@ -157,50 +157,50 @@ def _add_syncs(spent: Spent, server: ServerMetrics) -> None:
     for call, times in spent.items():
         may_commit = call.is_commit or call.operation not in (*READING_KINDS, *with_commit)
         if may_commit and sync_ns <= TOLERANCE * call.mean_ns:
-            _add_instead_of_work(times, Activity.SYNC, min(call.ns, (1 + busy) * sync_ns * call.counts.count), server)
+            _reassign_running_time(times, Activity.SYNC, min(call.ns, (1 + busy) * sync_ns * call.counts.count), server)
 
 
-def _add_commands(spent: Spent, server: ServerMetrics) -> None:
+def _add_commands(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Add execution and queueing time for a single-threaded server, where each command delays all pending calls."""
     run, counters = server.run, server.counters
     rate, all_calls_ns = run.operations / run.summary.seconds, 0.0
     for name, (count, seconds) in server.commands.items():
         if call := call_of_command(run.calls, name):
             spent[call][Activity.RUNNING] += seconds * NS_PER_SECOND * min(1.0, call.counts.count / count)
-        elif is_of_driver(server, name):
-            for call, ns in _shared(
+        elif is_driver_command(server, name):
+            for call, ns in _apportion(
                 seconds * NS_PER_SECOND * server.benchmark_fraction, {one: one.ns for one in spent}
             ).items():
                 spent[call][Activity.RUNNING] += ns
         present = min(run.summary.clients, run.in_flight + rate * seconds / count / 2)
         all_calls_ns += seconds * NS_PER_SECOND * max(1.0, present / max(1, counters.servers))
-    if server.commands and run.is_whole:
+    if server.commands and run.covers_all_shards:
         left = {call: max(0.0, call.ns - times[Activity.RUNNING]) for call, times in spent.items()}
         queued_ns = max(0.0, all_calls_ns - sum(times[Activity.RUNNING] for times in spent.values()))
-        for call, ns in _shared(min(queued_ns, sum(left.values())), left).items():
+        for call, ns in _apportion(min(queued_ns, sum(left.values())), left).items():
             spent[call][Activity.LATCH] += ns
 
 
-def is_of_driver(server: ServerMetrics, command: str) -> bool:
+def is_driver_command(server: ServerMetrics, command: str) -> bool:
     """Return whether the driver itself may have sent a Redis command, for a built-in workload or key-value calls."""
     has_own_commands = any(counts.statements and not counts.key_calls for counts in server.run.summary.calls.values())
-    return not has_own_commands and _OF_RECORDS.fullmatch(command) is not None
+    return not has_own_commands and _RECORD_COMMAND_PATTERN.fullmatch(command) is not None
 
 
-def call_of_command(calls: Sequence[Call], name: str) -> Call | None:
+def call_of_command(calls: Sequence[CallProfile], name: str) -> CallProfile | None:
     """Return the scenario call that sends a Redis command, such as ``GET`` or ``XINFO STREAM``."""
     first_word = re.split(r"[ |]", name)[0]
     return next((call for call in calls if call.text.upper().split(" ")[0] == first_word), None)
 
 
-def _candidates(calls: Sequence[Call], activity: str, statement: str) -> Sequence[Call]:
+def _candidate_calls(calls: Sequence[CallProfile], activity: str, statement: str) -> Sequence[CallProfile]:
     """Return the calls to which a wait in this activity and statement may belong."""
     found = [call for call in calls if statement in call.texts]
-    if not found and activity in _OF_WRITES:
+    if not found and activity in _WRITE_ACTIVITIES:
         found = [call for call in calls if call.operation not in READING_KINDS]
     return found or calls
 
 
-def _shared(ns: float, weights: Mapping[Key, float]) -> dict[Key, float]:
+def _apportion(ns: float, weights: Mapping[Key, float]) -> dict[Key, float]:
     whole = sum(weights.values()) or 1
     return {key: ns * weight / whole for key, weight in weights.items()}

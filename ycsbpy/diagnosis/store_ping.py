@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 __all__ = ["round_trip_s"]
 
-_GREETING = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
+_HTTP2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
 """The HTTP/2 connection preface and an empty SETTINGS frame."""
 _PING, _PING_ACK = (bytes([0, 0, 8, 6, flags, 0, 0, 0, 0]) + b"ycsbpy.." for flags in (0, 1))
-_CONNECTIONS, _PINGS_OF_CONNECTION, _ENOUGH_S = 2, 3, 0.3
+_CONNECTIONS, _PINGS_PER_CONNECTION, _TIME_BUDGET_S = 2, 3, 0.3
 
 
 def round_trip_s(address: str, tls: TlsFiles | None) -> float:
@@ -30,7 +30,7 @@ def round_trip_s(address: str, tls: TlsFiles | None) -> float:
     times_s: list[float] = []
     with suppress(OSError, ValueError):
         for _ in range(_CONNECTIONS):
-            if sum(times_s) < _ENOUGH_S:
+            if sum(times_s) < _TIME_BUDGET_S:
                 times_s.extend(_ping_times_s(address, tls))
     return min(times_s, default=0.0)
 
@@ -39,14 +39,14 @@ def _ping_times_s(address: str, tls: TlsFiles | None) -> Iterator[float]:
     host, _, port = address.rpartition(":")
     host = host.strip("[]")
     with ExitStack() as stack:
-        connection = stack.enter_context(socket.create_connection((host, int(port)), timeout=2 * _ENOUGH_S))
+        connection = stack.enter_context(socket.create_connection((host, int(port)), timeout=2 * _TIME_BUDGET_S))
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if tls is not None:
             context = ssl_context(tls)
             context.set_alpn_protocols(["h2"])
             connection = stack.enter_context(context.wrap_socket(connection, server_hostname=host))
-        connection.sendall(_GREETING)
-        for _ in range(_PINGS_OF_CONNECTION):
+        connection.sendall(_HTTP2_PREFACE)
+        for _ in range(_PINGS_PER_CONNECTION):
             sent_s, received = monotonic(), b""
             connection.sendall(_PING)
             while _PING_ACK not in received:

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 __all__ = ["setup_of_stores"]
 
-_SYNC = "raftstore.sync-log"
+_SYNC_LOG_SETTING = "raftstore.sync-log"
 """The setting that can disable Raft log syncs. Only embedded stores and TiKV before 5.0 have it; later ones always
 sync."""
 _REPORTED_SETTINGS = (
@@ -32,7 +32,7 @@ def setup_of_stores(stores: Sequence[Store], wanted_replicas: int) -> Setup | No
     info, replicas = overview(stores), min(wanted_replicas, len(stores))
     syncs = None
     if any(store.config for store in stores):
-        syncs = all(store.config.get(_SYNC) != "false" for store in stores)
-    deciding = {name: info[name] for name in (_SYNC,) if name in info}
+        syncs = all(store.config.get(_SYNC_LOG_SETTING) != "false" for store in stores)
+    write_settings = {name: info[name] for name in (_SYNC_LOG_SETTING,) if name in info}
     settings = {name: info[name] for name in _REPORTED_SETTINGS if name in info}
-    return Setup(syncs, replicas // 2 + 1 if replicas else 0, replicas, deciding, settings)
+    return Setup(syncs, replicas // 2 + 1 if replicas else 0, replicas, write_settings, settings)

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis import rules
-from ycsbpy.diagnosis.calls import Blame
-from ycsbpy.diagnosis.causes import NOTABLE, format_time_fraction, suspects
-from ycsbpy.diagnosis.metrics import READS
+from ycsbpy.diagnosis.calls import Cause
+from ycsbpy.diagnosis.causes import NOTABLE_FRACTION, format_possible_causes, format_time_fraction
+from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES
 from ycsbpy.diagnosis.server_figures import MIN_EVENTS
 from ycsbpy.diagnosis.work_rules import is_slow, rows_per_call
 from ycsbpy.measure.diagnosis import BEHIND_TIDB, IN_STORES, SLOW_STORES, Finding
@@ -26,133 +26,166 @@ from ycsbpy.wording import counted, duration
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.diagnosis.figures import Time
+    from ycsbpy.diagnosis.figures import LatencyComponent
     from ycsbpy.diagnosis.server_figures import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.store_facts import Store
 
-__all__ = ["BEHIND", "in_cluster", "old_versions", "quota", "retries", "slow_timestamps"]
+__all__ = [
+    "CLUSTER_LATENCY_PARTS",
+    "detect_cluster_bottleneck",
+    "detect_old_versions",
+    "detect_slow_timestamps",
+    "report_backoff",
+    "report_throttling",
+]
 
-BEHIND = ("tidb", *BEHIND_TIDB, *IN_STORES)
+CLUSTER_LATENCY_PARTS = ("tidb", *BEHIND_TIDB, *IN_STORES)
 """The latency components in TiDB and TiKV. They are diagnosed together, because TiDB does not time all store calls."""
 
-_COMPARED = (*READS, "kv_prewrite", "kv_commit")
+_COMPARED_REQUEST_TYPES = (*READ_REQUEST_TYPES, "kv_prewrite", "kv_commit")
 """The request types by which stores are compared. Excludes lock requests, which also wait for lock holders."""
 _SLOW_TIMESTAMP_NS, _SLOW_COMMIT_NS = 5_000_000, 50_000_000
-_WITHOUT_CORES, _NEARLY_FULL = 4, 0.85
+_BUSY_THRESHOLD_FACTOR, _BUSY_CPU_FRACTION = 4, 0.85
 """The factor that raises latency thresholds on a busy machine, and the utilisation from which it applies.
 
 On a busy machine, each hop between processes also waits for a core.
 """
-_LOCKING = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
-_FEW_KEYS = 30
-_MANY_VERSIONS = 3000
+_LOCKING_STATEMENT = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
+_SMALL_COMMIT_KEYS = 30
+_MIN_SKIPPED_VERSIONS = 3000
 _HOTSPOT_FRACTION = 0.8
-_SLOWER_THAN_SERVERS = 10
+_SLOW_STATEMENT_FACTOR = 10
 """The factor by which TiDB's slow-statement threshold exceeds the usual one, because its statements use the network."""
 
 
-def _time(server: ServerMetrics, operation: Breakdown, *parts: str) -> Time:
-    return server.run.time(lambda each: each.of(*parts) if each is operation else 0.0)
+def _latency_component(server: ServerMetrics, operation: Breakdown, *parts: str) -> LatencyComponent:
+    return server.run.component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
-def _doubt(server: ServerMetrics) -> int:
-    return _WITHOUT_CORES if server.machine_busy >= _NEARLY_FULL else 1
+def _threshold_factor(server: ServerMetrics) -> int:
+    return _BUSY_THRESHOLD_FACTOR if server.machine_busy >= _BUSY_CPU_FRACTION else 1
 
 
-def slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Blame | None:
+def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect slow timestamp requests from TiDB to PD, which serves them from memory.
 
     A timestamp should take about one round trip. TiDB does not report this wait for queries, although all except point
     reads need a timestamp.
     """
-    counters, time = server.counters, _time(server, operation, "timestamps")
+    counters, time = server.counters, _latency_component(server, operation, "timestamps")
     waited_s = counters.of("all_timestamps_s") or sum(counters.by_name("timestamp_s").values())
     each_ns = waited_s * NS_PER_SECOND / (counters.of("all_timestamps") or counters.of("timestamps") or math.inf)
     fastest_ns = min(call.fastest_operation_ns for call in server.calls_of(operation))
     may_be_hidden = fastest_ns >= each_ns / 2 and min(each_ns, operation.of("tidb")) >= operation.service_ns / 2
-    if each_ns < _SLOW_TIMESTAMP_NS * _doubt(server) or (time.fraction < NOTABLE / 2 and not may_be_hidden):
+    if each_ns < _SLOW_TIMESTAMP_NS * _threshold_factor(server) or (
+        time.fraction < NOTABLE_FRACTION / 2 and not may_be_hidden
+    ):
         return None
     evidence = f"TiDB waits {duration(each_ns)} for a timestamp from PD"
-    if time.fraction >= NOTABLE / 2:
+    if time.fraction >= NOTABLE_FRACTION / 2:
         evidence += f", which explains {format_time_fraction(time)}"
     advice = "Check the CPU of PD's leader, the network to it, and whether TiDB lacks cores"
-    return Blame(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
+    return Cause(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
 
 
-def quota(server: ServerMetrics, operation: Breakdown) -> Blame:
+def report_throttling(server: ServerMetrics, operation: Breakdown) -> Cause:
     """Report that TiDB throttles statements because their resource group has used up its request units."""
-    evidence = f"{format_time_fraction(_time(server, operation, 'quota'))} is spent waiting for request units"
+    evidence = (
+        f"{format_time_fraction(_latency_component(server, operation, 'quota'))} is spent waiting for request units"
+    )
     advice = "Raise RU_PER_SEC of the user's resource group, or read the result as what that group allows"
-    return Blame(Finding("resource_group", "Resource group", evidence, advice))
+    return Cause(Finding("resource_group", "Resource group", evidence, advice))
 
 
-def retries(server: ServerMetrics, operation: Breakdown) -> Blame:
+def report_backoff(server: ServerMetrics, operation: Breakdown) -> Cause:
     """Report the time that TiDB spends backing off before it retries store requests."""
-    evidence = f"{format_time_fraction(_time(server, operation, 'retries'))} is spent in TiDB's backoff between retries"
+    evidence = f"{format_time_fraction(_latency_component(server, operation, 'retries'))} is spent in TiDB's backoff between retries"
     causes = "a store is down or busy", "Regions split or move", "reads meet the locks of long transactions"
-    return Blame(Finding("retries", "Retries", evidence, suspects(*causes, test="See BACKOFF_TYPES in the slow log")))
+    return Cause(
+        Finding(
+            "retries", "Retries", evidence, format_possible_causes(*causes, test="See BACKOFF_TYPES in the slow log")
+        )
+    )
 
 
-def old_versions(server: ServerMetrics, operation: Breakdown) -> Blame | None:
+def detect_old_versions(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect reads that skip many deleted or old MVCC versions which garbage collection has not yet removed."""
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, Activity.STORE_READ))
     skipped = rows_per_call(server, call, "skipped_rows")
-    if skipped < _MANY_VERSIONS or server.spent_ns(call, Activity.STORE_READ) < NOTABLE * call.operation_ns:
+    if (
+        skipped < _MIN_SKIPPED_VERSIONS
+        or server.spent_ns(call, Activity.STORE_READ) < NOTABLE_FRACTION * call.operation_ns
+    ):
         return None
     evidence = f"the stores skip about {float(f'{skipped:.2g}'):,.0f} deleted or old versions for each call"
     advice = "Begin the range after the deleted rows, or lower tidb_gc_life_time"
-    return Blame(Finding("old_versions", "Old versions", evidence, advice), call)
+    return Cause(Finding("old_versions", "Old versions", evidence, advice), call)
 
 
-def in_cluster(server: ServerMetrics, operation: Breakdown) -> Blame | None:
+def detect_cluster_bottleneck(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Return the most important bottleneck in the TiKV stores or the TiDB nodes."""
     if not server.counters.is_tidb:
         return None
-    run, found = server.run, [_full_node(server)]
+    run, found = server.run, [_detect_saturated_node(server)]
     if run.stores:
-        of_tikv = (rules.cache_misses, rules.compaction_debt, rules.full_host, rules.full_pool, rules.one_stream)
-        found += [_slow_syncs(server), _slow_store(server), _hot_store(server), *(rule(run) for rule in of_tikv)]
+        tikv_rules = (
+            rules.detect_cache_misses,
+            rules.detect_compaction_debt,
+            rules.detect_saturated_host,
+            rules.detect_saturated_pool,
+            rules.detect_saturated_grpc_thread,
+        )
+        found += [
+            _detect_slow_syncs(server),
+            _detect_slow_store(server),
+            _detect_hot_store(server),
+            *(rule(run) for rule in tikv_rules),
+        ]
     if not any(found) and not any(store.seconds for store in run.stores):
-        found.append(_slow_commits(server, operation))
-    causes = rules.top_causes([Blame(one) for one in found if one], run)
-    return causes[0] if causes else slow_timestamps(server, operation) or _slow_statement(server, operation)
+        found.append(_detect_slow_commits(server, operation))
+    causes = rules.top_causes([Cause(one) for one in found if one], run)
+    return (
+        causes[0] if causes else detect_slow_timestamps(server, operation) or _detect_slow_statement(server, operation)
+    )
 
 
-def _slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding | None:
+def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding | None:
     """Detect small commits that take long in the stores."""
-    counters, time = server.counters, _time(server, operation, "store_writes")
+    counters, time = server.counters, _latency_component(server, operation, "store_writes")
     commits = counters.of("commits")
     each_ns = sum(counters.by_name("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
-    is_small = counters.of("written_keys") <= _FEW_KEYS * commits
-    if time.fraction < NOTABLE or not is_small or each_ns < _SLOW_COMMIT_NS * _doubt(server):
+    is_small = counters.of("written_keys") <= _SMALL_COMMIT_KEYS * commits
+    if time.fraction < NOTABLE_FRACTION or not is_small or each_ns < _SLOW_COMMIT_NS * _threshold_factor(server):
         return None
     evidence = f"a commit waits {duration(each_ns)} for them, which explains {format_time_fraction(time)}"
     test = "The stores' metrics show which" if server.run.stores else "--pd shows which"
-    advice = suspects("slow disks", "one slow store", "a hot Region", "too little CPU", test=test)
+    advice = format_possible_causes("slow disks", "one slow store", "a hot Region", "too little CPU", test=test)
     return Finding(SLOW_STORES, "Slow stores", evidence, advice, time.ns)
 
 
-def _slow_statement(server: ServerMetrics, operation: Breakdown) -> Blame | None:
+def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     busy = (Activity.RUNNING, Activity.STORE_READ)
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, *busy))
     ns = server.spent_ns(call, *busy)
-    if ns < NOTABLE * call.operation_ns or not is_slow(server, call, ns / _SLOWER_THAN_SERVERS):
+    if ns < NOTABLE_FRACTION * call.operation_ns or not is_slow(server, call, ns / _SLOW_STATEMENT_FACTOR):
         return None
     evidence = f"{call.name} takes {duration(ns / call.counts.count)} in TiDB and its reads from the stores"
     causes = ["a costly function, sort or join"] * bool(call.text) + ["too few cores in TiDB", "a slow store or PD"]
-    if _LOCKING.search(call.text or call.operation):
+    if _LOCKING_STATEMENT.search(call.text or call.operation):
         causes.insert(0, "a lock whose holder does not commit")
     test = "Its EXPLAIN ANALYZE shows which" if server.run.stores else "--pd shows more"
-    return Blame(Finding("slow_statement", "Slow statement", evidence, suspects(*causes, test=test)), call)
+    return Cause(
+        Finding("slow_statement", "Slow statement", evidence, format_possible_causes(*causes, test=test)), call
+    )
 
 
-def _full_node(server: ServerMetrics) -> Finding | None:
+def _detect_saturated_node(server: ServerMetrics) -> Finding | None:
     """Detect a TiDB node that saturates its CPU cores."""
     counters = server.counters
     used = {node: cpu_s / counters.seconds for node, cpu_s in counters.by_name("node_cpu_s").items()}
     cores = counters.by_name("node_cores")
-    full = [node for node in used if used[node] >= rules.FULL * cores.get(node, math.inf)]
+    full = [node for node in used if used[node] >= rules.SATURATION_THRESHOLD * cores.get(node, math.inf)]
     if not full:
         return None
     evidence = f"the node {full[0]} uses {used[full[0]]:.1f} of its {cores[full[0]]:g} cores"
@@ -160,36 +193,38 @@ def _full_node(server: ServerMetrics) -> Finding | None:
     if len(full) < len(used):
         evidence += f", and {len(used) - len(full)} of the {len(used)} nodes have room"
         advice = "Spread the clients over all nodes, with a balancer or tidb.instances"
-    return Finding("full_tidb", "TiDB's CPU", evidence, advice, server.run.time_in(*BEHIND).ns)
+    return Finding("full_tidb", "TiDB's CPU", evidence, advice, server.run.time_in(*CLUSTER_LATENCY_PARTS).ns)
 
 
-def _slow_syncs(server: ServerMetrics) -> Finding | None:
-    finding = rules.slow_syncs(server.run)
+def _detect_slow_syncs(server: ServerMetrics) -> Finding | None:
+    finding = rules.detect_slow_syncs(server.run)
     slowest_ns = max(store.mean_ns("sync") for store in server.run.stores)
     return finding if slowest_ns >= server.slow_sync_ns else None
 
 
-def _slow_store(server: ServerMetrics) -> Finding | None:
+def _detect_slow_store(server: ServerMetrics) -> Finding | None:
     """Detect a store for which TiDB waits much longer than for the others."""
-    run, factor = server.run, max(2, _doubt(server))
+    run, factor = server.run, max(2, _threshold_factor(server))
     all_ns = sum(
-        store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for store in run.stores for kind in _COMPARED
+        store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}")
+        for store in run.stores
+        for kind in _COMPARED_REQUEST_TYPES
     )
     worst = None
     for store in run.stores:
         others = [other for other in run.stores if other is not store]
-        kinds = [kind for kind in _COMPARED if store.count(f"tidb.{kind}") >= MIN_EVENTS / 2]
+        kinds = [kind for kind in _COMPARED_REQUEST_TYPES if store.count(f"tidb.{kind}") >= MIN_EVENTS / 2]
         count = sum(store.count(f"tidb.{kind}") for kind in kinds) or math.inf
         seen_ns = sum(store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for kind in kinds)
-        usual_ns = sum(_usual_ns(store, others, kind) * store.count(f"tidb.{kind}") for kind in kinds)
+        usual_ns = sum(_expected_latency_ns(store, others, kind) * store.count(f"tidb.{kind}") for kind in kinds)
         share = (seen_ns - usual_ns) / (all_ns or 1)
         if (
             seen_ns > factor * usual_ns
-            and share >= NOTABLE
+            and share >= NOTABLE_FRACTION
             and (worst is None or share * run.service_ns > worst.explains_ns)
         ):
             evidence = (
-                f"TiDB waits {duration(seen_ns / count)} for a request to {rules.named(run, [store.id])}, and would "
+                f"TiDB waits {duration(seen_ns / count)} for a request to {rules.format_stores(run, [store.id])}, and would "
                 f"wait {duration(usual_ns / count)} for the others"
             )
             advice = "Check its machine for pauses, CPU limits, its disk and its network"
@@ -197,7 +232,7 @@ def _slow_store(server: ServerMetrics) -> Finding | None:
     return worst
 
 
-def _usual_ns(store: Store, others: Sequence[Store], kind: str) -> float:
+def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> float:
     """Estimate the latency that the other stores would have for one request type.
 
     If they get few such requests, for example only for TiDB's system tables, only the network time is compared.
@@ -205,16 +240,16 @@ def _usual_ns(store: Store, others: Sequence[Store], kind: str) -> float:
     seen = f"tidb.{kind}"
     if alike := [other for other in others if other.count(seen) >= max(MIN_EVENTS, store.count(seen) / 5)]:
         return median(other.mean_ns(seen) for other in alike)
-    ways_ns = [
+    network_ns = [
         max(0.0, other.mean_ns(f"tidb.{each}") - other.mean_ns(each))
         for other in others
-        for each in _COMPARED
+        for each in _COMPARED_REQUEST_TYPES
         if other.count(f"tidb.{each}") and other.count(each)
     ]
-    return store.mean_ns(kind) + median(ways_ns) if ways_ns and store.count(kind) else store.mean_ns(seen)
+    return store.mean_ns(kind) + median(network_ns) if network_ns and store.count(kind) else store.mean_ns(seen)
 
 
-def _hot_store(server: ServerMetrics) -> Finding | None:
+def _detect_hot_store(server: ServerMetrics) -> Finding | None:
     """Detect a store that gets nearly all inserts, or so many requests that they queue.
 
     Stores on one machine share its cores, so there only inserts count: ascending keys go to one Region even if the
@@ -224,16 +259,16 @@ def _hot_store(server: ServerMetrics) -> Finding | None:
     writes = {store.id: store.count("tidb.kv_prewrite") or store.count("kv_prewrite") for store in run.stores}
     store = max(writes, key=writes.__getitem__)
     share, what = writes[store] / (sum(writes.values()) or 1), "writes"
-    time = run.time_in(*BEHIND)
+    time = run.time_in(*CLUSTER_LATENCY_PARTS)
     only_inserts = counters.of("inserts") >= max(
         MIN_EVENTS, _HOTSPOT_FRACTION * counters.of("requests") * server.benchmark_fraction
     )
     if not (only_inserts and len(writes) > 1 and share >= _HOTSPOT_FRACTION and run.in_flight >= 2):
-        store, _ = rules.overloaded(run)
+        store, _ = rules.find_overloaded_store(run)
         if not store or len({host_of(each.address) for each in run.stores}) == 1:
             return None
         share, what = run.share_of_requests([store]), "requests"
-    evidence = f"{rules.named(run, [store])} gets {share:.0%} of the {what}"
+    evidence = f"{rules.format_stores(run, [store])} gets {share:.0%} of the {what}"
     advice = "Avoid ascending keys (insertorder=hashed, AUTO_RANDOM), also in indexes"
     leaders = counters.regions[-1].leaders if counters.regions else {}
     if leaders:

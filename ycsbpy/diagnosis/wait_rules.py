@@ -9,118 +9,137 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.calls import Blame
-from ycsbpy.diagnosis.causes import NOTABLE, format_time_fraction, misses_in_cache, slow_disk, suspects
+from ycsbpy.diagnosis.calls import Cause
+from ycsbpy.diagnosis.causes import (
+    NOTABLE_FRACTION,
+    cache_miss_finding,
+    format_possible_causes,
+    format_time_fraction,
+    slow_disk_finding,
+)
 from ycsbpy.diagnosis.server_time import timed_sync_ns
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import LOCKS, NAMES, Activity
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.figures import Time
+    from ycsbpy.diagnosis.figures import LatencyComponent
     from ycsbpy.diagnosis.server_figures import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
-__all__ = ["cache_misses", "full_pooler", "inner_locks", "slow_replicas", "slow_syncs", "untimed_cache_misses"]
+__all__ = [
+    "detect_exhausted_pooler",
+    "detect_latch_contention",
+    "detect_slow_replicas",
+    "detect_slow_syncs",
+    "detect_untimed_cache_misses",
+    "report_cache_misses",
+]
 
-_MOSTLY = 0.5
-_COLD_PAGES = 500
+_MAJORITY_FRACTION = 0.5
+_COLD_START_PAGES = 500
 """The approximate number of system pages that a server reads after startup or for new connections."""
 
 
-def _time(server: ServerMetrics, operation: Breakdown, part: str) -> Time:
+def _latency_component(server: ServerMetrics, operation: Breakdown, part: str) -> LatencyComponent:
     """Return one component of an operation's latency, plus its lock waits if the holders were mostly in that
     component."""
-    parts = (part, "lock_waits") if server.waits.lock_holder_fraction(part) >= _MOSTLY else (part,)
-    return server.run.time(lambda each: each.of(*parts) if each is operation else 0.0)
+    parts = (part, "lock_waits") if server.waits.lock_holder_fraction(part) >= _MAJORITY_FRACTION else (part,)
+    return server.run.component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
-def _for_a_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
+def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
     """Return the mean wait per commit in one latency component.
 
     Returns 0 if CPU contention may explain the wait: the machine is saturated, and some operations were fast.
     """
     fastest_ns = min(call.fastest_operation_ns for call in server.calls_of(operation))
-    if server.is_machine_full and fastest_ns < server.slow_sync_ns:
+    if server.is_machine_saturated and fastest_ns < server.slow_sync_ns:
         return 0.0
     return server.run.time_in(part).ns * server.run.operations / server.commits
 
 
-def slow_syncs(server: ServerMetrics, operation: Breakdown) -> Blame | None:
+def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect writes that wait for slow log syncs. Without a sync counter, assume at most two syncs per commit."""
     if server.setup.syncs is False:
         return None
-    time, counters = _time(server, operation, "log"), server.counters
+    time, counters = _latency_component(server, operation, "log"), server.counters
     sampled_ns = server.waits.seconds_in(Activity.SYNC) * NS_PER_SECOND
     if sync_ns := timed_sync_ns(server) or (sampled_ns / counters.of("syncs") if counters.of("syncs") else 0.0):
-        finding = slow_disk("log", sync_ns, "" if "syncs" in counters.growth else "or more", time)
+        finding = slow_disk_finding("log", sync_ns, "" if "syncs" in counters.growth else "or more", time)
         if sync_ns >= server.slow_sync_ns:
-            return Blame(finding)
-    wait_ns = _for_a_commit_ns(server, operation, "log")
+            return Cause(finding)
+    wait_ns = _wait_per_commit_ns(server, operation, "log")
     if wait_ns < 2 * server.slow_sync_ns + 4 * sync_ns:
         return None
     evidence = f"a commit waits {duration(wait_ns)} for the log, which explains {format_time_fraction(time)}"
     if sync_ns:
-        advice = suspects("a delay for group commits", "a second log", test="The log's own syncs are quick")
-        return Blame(Finding("slow_commits", "Slow commits", evidence, advice))
-    advice = suspects("a slow disk under the log", "a delay for group commits", test="Time a sync on that disk")
-    return Blame(Finding("slow_syncs", "Slow log", evidence, advice))
+        advice = format_possible_causes(
+            "a delay for group commits", "a second log", test="The log's own syncs are quick"
+        )
+        return Cause(Finding("slow_commits", "Slow commits", evidence, advice))
+    advice = format_possible_causes(
+        "a slow disk under the log", "a delay for group commits", test="Time a sync on that disk"
+    )
+    return Cause(Finding("slow_syncs", "Slow log", evidence, advice))
 
 
-def slow_replicas(server: ServerMetrics, operation: Breakdown) -> Blame | None:
+def detect_slow_replicas(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect commits that wait long for synchronous replicas."""
-    wait_ns = _for_a_commit_ns(server, operation, "replicas")
+    wait_ns = _wait_per_commit_ns(server, operation, "replicas")
     if wait_ns < 2 * server.slow_sync_ns:  # a replica has to receive the write, and to sync it
         return None
     whom = "a replica" if server.setup.copies > 1 else "a replica or the log"
-    share = format_time_fraction(_time(server, operation, "replicas"))
+    share = format_time_fraction(_latency_component(server, operation, "replicas"))
     evidence = f"a commit waits {duration(wait_ns)} for {whom}, which explains {share}"
     advice = "Check the replicas' disks and the network to them, or wait for fewer replicas"
-    return Blame(Finding("slow_replicas", "Slow replica", evidence, advice))
+    return Cause(Finding("slow_replicas", "Slow replica", evidence, advice))
 
 
-def cache_misses(server: ServerMetrics, operation: Breakdown) -> Blame:
+def report_cache_misses(server: ServerMetrics, operation: Breakdown) -> Cause:
     """Report the time that statements wait for pages to be read from disk."""
-    time = _time(server, operation, "disk")
-    return Blame(misses_in_cache("Cache misses", "pages", _missed(server), time, server.counters.cache_setting))
+    time = _latency_component(server, operation, "disk")
+    return Cause(cache_miss_finding("Cache misses", "pages", _miss_ratio(server), time, server.counters.cache_setting))
 
 
-def untimed_cache_misses(server: ServerMetrics, _: Breakdown) -> Blame | None:
+def detect_untimed_cache_misses(server: ServerMetrics, _: Breakdown) -> Cause | None:
     """Detect at least one cache miss per four records, on a server that does not time its misses."""
     counters = server.counters
-    if "miss_s" in counters.growth or not _missed(server):
+    if "miss_s" in counters.growth or not _miss_ratio(server):
         return None
-    if counters.of("untimed_misses") * server.benchmark_fraction < max(_COLD_PAGES, NOTABLE * server.records):
+    if counters.of("untimed_misses") * server.benchmark_fraction < max(
+        _COLD_START_PAGES, NOTABLE_FRACTION * server.records
+    ):
         return None
-    return Blame(misses_in_cache("Cache misses", "pages", _missed(server), None, counters.cache_setting))
+    return Cause(cache_miss_finding("Cache misses", "pages", _miss_ratio(server), None, counters.cache_setting))
 
 
-def _missed(server: ServerMetrics) -> float:
+def _miss_ratio(server: ServerMetrics) -> float:
     """Return the server's cache miss ratio, or 0 if it is below 1 %."""
     misses = server.counters.of("misses")
     share = misses / max(1.0, misses, server.counters.of("pages"))
     return share if share >= 0.01 else 0.0
 
 
-def inner_locks(server: ServerMetrics, operation: Breakdown) -> Blame | None:
+def detect_latch_contention(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect contention on the server's latches. Skipped on a saturated machine, where holders simply lack CPU."""
-    time = _time(server, operation, "queues")
-    if not server.waits.samples or time.fraction < _MOSTLY or server.is_machine_full:
+    time = _latency_component(server, operation, "queues")
+    if not server.waits.samples or time.fraction < _MAJORITY_FRACTION or server.is_machine_saturated:
         return None
     evidence = f"{format_time_fraction(time)} is spent waiting for {NAMES[Activity.LATCH]}"
-    return Blame(Finding("inner_locks", "Crowded server", evidence, "Use fewer clients"))
+    return Cause(Finding("inner_locks", "Crowded server", evidence, "Use fewer clients"))
 
 
-def full_pooler(server: ServerMetrics, _: Breakdown) -> Blame | None:
+def detect_exhausted_pooler(server: ServerMetrics, _: Breakdown) -> Cause | None:
     """Detect a connection pooler with far fewer server sessions than there are calls in flight."""
     run, waits = server.run, server.waits
     sessions = waits.sessions + 1  # the sample itself takes one
-    if not waits.has_pooler or not waits.samples or sessions > _MOSTLY * run.in_flight:
+    if not waits.has_pooler or not waits.samples or sessions > _MAJORITY_FRACTION * run.in_flight:
         return None
     queued = min(run.summary.clients, round(run.in_flight)) - sessions
     evidence = f"about {queued:,} of {run.summary.clients:,} clients wait for its {counted(sessions, 'session')}"
     advice = "Give it more sessions (default_pool_size) if the server has room, or use fewer clients"
-    if waits.seconds_in(*LOCKS) >= NOTABLE * sessions * run.summary.seconds:
+    if waits.seconds_in(*LOCKS) >= NOTABLE_FRACTION * sessions * run.summary.seconds:
         evidence += ", which wait for locks"
         advice = "More sessions would only wait too; run without the pooler to see the locks"
-    return Blame(Finding("full_pooler", "Full pooler", evidence, advice))
+    return Cause(Finding("full_pooler", "Full pooler", evidence, advice))

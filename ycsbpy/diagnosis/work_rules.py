@@ -10,12 +10,12 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.call_rules import MANY_BYTES
-from ycsbpy.diagnosis.calls import Blame
-from ycsbpy.diagnosis.causes import NOTABLE, suspects
+from ycsbpy.diagnosis.call_rules import LARGE_RESULT_BYTES
+from ycsbpy.diagnosis.calls import Cause
+from ycsbpy.diagnosis.causes import NOTABLE_FRACTION, format_possible_causes
 from ycsbpy.diagnosis.figures import stalled_ns
 from ycsbpy.diagnosis.server_figures import MIN_EVENTS
-from ycsbpy.diagnosis.server_time import call_of_command, calls_matching, is_of_driver
+from ycsbpy.diagnosis.server_time import call_of_command, calls_matching, is_driver_command
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNDIVIDED, UNEXPLAINED_TIME, Finding
 from ycsbpy.measure.silences import has_outage, total_stall_ns
@@ -26,24 +26,32 @@ from ycsbpy.ops import READING_KINDS
 from ycsbpy.wording import duration
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.calls import Call
+    from ycsbpy.diagnosis.calls import CallProfile
     from ycsbpy.diagnosis.server_figures import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
-__all__ = ["is_slow", "rows_per_call", "scans", "sleep", "slow_command", "slow_statement", "unexplained_time"]
+__all__ = [
+    "detect_slow_command",
+    "detect_slow_statement",
+    "detect_unexplained_time",
+    "detect_wasteful_scans",
+    "is_slow",
+    "report_sleep",
+    "rows_per_call",
+]
 
-_WORKING = (
+_WORK_ACTIVITIES = (
     *(Activity.RUNNING, Activity.SCAN, Activity.DISK_READ, Activity.TEMPORARY_FILE, Activity.OTHER),
     Activity.STORE_READ,
 )
-_MOSTLY, _STALLED = 0.5, 0.4
-_MANY_ROWS = 3000
+_MAJORITY_FRACTION, _MIN_STALL_FRACTION = 0.5, 0.4
+_MIN_SCANNED_ROWS = 3000
 """The minimum rows per call for reporting a scan. Fewer cost about as much as the call, and are rightly scanned."""
-_WASTEFUL = 10
+_WASTEFUL_READ_RATIO = 10
 """The ratio of rows read to rows returned or changed from which a statement counts as wasteful."""
 _MIN_ROW_NS, _MAX_ROW_NS = 15, 20_000
 _MIN_INNODB_ROW_NS, _MIN_LOCKED_ROW_NS = 40, 100
-_SLOW_NS = 5_000_000
+_SLOW_STATEMENT_NS = 5_000_000
 _SLOW_COMMAND_NS = 250_000
 _NOTABLE_LOAD = 0.1
 """The fraction of a Redis server's time from which one command noticeably delays the others."""
@@ -51,12 +59,12 @@ _QUERY = re.compile(
     r"(?:(?:--|#)[^↵]*↵|/\*.*?\*/|[^\w#/-])*(SELECT|WITH|find|aggregate|count|distinct)\b", re.IGNORECASE
 )
 _PLAIN_INSERT = re.compile(r"(INSERT|REPLACE)\b(?!.*\bSELECT\b)", re.IGNORECASE)
-_SOURCES = re.compile(r"\b(?:FROM|JOIN) +[`\"]?([\w.*]+)[`\"]?(?: +\w+)?(,?)", re.IGNORECASE)
+_FROM_CLAUSE_PATTERN = re.compile(r"\b(?:FROM|JOIN) +[`\"]?([\w.*]+)[`\"]?(?: +\w+)?(,?)", re.IGNORECASE)
 _FILTERS = re.compile(r"\bWHERE\b|\$match\b|^\w+ \S+ by ", re.IGNORECASE)
 _JOINS = re.compile(r"\bJOIN\b|\$lookup\b", re.IGNORECASE)
 _SORTS = re.compile(r"\b(ORDER|GROUP) BY\b|\$sort\b", re.IGNORECASE)
-_SEE_SCHEMA = "See the table's triggers, constraints and indexes"
-_INSTEAD_OF = {
+_CHECK_SCHEMA_ADVICE = "See the table's triggers, constraints and indexes"
+_ADVICE_BY_COMMAND = {
     "KEYS": "Use SCAN, or keep the names in a set",
     "SMEMBERS": "Use SSCAN or SISMEMBER, or keep the sets smaller",
     "HGETALL": "Use HMGET or HSCAN, or keep the hashes smaller",
@@ -66,7 +74,7 @@ _INSTEAD_OF = {
 }
 
 
-class _Reads(NamedTuple):
+class _RowsRead(NamedTuple):
     """The number of rows that the server read in full scans of a table, or through indexes.
 
     ``table`` is empty if unknown. ``scans`` is ``None`` for index reads.
@@ -80,33 +88,35 @@ class _Reads(NamedTuple):
 # ---- scans
 
 
-def scans(server: ServerMetrics, operation: Breakdown) -> Blame | None:
+def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect a statement for which the server reads far more rows than the operation needs."""
     counters = server.counters
-    calls = sorted(server.calls_of(operation), key=lambda call: -server.spent_ns(call, *_WORKING))
-    calls = [call for call in calls if _unblocked_ns(server, call) >= NOTABLE * _unblocked_ns(server, *calls)]
+    calls = sorted(server.calls_of(operation), key=lambda call: -server.spent_ns(call, *_WORK_ACTIVITIES))
+    calls = [call for call in calls if _unblocked_ns(server, call) >= NOTABLE_FRACTION * _unblocked_ns(server, *calls)]
     if counters.is_tidb:
-        return next(filter(None, (_counted_scan(server, call) for call in calls)), None)
-    counts, rows_by_table = _by_table(server, "full_scans"), _by_table(server, "scanned_rows")
-    scanned = [_Reads(rows, counts.get(table, 0.0), table) for table, rows in rows_by_table.items()]
-    for reads in (*sorted(scanned, reverse=True), _Reads(counters.of("indexed_rows"), None)):
-        fitting = [call for call in calls if server.run.is_whole and _fits(server, call, reads)]
-        if call := next((call for call in fitting if _names(call, reads.table)), next(iter(fitting), None)):
-            return _wasteful_reads(server, call, reads)
-    return next(filter(None, (_sampled_scan(server, call) for call in calls)), None)
+        return next(filter(None, (_detect_tidb_scan(server, call) for call in calls)), None)
+    counts, rows_by_table = _counter_by_table(server, "full_scans"), _counter_by_table(server, "scanned_rows")
+    scanned = [_RowsRead(rows, counts.get(table, 0.0), table) for table, rows in rows_by_table.items()]
+    for reads in (*sorted(scanned, reverse=True), _RowsRead(counters.of("indexed_rows"), None)):
+        fitting = [call for call in calls if server.run.covers_all_shards and _explains_reads(server, call, reads)]
+        if call := next((call for call in fitting if _mentions_table(call, reads.table)), next(iter(fitting), None)):
+            return _report_wasteful_reads(server, call, reads)
+    return next(filter(None, (_detect_collection_scan(server, call) for call in calls)), None)
 
 
-def _by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
+def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
     """Return a counter's value for each table. Numbered tables are summed if the statements name them as a group."""
     sums: dict[str, float] = {}
     for table, value in server.counters.by_name(counter).items():
-        names = (name for name in (table, numbered_like(table)) for call in server.run.calls if _names(call, name))
+        names = (
+            name for name in (table, numbered_like(table)) for call in server.run.calls if _mentions_table(call, name)
+        )
         name = next(names, table) if table else ""
         sums[name] = sums.get(name, 0.0) + value
     return sums
 
 
-def rows_per_call(server: ServerMetrics, call: Call, counter: str) -> float:
+def rows_per_call(server: ServerMetrics, call: CallProfile, counter: str) -> float:
     """Return the mean per execution of one of the server's per-statement row counters."""
     counters, calls = server.counters, server.run.calls
     ours = {
@@ -123,38 +133,44 @@ def rows_per_call(server: ServerMetrics, call: Call, counter: str) -> float:
     )
 
 
-def _counted_scan(server: ServerMetrics, call: Call) -> Blame | None:
+def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> Cause | None:
     """Detect a wasteful scan from TiDB's per-statement row counts and plans."""
     rows = rows_per_call(server, call, "read_rows") * call.counts.count
-    if rows < max(_MANY_ROWS * call.counts.count, _WASTEFUL * _rows_used(server, call)):
+    if rows < max(_MIN_SCANNED_ROWS * call.counts.count, _WASTEFUL_READ_RATIO * _rows_used(server, call)):
         return None
-    scanned = _by_table(server, "scanned_rows")
-    tables = [table for table in scanned if scanned[table] >= _MOSTLY * rows and (_names(call, table) or not call.text)]
+    scanned = _counter_by_table(server, "scanned_rows")
+    tables = [
+        table
+        for table in scanned
+        if scanned[table] >= _MAJORITY_FRACTION * rows and (_mentions_table(call, table) or not call.text)
+    ]
     table = max(tables, key=scanned.__getitem__, default="")
-    return _wasteful_reads(server, call, _Reads(rows, call.counts.count if table else None, table))
+    return _report_wasteful_reads(server, call, _RowsRead(rows, call.counts.count if table else None, table))
 
 
-def _unblocked_ns(server: ServerMetrics, *calls: Call) -> float:
+def _unblocked_ns(server: ServerMetrics, *calls: CallProfile) -> float:
     """Return the time of these calls minus their known waits, which bounds the server's work on them."""
-    return sum(call.ns - server.spent_ns(call, *(set(Activity) - set(_WORKING))) for call in calls)
+    return sum(call.ns - server.spent_ns(call, *(set(Activity) - set(_WORK_ACTIVITIES))) for call in calls)
 
 
-def _names(call: Call, table: str) -> bool:
+def _mentions_table(call: CallProfile, table: str) -> bool:
     """Return whether a statement mentions a table. A truncated statement matches any table."""
     is_named = re.search(rf"\b{re.escape(table)}(?![\w*])", call.text, re.IGNORECASE) is not None
     return bool(table) and (is_named or call.text.endswith(CUT))
 
 
-def _fits(server: ServerMetrics, call: Call, reads: _Reads) -> bool:
+def _explains_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> bool:
     """Return whether this statement plausibly read the counted rows needlessly, given its count and duration."""
     if not reads.table and _reads_no_rows(server, call):  # the counter is that of the whole server
         return False
-    count, rows = call.counts.count, _rows_of(call, reads)
-    if rows < max(_MANY_ROWS * count, _WASTEFUL * _rows_used(server, call)):
+    count, rows = call.counts.count, _estimate_rows_read(call, reads)
+    if rows < max(_MIN_SCANNED_ROWS * count, _WASTEFUL_READ_RATIO * _rows_used(server, call)):
         return False
     # On a full machine, samples miss short statements. But the fastest operation has hardly waited for a core.
     fastest_ns = call.fastest_operation_ns * call.time_fraction / call.per_operation - server.round_trip_ns
-    worked_ns = max(server.spent_ns(call, *_WORKING) / count, fastest_ns if fastest_ns >= _SLOW_NS / 5 else 0.0)
+    worked_ns = max(
+        server.spent_ns(call, *_WORK_ACTIVITIES) / count, fastest_ns if fastest_ns >= _SLOW_STATEMENT_NS / 5 else 0.0
+    )
     if worked_ns < rows / count * _MIN_ROW_NS or fastest_ns > rows / count * _MAX_ROW_NS:
         return False
     if "innodb_buffer_pool_size" in server.setup.settings and not _is_scan_by_call(
@@ -163,10 +179,10 @@ def _fits(server: ServerMetrics, call: Call, reads: _Reads) -> bool:
         return False
     # MySQL counts the scans of queries only. Those of our samples are among them.
     is_uncounted = not reads.table and not _QUERY.match(call.text)
-    return reads.scans is None or reads.scans >= _MOSTLY * count or is_uncounted
+    return reads.scans is None or reads.scans >= _MAJORITY_FRACTION * count or is_uncounted
 
 
-def _is_scan_by_call(server: ServerMetrics, call: Call, rows: float, fastest_ns: float) -> bool:
+def _is_scan_by_call(server: ServerMetrics, call: CallProfile, rows: float, fastest_ns: float) -> bool:
     """Return whether a statement, rather than another session, caused the scans in MySQL's global counters.
 
     CPU waits look like work in the samples. So even the fastest call must have had time to read ``rows``, unless the
@@ -174,27 +190,27 @@ def _is_scan_by_call(server: ServerMetrics, call: Call, rows: float, fastest_ns:
     """
     if not call.text and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE") and not server.setup.layout:
         return False  # it uses the primary key of a table without triggers
-    working_ns = server.spent_ns(call, *_WORKING)
-    if _writes(call) and server.waits.samples:  # the fastest write has also waited for locks and syncs
+    working_ns = server.spent_ns(call, *_WORK_ACTIVITIES)
+    if _is_write(call) and server.waits.samples:  # the fastest write has also waited for locks and syncs
         fastest_ns *= working_ns / (call.ns or 1)
     ns = max(fastest_ns, working_ns / call.counts.count) if is_slow(server, call, working_ns) else fastest_ns
-    return ns >= rows * (_MIN_LOCKED_ROW_NS if _writes(call) else _MIN_INNODB_ROW_NS)
+    return ns >= rows * (_MIN_LOCKED_ROW_NS if _is_write(call) else _MIN_INNODB_ROW_NS)
 
 
-def _reads_no_rows(server: ServerMetrics, call: Call) -> bool:
+def _reads_no_rows(server: ServerMetrics, call: CallProfile) -> bool:
     """Return whether a statement only inserts values or commits, with no known trigger."""
     is_insert = _PLAIN_INSERT.match(call.text) if call.text else call.operation.endswith("INSERT")
-    return bool(is_insert or call.is_commit) and not _triggers(server, call)
+    return bool(is_insert or call.is_commit) and not _describe_triggers(server, call)
 
 
-def _rows_of(call: Call, reads: _Reads) -> float:
+def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
     """Estimate the rows that a statement read. If the table is unknown, excess scans count for other statements."""
     if reads.scans and not reads.table and reads.scans > 2 * call.counts.count + MIN_EVENTS**2:
         return reads.rows * call.counts.count / reads.scans
     return reads.rows
 
 
-def _rows_used(server: ServerMetrics, call: Call) -> float:
+def _rows_used(server: ServerMetrics, call: CallProfile) -> float:
     """Return an upper bound for the rows that a statement's operations returned or changed."""
     counts = server.run.summary.calls.get(call.operation)
     if counts is None:
@@ -202,78 +218,88 @@ def _rows_used(server: ServerMetrics, call: Call) -> float:
     return counts.keys_found + (server.counters.of("changed_rows") if counts.bytes_written else 0.0)
 
 
-def _wasteful_reads(server: ServerMetrics, call: Call, reads: _Reads) -> Blame:
-    rows = f"{float(f'{_rows_of(call, reads) / call.counts.count:.2g}'):,.0f}"
+def _report_wasteful_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> Cause:
+    rows = f"{float(f'{_estimate_rows_read(call, reads) / call.counts.count:.2g}'):,.0f}"
     if reads.scans is None:
-        evidence = f"the server reads about {rows} rows by an index for each call{_spills(server, call)}"
-        advice = suspects("a wide range", "an OFFSET", "an index for only a part of the condition", test=_explain(call))
-        return Blame(Finding("wide_reads", "Many rows read", evidence, advice), call)
-    table = reads.table or _only_source(call)
-    evidence = f"the server scans about {rows} rows{f' of {table}' * bool(table)} for each call{_spills(server, call)}"
-    if not call.text or (table and call.text != OTHER_STATEMENTS and not _names(call, table)):
-        evidence += f", although {call.name} does not name that table" if call.text else _triggers(server, call)
+        evidence = f"the server reads about {rows} rows by an index for each call{_describe_spills(server, call)}"
+        advice = format_possible_causes(
+            "a wide range", "an OFFSET", "an index for only a part of the condition", test=_explain_advice(call)
+        )
+        return Cause(Finding("wide_reads", "Many rows read", evidence, advice), call)
+    table = reads.table or _single_table(call)
+    evidence = f"the server scans about {rows} rows{f' of {table}' * bool(table)} for each call{_describe_spills(server, call)}"
+    if not call.text or (table and call.text != OTHER_STATEMENTS and not _mentions_table(call, table)):
+        evidence += (
+            f", although {call.name} does not name that table" if call.text else _describe_triggers(server, call)
+        )
         foreign_key = f"a foreign key{f' in {table}' * bool(table)} without an index"
-        causes = [foreign_key, "a trigger"] if _writes(call) else ["a view"]
+        causes = [foreign_key, "a trigger"] if _is_write(call) else ["a view"]
         causes.append("a function" if call.text else "no index on the key")
-        advice = suspects(*causes, test=_SEE_SCHEMA if _writes(call) else _explain(call))
-        return Blame(Finding("full_scan", "Full scan", evidence, advice), call)
-    return Blame(Finding("full_scan", "Full scan", evidence, _why_it_scans(call)), call)
+        advice = format_possible_causes(
+            *causes, test=_CHECK_SCHEMA_ADVICE if _is_write(call) else _explain_advice(call)
+        )
+        return Cause(Finding("full_scan", "Full scan", evidence, advice), call)
+    return Cause(Finding("full_scan", "Full scan", evidence, _full_scan_advice(call)), call)
 
 
-def _sampled_scan(server: ServerMetrics, call: Call) -> Blame | None:
+def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> Cause | None:
     """Detect a MongoDB collection scan from sampled query plans.
 
     Every user can see their own plans, whereas the counters need a privilege and cover only the primary.
     """
     ns, counts = server.spent_ns(call, Activity.SCAN), server.run.summary.calls.get(call.operation)
-    if ns < max(_SLOW_NS / 5 * call.counts.count, _MOSTLY * server.spent_ns(call, *_WORKING)):
+    if ns < max(
+        _SLOW_STATEMENT_NS / 5 * call.counts.count, _MAJORITY_FRACTION * server.spent_ns(call, *_WORK_ACTIVITIES)
+    ):
         return None
-    if server.counters.of("full_scans:") >= _MOSTLY * call.counts.count:  # the counters show no waste
+    if server.counters.of("full_scans:") >= _MAJORITY_FRACTION * call.counts.count:  # the counters show no waste
         return None
-    if counts is not None and _WASTEFUL * counts.keys_found >= _MANY_ROWS * call.counts.count:  # it may need them all
+    if (
+        counts is not None and _WASTEFUL_READ_RATIO * counts.keys_found >= _MIN_SCANNED_ROWS * call.counts.count
+    ):  # it may need them all
         return None
-    evidence = f"the server scans the whole collection {_only_source(call)}".strip()
+    evidence = f"the server scans the whole collection {_single_table(call)}".strip()
     evidence += f" for each call, which takes {duration(ns / call.counts.count)}"
-    return Blame(Finding("full_scan", "Full scan", evidence, _why_it_scans(call)), call)
+    return Cause(Finding("full_scan", "Full scan", evidence, _full_scan_advice(call)), call)
 
 
-def _only_source(call: Call) -> str:
+def _single_table(call: CallProfile) -> str:
     """Return the table of a query or MongoDB command if there is exactly one, otherwise an empty string."""
-    if call.is_on_documents:
+    if call.is_mongodb_command:
         return "" if _JOINS.search(call.text) else call.text.split()[1].removesuffix(":")
-    sources = set(_SOURCES.findall(call.text))
+    sources = set(_FROM_CLAUSE_PATTERN.findall(call.text))
     table, comma = sources.pop() if len(sources) == 1 else ("", "")
-    return "" if comma or _writes(call) else table
+    return "" if comma or _is_write(call) else table
 
 
-def _writes(call: Call) -> bool:
+def _is_write(call: CallProfile) -> bool:
     return not _QUERY.match(call.text) and call.operation not in READING_KINDS
 
 
-def _why_it_scans(call: Call) -> str:
+def _full_scan_advice(call: CallProfile) -> str:
     patterns = {"condition": _FILTERS, "join": _JOINS, "order": _SORTS}
     parts = [name for name, pattern in patterns.items() if pattern.search(call.text)]
-    if not parts and not _writes(call):
+    if not parts and not _is_write(call):
         return "Let it read less, or keep its result in a table of its own"
     causes = [
         f"no index fits its {' or '.join(parts) or 'condition'}",
         "a function or cast keeps an index from being used",
     ]
-    may_have_triggers = _writes(call) and not call.is_on_documents and call.text != OTHER_STATEMENTS
-    return suspects(*causes, *["a trigger"] * may_have_triggers, test=_explain(call))
+    may_have_triggers = _is_write(call) and not call.is_mongodb_command and call.text != OTHER_STATEMENTS
+    return format_possible_causes(*causes, *["a trigger"] * may_have_triggers, test=_explain_advice(call))
 
 
-def _explain(call: Call) -> str:
+def _explain_advice(call: CallProfile) -> str:
     if not call.text:
-        return _SEE_SCHEMA
-    return f"Its {'explain' if call.is_on_documents else 'EXPLAIN'} shows which"
+        return _CHECK_SCHEMA_ADVICE
+    return f"Its {'explain' if call.is_mongodb_command else 'EXPLAIN'} shows which"
 
 
-def _triggers(server: ServerMetrics, call: Call) -> str:
-    return ", and the table has triggers" if _writes(call) and "triggers" in (server.setup.layout or "") else ""
+def _describe_triggers(server: ServerMetrics, call: CallProfile) -> str:
+    return ", and the table has triggers" if _is_write(call) and "triggers" in (server.setup.layout or "") else ""
 
 
-def _spills(server: ServerMetrics, call: Call) -> str:
+def _describe_spills(server: ServerMetrics, call: CallProfile) -> str:
     megabytes = server.counters.of("temporary_bytes") / call.counts.count / 1e6
     return f", and writes {megabytes:.2g} MB of temporary files (work_mem)" if megabytes >= 0.5 else ""
 
@@ -281,7 +307,7 @@ def _spills(server: ServerMetrics, call: Call) -> str:
 # ---- slow calls
 
 
-def is_slow(server: ServerMetrics, call: Call, ns: float) -> bool:
+def is_slow(server: ServerMetrics, call: CallProfile, ns: float) -> bool:
     """Return whether a statement with total time ``ns`` is inherently slow, not merely queued.
 
     That holds if even the fastest operation is slow, or if the calls would be slow had they all shared one core.
@@ -290,36 +316,43 @@ def is_slow(server: ServerMetrics, call: Call, ns: float) -> bool:
     if summary.phase == "load" and summary.calls:  # a statement inserts a whole batch
         return False
     count, elapsed_ns = call.counts.count * summary.batch, summary.elapsed_ns
-    if ns < _SLOW_NS * count:
+    if ns < _SLOW_STATEMENT_NS * count:
         return False
     fastest_ns = call.fastest_operation_ns * call.operations * ns / call.operation_ns
-    doubt = 4 if server.is_machine_full else 1
-    min_ns = _SLOW_NS * count
-    return fastest_ns >= min_ns * min(doubt, max(1, ns / elapsed_ns / 4)) or min(ns, elapsed_ns) >= min_ns * max(
-        2, doubt
+    margin = 4 if server.is_machine_saturated else 1
+    min_ns = _SLOW_STATEMENT_NS * count
+    return fastest_ns >= min_ns * min(margin, max(1, ns / elapsed_ns / 4)) or min(ns, elapsed_ns) >= min_ns * max(
+        2, margin
     )
 
 
-def slow_statement(server: ServerMetrics, operation: Breakdown) -> Blame | None:
+def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect a statement that runs long in the server for a reason that no counter shows."""
-    call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, *_WORKING))
-    ns = server.spent_ns(call, *_WORKING)
+    call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, *_WORK_ACTIVITIES))
+    ns = server.spent_ns(call, *_WORK_ACTIVITIES)
     if server.commands or not is_slow(server, call, ns):
         return None
     each = duration(ns / call.counts.count)
-    evidence = f"the server works on {call.name} for {each}{_spills(server, call)}{_triggers(server, call)}"
-    causes, test = ["a costly function or expression", "a large sort or join"], _explain(call)
+    evidence = (
+        f"the server works on {call.name} for {each}{_describe_spills(server, call)}{_describe_triggers(server, call)}"
+    )
+    causes, test = ["a costly function or expression", "a large sort or join"], _explain_advice(call)
     if call.is_commit:
-        causes, test = ["a deferred trigger or constraint", "a wait that the server does not show"], _SEE_SCHEMA
-    elif _writes(call):
-        causes, test = ["a constraint", "many indexes or rows to change", "a costly expression"], _SEE_SCHEMA
-        causes = causes if call.is_on_documents else ["a trigger", *causes]
+        causes, test = (
+            ["a deferred trigger or constraint", "a wait that the server does not show"],
+            _CHECK_SCHEMA_ADVICE,
+        )
+    elif _is_write(call):
+        causes, test = ["a constraint", "many indexes or rows to change", "a costly expression"], _CHECK_SCHEMA_ADVICE
+        causes = causes if call.is_mongodb_command else ["a trigger", *causes]
     if call.fastest_operation_ns < ns / call.operations / 4:
         causes.append("too few cores in the server")
-    return Blame(Finding("slow_statement", "Slow statement", evidence, suspects(*causes, test=test)), call)
+    return Cause(
+        Finding("slow_statement", "Slow statement", evidence, format_possible_causes(*causes, test=test)), call
+    )
 
 
-def sleep(server: ServerMetrics, operation: Breakdown) -> Blame:
+def report_sleep(server: ServerMetrics, operation: Breakdown) -> Cause:
     """Report a statement that sleeps in the server, directly or in a trigger or function."""
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, Activity.SLEEP))
     each_ns = server.spent_ns(call, Activity.SLEEP) / call.counts.count
@@ -327,33 +360,35 @@ def sleep(server: ServerMetrics, operation: Breakdown) -> Blame:
     advice = "Remove the sleep, unless it is intended"
     if "sleep" not in call.text.lower():
         advice = "Look for the sleep in the triggers and functions that it runs"
-    return Blame(Finding("slow_statement", "Slow statement", evidence, advice), call)
+    return Cause(Finding("slow_statement", "Slow statement", evidence, advice), call)
 
 
-def unexplained_time(server: ServerMetrics, operation: Breakdown) -> Blame | None:
+def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect slow calls that no measurement explains."""
     summary, calls = server.run.summary, server.calls_of(operation)
     call = max(calls, key=lambda call: call.ns - server.spent_ns(call, *Activity))
     ns = min(call.ns, operation.of(*UNDIVIDED) * operation.count)
     if total_stall_ns(summary) or has_outage(summary):  # already shown in the report's headline
         return None
-    if stalls := _stalls(server, operation):
+    if stalls := _describe_stalls(server, operation):
         causes = ["a pause of the server (checkpoint, snapshot)", "throttling", "lost packets"]
-        advice = suspects(*causes, test="Compare the times of the stalls (--report) with the server's log")
-        return Blame(Finding(UNEXPLAINED_TIME, "Stalls", stalls, advice))
+        advice = format_possible_causes(
+            *causes, test="Compare the times of the stalls (--report) with the server's log"
+        )
+        return Cause(Finding(UNEXPLAINED_TIME, "Stalls", stalls, advice))
     if not is_slow(server, call, ns):
         return None
     causes = ["large requests or responses", "a proxy", "a server that pauses or lacks a core"]
     if "server" in operation.parts_ns:
-        causes = ["the server's own work", *["its disk or replicas"] * _writes(call), "locks", *causes[::2]]
+        causes = ["the server's own work", *["its disk or replicas"] * _is_write(call), "locks", *causes[::2]]
     evidence = (
         f"{call.name} takes {duration(ns / call.counts.count)} more than the round trip and all that was measured"
     )
-    advice = suspects(*causes, test="Compare with --threads 1, and with a run on the server's machine")
-    return Blame(Finding(UNEXPLAINED_TIME, "Unexplained time", evidence, advice), call)
+    advice = format_possible_causes(*causes, test="Compare with --threads 1, and with a run on the server's machine")
+    return Cause(Finding(UNEXPLAINED_TIME, "Unexplained time", evidence, advice), call)
 
 
-def _stalls(server: ServerMetrics, operation: Breakdown) -> str:
+def _describe_stalls(server: ServerMetrics, operation: Breakdown) -> str:
     """Return evidence that stalls take much of an operation type's time, or an empty string."""
     series = server.run.summary.series.get(operation.operation)
     if series is None:
@@ -362,16 +397,16 @@ def _stalls(server: ServerMetrics, operation: Breakdown) -> str:
     text = (
         f"{operation.operation} stalls for up to {duration(series.service.max_ns)}, which takes {share:.0%} of its time"
     )
-    return text if share >= _STALLED else ""
+    return text if share >= _MIN_STALL_FRACTION else ""
 
 
-def slow_command(server: ServerMetrics, operation: Breakdown) -> Blame | None:
+def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect a slow Redis command from the server's command statistics.
 
     Client timings cannot identify it, because Redis runs one command at a time and all others wait.
     """
     run, counters, commands = server.run, server.counters, server.commands
-    if counters.record_bytes >= MANY_BYTES:  # `large_results` reports this
+    if counters.record_bytes >= LARGE_RESULT_BYTES:  # `large_results` reports this
         return None
     slow = {name: seconds for name, (count, seconds) in commands.items() if seconds / count >= _SLOW_COMMAND_NS / 2e9}
     if not slow or not counters.seconds:
@@ -381,16 +416,18 @@ def slow_command(server: ServerMetrics, operation: Breakdown) -> Blame | None:
     mean_ns = seconds / count * NS_PER_SECOND
     load = min(1.0, seconds / (min(counters.seconds, run.summary.seconds) * counters.servers))
     call = call_of_command(run.calls, name)
-    is_own_time = call in server.calls_of(operation) and operation.of("running") >= NOTABLE * operation.service_ns
-    if not (load >= _NOTABLE_LOAD or is_own_time) or (mean_ns < _SLOW_COMMAND_NS and load < _MOSTLY):
+    is_own_time = (
+        call in server.calls_of(operation) and operation.of("running") >= NOTABLE_FRACTION * operation.service_ns
+    )
+    if not (load >= _NOTABLE_LOAD or is_own_time) or (mean_ns < _SLOW_COMMAND_NS and load < _MAJORITY_FRACTION):
         return None
     evidence = f"{name} takes Redis {duration(mean_ns)} each time, and all other commands wait meanwhile"
-    advice = _INSTEAD_OF.get(name, "Let it handle less at a time")
-    if call is None and is_of_driver(server, name):
+    advice = _ADVICE_BY_COMMAND.get(name, "Let it handle less at a time")
+    if call is None and is_driver_command(server, name):
         advice = "Use smaller values, or fewer fields (fieldlength, fieldcount)"
     elif call is None:
         evidence = f"{name} takes Redis {duration(mean_ns)} each time, and fills {load:.0%} of its time"
         advice = "No operation of this run sends it; find the client or script that does with SLOWLOG GET"
-    return Blame(
+    return Cause(
         Finding("slow_command", "Slow command", evidence, advice), call, load if load >= _NOTABLE_LOAD else 0.0
     )

@@ -11,7 +11,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.databases.tidb.nodes import node_metric_deltas, read_node_metrics, registered_nodes, with_tidb_request_times
 from ycsbpy.databases.tidb.regions import RegionWatcher
-from ycsbpy.diagnosis.phases import Scraped, StoreWatcher
+from ycsbpy.diagnosis.phases import ScrapeResult, StoreWatcher
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.progress import NullObserver
@@ -61,7 +61,7 @@ class ClusterWatcher(NullObserver):
         self._sql, self._driver, self._tikv, self._tables = sql, driver, tikv, tables
         self._stores: StoreWatcher | None = None
         self._regions: RegionWatcher | None = None
-        self._scraped = Scraped()
+        self._scraped = ScrapeResult()
         self._metrics_before: Mapping[str, NodeMetrics] = {}
         self._metrics_after: Mapping[str, NodeMetrics] = {}
 

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.cluster.tikv import GIB, size_in_bytes
-from ycsbpy.diagnosis.scraper import settings_of_store
+from ycsbpy.diagnosis.scraper import fetch_store_settings
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -54,7 +54,7 @@ def fetch_reserves(disks: Sequence[Disk], tls: TlsFiles | None) -> dict[int, Dis
     """Fetch each store's disk reserve from its status port."""
 
     def fetch(disk: Disk) -> DiskReserve:
-        settings = settings_of_store(disk.address, disk.status_address, tls, _HTTP_TIMEOUT_S)
+        settings = fetch_store_settings(disk.address, disk.status_address, tls, _HTTP_TIMEOUT_S)
         return compute_reserve(disk, settings.get("storage.reserve-space", ""))
 
     with ThreadPoolExecutor(_MAX_CONCURRENT_REQUESTS) as pool:
