@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import ycsbpy
 from ycsbpy.docgen.api_pages import COMPATIBILITY_PAGE, TASK_PAGES, ApiPage
-from ycsbpy.docgen.named_types import definition_of, names_in, tree_of
+from ycsbpy.docgen.named_types import find_definition, names_in_annotation, parse_module
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -56,7 +56,7 @@ def _page_sections(page: ApiPage, documented: list[tuple[str, ast.ClassDef | Fun
     introduced = set()
     for source in page.sources:
         module, _, selected = source.partition(":")
-        tree = tree_of(module)
+        tree = parse_module(module)
         if module in page.sources and module == _public_module(module) and module not in introduced:
             introduced.add(module)
             yield f"---\n\n`{module}`: {ast.get_docstring(tree)}\n"
@@ -71,9 +71,9 @@ def _page_sections(page: ApiPage, documented: list[tuple[str, ast.ClassDef | Fun
             elif path := _public_module(module):
                 yield f"`from {path} import {name}`\n"
             if isinstance(node, ast.ClassDef):
-                yield from _class(_with_native_base(deepcopy(node), value, documented))
+                yield from _format_class(_with_native_base(deepcopy(node), value, documented))
             else:
-                yield from _function(node)
+                yield from _format_function(node)
 
 
 def _public_module(module: str) -> str | None:
@@ -90,14 +90,16 @@ def _unselected_names(module: str) -> set[str]:
     return set(getattr(import_module(module), "__all__", ())) - selected
 
 
-def _other_types(shown: list[tuple[str, ast.ClassDef | Function]]) -> list[str]:
+def _other_types(documented: list[tuple[str, ast.ClassDef | Function]]) -> list[str]:
     """Return a section for each undocumented type that a documented signature or field refers to, recursively."""
-    known = {(module, node.name) for module, node in shown}
-    wanted = [(module, name) for module, node in shown for one in _annotations(node) for name in names_in(one)]
+    known = {(module, node.name) for module, node in documented}
+    wanted = [
+        (module, name) for module, node in documented for one in _annotations(node) for name in names_in_annotation(one)
+    ]
     texts = []
     while wanted:
         module, name = wanted.pop()
-        found = definition_of(module, name)
+        found = find_definition(module, name)
         if found is None or (found.module, name) in known:
             continue
         known.add((found.module, name))
@@ -105,7 +107,7 @@ def _other_types(shown: list[tuple[str, ast.ClassDef | Function]]) -> list[str]:
             node = deepcopy(found.node)
             node.body = [one for one in node.body if not isinstance(one, Function)]
             node.bases = []
-            lines, named = list(_class(node))[1:], list(_annotations(node))
+            lines, named = list(_format_class(node))[1:], list(_annotations(node))
         else:
             value = found.node.value
             assert value is not None
@@ -113,7 +115,7 @@ def _other_types(shown: list[tuple[str, ast.ClassDef | Function]]) -> list[str]:
                 continue
             text = value.value if isinstance(value, ast.Constant) else ast.unparse(value)
             lines, named = [f"`{text!s}`\n"], [value]
-        wanted += [(found.module, each) for one in named for each in names_in(one)]
+        wanted += [(found.module, each) for one in named for each in names_in_annotation(one)]
         texts.append("\n".join([f"## {name}\n", *lines]))
     return sorted(texts)
 
@@ -131,34 +133,36 @@ def _annotations(node: ast.stmt) -> Iterator[ast.expr | None]:
         yield node.annotation
 
 
-def _with_native_base(node: ast.ClassDef, cls: type, shown: list[tuple[str, ast.ClassDef | Function]]) -> ast.ClassDef:
+def _with_native_base(
+    node: ast.ClassDef, cls: type, documented: list[tuple[str, ast.ClassDef | Function]]
+) -> ast.ClassDef:
     """Give a class the methods of its compiled base class, which is itself no part of the interface.
 
-    The base class is added to ``shown``, so that the page explains the types that those methods name."""
+    The base class is added to ``documented``, so that the page explains the types that those methods name."""
     base = cls.__mro__[1]
     if base.__module__.startswith("ycsbpy._native."):
-        classes = {one.name: one for one in tree_of(base.__module__).body if isinstance(one, ast.ClassDef)}
+        classes = {one.name: one for one in parse_module(base.__module__).body if isinstance(one, ast.ClassDef)}
         node.body[1:1] = classes[base.__name__].body[1:]  # behind the docstring
         node.bases = []
-        shown.append((base.__module__, classes[base.__name__]))
+        documented.append((base.__module__, classes[base.__name__]))
     return node
 
 
-def _function(node: Function) -> Iterator[str]:
-    yield f"```python\n{_signature(node)}\n```\n"
+def _format_function(node: Function) -> Iterator[str]:
+    yield f"```python\n{_format_signature(node)}\n```\n"
     yield f"{ast.get_docstring(node) or ''}\n"
 
 
-def _class(node: ast.ClassDef) -> Iterator[str]:
+def _format_class(node: ast.ClassDef) -> Iterator[str]:
     bases = f"({', '.join(map(ast.unparse, node.bases))})" if node.bases else ""
     yield f"```python\nclass {node.name}{bases}\n```\n"
     yield f"{ast.get_docstring(node) or ''}\n"
-    members = list(_members(node.body))
+    members = list(_format_members(node.body))
     if members:
         yield "\n".join(members) + "\n"
 
 
-def _members(body: Iterable[ast.stmt]) -> Iterator[str]:
+def _format_members(body: Iterable[ast.stmt]) -> Iterator[str]:
     """List the fields, properties and methods with their docstrings."""
     nodes = [*body]
     for index, node in enumerate(nodes):
@@ -167,19 +171,19 @@ def _members(body: Iterable[ast.stmt]) -> Iterator[str]:
             following = nodes[index + 1] if index + 1 < len(nodes) else None
             if isinstance(following, ast.Expr) and isinstance(following.value, ast.Constant):
                 text = str(following.value.value)
-            shown = ast.unparse(node)
+            signature = ast.unparse(node)
         elif isinstance(node, Function) and "overload" not in map(ast.unparse, node.decorator_list):
             text = ast.get_docstring(node)
             is_property = any(ast.unparse(decorator) == "property" for decorator in node.decorator_list)
             returns = ast.unparse(node.returns) if node.returns else "None"
-            shown = f"{node.name}: {returns}" if is_property else _signature(node).replace("\n", " ")
+            signature = f"{node.name}: {returns}" if is_property else _format_signature(node).replace("\n", " ")
         else:
             continue
-        if not shown.removeprefix("async ").removeprefix("def ").startswith("_"):
-            yield f"- `{' '.join(shown.split())}`" + (f": {' '.join(text.split())}" if text else "")
+        if not signature.removeprefix("async ").removeprefix("def ").startswith("_"):
+            yield f"- `{' '.join(signature.split())}`" + (f": {' '.join(text.split())}" if text else "")
 
 
-def _signature(node: Function) -> str:
+def _format_signature(node: Function) -> str:
     """Format a signature on one line, or with one parameter per line if it is too long."""
     kind = "async def" if isinstance(node, ast.AsyncFunctionDef) else "def"
     returns = f" -> {ast.unparse(node.returns)}" if node.returns else ""
@@ -187,10 +191,10 @@ def _signature(node: Function) -> str:
     line = f"{kind} {node.name}({arguments}){returns}"
     if len(line) <= _MAX_SIGNATURE_WIDTH:
         return line
-    return f"{kind} {node.name}(\n    {_one_a_line(arguments)},\n){returns}"
+    return f"{kind} {node.name}(\n    {_one_parameter_per_line(arguments)},\n){returns}"
 
 
-def _one_a_line(arguments: str) -> str:
+def _one_parameter_per_line(arguments: str) -> str:
     depth, text = 0, ""
     for character in arguments:
         depth += {"[": 1, "(": 1, "]": -1, ")": -1}.get(character, 0)

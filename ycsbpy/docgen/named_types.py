@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["Definition", "definition_of", "names_in", "tree_of"]
+__all__ = ["Definition", "find_definition", "names_in_annotation", "parse_module"]
 
 
 class Definition(NamedTuple):
@@ -22,25 +22,25 @@ class Definition(NamedTuple):
 
 
 @cache
-def tree_of(module: str) -> ast.Module:
+def parse_module(module: str) -> ast.Module:
     """Parse the source of a module, or the stub of a compiled module."""
     file = Path(str(import_module(module).__file__))
     stub = file.with_name(f"{file.name.partition('.')[0]}.pyi")
     return ast.parse((stub if stub.exists() else file).read_text(encoding="utf-8"))
 
 
-def names_in(annotation: ast.expr | None) -> Iterator[str]:
+def names_in_annotation(annotation: ast.expr | None) -> Iterator[str]:
     """Yield the names in a type annotation, which may be a quoted string."""
     for node in ast.walk(annotation) if annotation is not None else ():
         if isinstance(node, ast.Name):
             yield node.id
         elif isinstance(node, ast.Constant) and isinstance(node.value, str) and node is annotation:
-            yield from names_in(ast.parse(node.value, mode="eval").body)
+            yield from names_in_annotation(ast.parse(node.value, mode="eval").body)
 
 
-def definition_of(module: str, name: str) -> Definition | None:
+def find_definition(module: str, name: str) -> Definition | None:
     """Follow a module's imports to the definition of a name. Return ``None`` if ycsbpy does not define the name."""
-    for node in _statements(tree_of(module).body):
+    for node in _statements(parse_module(module).body):
         if isinstance(node, ast.ClassDef) and node.name == name:
             return Definition(module, node)
         if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == name:
@@ -50,7 +50,7 @@ def definition_of(module: str, name: str) -> Definition | None:
         if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("ycsbpy"):
             for alias in node.names:
                 if (alias.asname or alias.name) == name:
-                    return definition_of(str(node.module), alias.name)
+                    return find_definition(str(node.module), alias.name)
     return None
 
 
