@@ -187,7 +187,7 @@ cdef class Caller:
         """Renew the locks of a transaction until it ends."""
         self.holders.add(transaction)
         if self.renewal is None and self.problem is None:
-            self.renewal = self.loop.call_later(self.contract.RENEWAL_S, self._renew_locks)
+            self.renewal = self.loop.call_later(self.contract.LOCK_HEARTBEAT_INTERVAL_S, self._renew_locks)
 
     def _renew_locks(self):
         cdef Transaction transaction

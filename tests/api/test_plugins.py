@@ -70,7 +70,7 @@ def plugin(base, monkeypatch, **more):
     body |= {name: method(lambda name=name: events.append(name)) for name in ("open", "close")}
     body |= {"name": "mine", "tables": tables, "events": events, "from_config": classmethod(lambda cls, _: cls())}
     kind = type("Mine", (base,), {**body, **more})
-    monkeypatch.setitem(registry._BUILT_IN, "mine", f"{__name__}:Mine")
+    monkeypatch.setitem(registry._BUILT_IN_DRIVERS, "mine", f"{__name__}:Mine")
     monkeypatch.setitem(globals(), "Mine", kind)
     return kind
 

@@ -20,7 +20,7 @@ def scanned(model, start, end, count, reverse):
 @pytest.mark.parametrize("seed", range(6))
 def test_scans_answer_like_a_dictionary_while_others_write(seed, monkeypatch):
     monkeypatch.setattr("ycsbpy.drivers.own_writes._MAX_EXTRA_SCAN_PAIRS", 1)
-    monkeypatch.setattr("ycsbpy.drivers.sorted_keys._BLOCK", 2)
+    monkeypatch.setattr("ycsbpy.drivers.sorted_keys._KEYS_PER_BLOCK", 2)
     dice, keys = random.Random(seed), [b"", b"\0", b"k000001\0", *map(key, range(40))]
 
     async def test():
@@ -91,4 +91,4 @@ def test_the_work_of_a_scan_does_not_grow_with_the_transaction(change, reverse):
 def test_a_scan_need_not_go_beyond_enough_own_writes():
     own = WriteOverlay()
     own.update({b"a": b"", b"b": None, b"c": b"", b"d": b""})
-    assert [own.end_for(b"a", b"z", count) for count in (1, 2, 3, 2**70)] == [b"c", b"d", b"z", b"z"]
+    assert [own.tighten_scan_end(b"a", b"z", count) for count in (1, 2, 3, 2**70)] == [b"c", b"d", b"z", b"z"]

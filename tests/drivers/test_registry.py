@@ -85,8 +85,8 @@ def test_built_in_drivers_are_those_of_the_metadata() -> None:
     from pathlib import Path
 
     project = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text())
-    old = {"tikv-python": registry._BUILT_IN["python"]}
-    assert {**registry._BUILT_IN, **old} == project["project"]["entry-points"]["ycsbpy.drivers"]
+    old = {"tikv-python": registry._BUILT_IN_DRIVERS["python"]}
+    assert {**registry._BUILT_IN_DRIVERS, **old} == project["project"]["entry-points"]["ycsbpy.drivers"]
 
 
 def test_a_third_party_is_found_by_its_entry_point(declared: dict[str, Any]) -> None:
@@ -205,7 +205,7 @@ def test_a_named_driver_is_taken_without_a_reason_and_refuses_by_itself(certific
 
 @pytest.mark.usefixtures("declared")
 def test_nothing_can_be_used(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(registry, "_BUILT_IN", dict.fromkeys(("native", "tikv-client", "python"), "no_such:X"))
+    monkeypatch.setattr(registry, "_BUILT_IN_DRIVERS", dict.fromkeys(("native", "tikv-client", "python"), "no_such:X"))
     with pytest.raises(DriverError, match=r"no TiKV driver can be used: .*native.*; .*tikv-client.*; .*python"):
         choose_driver("tikv", make_config())
 

@@ -103,7 +103,7 @@ def test_an_exception_rolls_a_transaction_back():
 
     driver = ycsbpy.MemoryDriver()
     assert run_one(broken, transaction=True, driver=driver).accounting.failed == 1
-    assert (driver.tables.pairs("s").get(b"k"), driver.tables.pairs("s").open) == (None, set())
+    assert (driver.tables.pairs("s").get(b"k"), driver.tables.pairs("s").open_transactions) == (None, set())
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
 from ycsbpy.drivers.registry import driver_class, driver_properties
-from ycsbpy.drivers.server_names import missing_library
+from ycsbpy.drivers.server_names import missing_library_message
 from ycsbpy.jobs import existing_table
 from ycsbpy.processes.child import python_environment
 from ycsbpy.testing.driver_contract import Session
@@ -58,7 +58,7 @@ def started(server: Server, command: str, /, **properties: object) -> Iterator[s
 
 def config_of(database, values):
     """The configuration for a database's driver. Skips the test if the driver's library is not installed."""
-    if reason := missing_library(database):
+    if reason := missing_library_message(database):
         pytest.skip(reason)
     return make_config(values, extra=driver_properties(database))
 

@@ -11,7 +11,7 @@ from ycsbpy._native.calls import Caller
 from ycsbpy._native.recording import Recorder
 from ycsbpy._native.workload import OperationSource, StrictData
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.native_path import RecordForm
+from ycsbpy.drivers.native_path import RecordConstraints
 
 HAS_TLS: bool
 """Whether this build supports TLS."""
@@ -22,7 +22,7 @@ class OperationQueue:
 
     def __init__(
         self,
-        form: RecordForm,
+        form: RecordConstraints,
         limits: DataLimits,
         *,
         max_bytes: int,

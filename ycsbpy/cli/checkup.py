@@ -184,14 +184,14 @@ def check_drivers(config: Config) -> list[DoctorCheck]:
 def _check_driver(name: str, config: Config) -> DoctorCheck:
     from ycsbpy.databases.tikv.driver import TikvDriver
     from ycsbpy.drivers.registry import driver_class
-    from ycsbpy.drivers.server_names import SERVER_DRIVERS, incomplete_extra
+    from ycsbpy.drivers.server_names import SERVER_DRIVERS, missing_packages_message
 
     try:
         driver = driver_class(name)
     except YcsbpyError as error:
         return DoctorCheck(f"driver {name}", CheckStatus.NOTE, str(error))
     is_our_server = name in SERVER_DRIVERS and driver.__module__.startswith("ycsbpy.")
-    if is_our_server and (lacking := incomplete_extra(name)):
+    if is_our_server and (lacking := missing_packages_message(name)):
         return DoctorCheck(f"driver {name}", CheckStatus.WARN, lacking)
     if not issubclass(driver, TikvDriver):
         return DoctorCheck(f"driver {name}", CheckStatus.OK, "works")

@@ -76,10 +76,10 @@ def complete_properties(ctx: click.Context, _parameter: click.Parameter, prefix:
 
 def _driver_properties(prefix: str) -> Sequence[Property]:
     """Return the properties of the driver that the typed prefix names, such as MySQL's for ``mysql.po``."""
-    from ycsbpy.drivers.server_names import SERVER_DRIVERS, missing_library
+    from ycsbpy.drivers.server_names import SERVER_DRIVERS, missing_library_message
 
     name, dot, _ = prefix.partition(".")
-    if not dot or name not in SERVER_DRIVERS or missing_library(name):
+    if not dot or name not in SERVER_DRIVERS or missing_library_message(name):
         return ()
     from ycsbpy.drivers.registry import driver_class
 

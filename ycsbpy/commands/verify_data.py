@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import WorkloadSettings
-from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.connection import connected
 from ycsbpy.jobs.event_loop import run_blocking
@@ -160,7 +160,7 @@ def check_table(
                 await check_finished(opened, config)
             return await workload.check_table(opened, notify)
 
-    with reading_the_leader():
+    with force_leader_reads():
         return run_blocking(check())
 
 

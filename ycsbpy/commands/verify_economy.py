@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, UsageError
 from ycsbpy.jobs.connection import connected
 from ycsbpy.ops import Outcome
@@ -40,7 +40,7 @@ async def verify_total_balance(database: str, config: Config, notify: Callable[[
             raise ClusterError(f"{driver.name} keeps no data between commands, so there is nothing to verify")
         await check_finished(driver, config)
         try:
-            with reading_the_leader():
+            with force_leader_reads():
                 balances = await _read_balances(driver, config.text("table"))
         except ValueError as error:
             raise DataIntegrityError(str(error)) from None

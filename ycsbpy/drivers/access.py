@@ -21,18 +21,18 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
 __all__ = [
-    "CONFLICTS",
+    "CONFLICT_ERRORS",
     "ISOLATION_LEVELS",
     "MAX_BACKOFFS_MS",
     "WRITE_CONFLICT",
     "Access",
     "AccessError",
     "AutoCommit",
-    "Calls",
+    "KeyValueCalls",
     "Pair",
     "Transaction",
     "WriteOverlay",
-    "ended_by",
+    "aborted_transaction_error",
     "unsupported_call_error",
 ]
 
@@ -42,7 +42,7 @@ ResultT = TypeVar("ResultT")
 WRITE_CONFLICT = "write_conflict"
 """The error name for a transaction whose record was changed by another transaction after it began."""
 
-CONFLICTS = frozenset({WRITE_CONFLICT, "deadlock", "lock_lost"})
+CONFLICT_ERRORS = frozenset({WRITE_CONFLICT, "deadlock", "lock_lost"})
 """The error names that mean a conflict with another transaction."""
 
 MAX_BACKOFFS_MS = tuple(retry**2 for retry in range(1, 11))
@@ -51,7 +51,7 @@ MAX_BACKOFFS_MS = tuple(retry**2 for retry in range(1, 11))
 ISOLATION_LEVELS = ("read uncommitted", "read committed", "repeatable read", "serializable")
 """The isolation levels that ``transaction=`` accepts on an SQL server."""
 
-RENEWAL_S = 10.0
+LOCK_HEARTBEAT_INTERVAL_S = 10.0
 """The heartbeat interval of a transaction with pessimistic locks. The locks expire after two intervals."""
 
 _UNSUPPORTED_MESSAGES = {
@@ -71,7 +71,7 @@ class AccessError(Exception):
     conflicted with another one and can be retried from its beginning.
     """
 
-    others: Sequence[AccessError] = ()
+    other_errors: Sequence[AccessError] = ()
     """Additional errors from the same call, for example from other commands in a pipeline."""
     ends_transaction = True
     """Whether the transaction must be rolled back after this error."""
@@ -81,24 +81,24 @@ class AccessError(Exception):
     def __init__(self, outcome: int, error: str, detail: str = "") -> None:
         super().__init__(outcome, error, detail)
         self.result = Result(Outcome(outcome), error=error, detail=detail)
-        self.is_conflict = outcome == Outcome.FAILED and error in CONFLICTS
+        self.is_conflict = outcome == Outcome.FAILED and error in CONFLICT_ERRORS
 
     def __str__(self) -> str:
         return ": ".join(filter(None, (self.result.error, self.result.detail)))
 
 
-def ended_by(error: AccessError) -> UsageError:
+def aborted_transaction_error(error: AccessError) -> UsageError:
     """Build the error for a scenario that keeps using a transaction after an expected error has aborted it."""
     name = error.result.error
     return UsageError(f"the transaction cannot go on after {name}; do not catch it, or catch it around db.transaction")
 
 
-def unsupported_call_error(what: str) -> NotSupportedError:
+def unsupported_call_error(message_key: str) -> NotSupportedError:
     """Build the error for an unsupported call. The argument is a key of ``_UNSUPPORTED_MESSAGES``."""
-    return NotSupportedError(_UNSUPPORTED_MESSAGES[what])
+    return NotSupportedError(_UNSUPPORTED_MESSAGES[message_key])
 
 
-class Calls(Protocol):
+class KeyValueCalls(Protocol):
     """The key-value calls that are available both inside and outside a transaction."""
 
     @abstractmethod
@@ -136,7 +136,7 @@ class Calls(Protocol):
     def delete_many(self, keys: Iterable[bytes]) -> Awaitable[None]: ...
 
 
-class Transaction(Calls, Protocol):
+class Transaction(KeyValueCalls, Protocol):
     """A key-value transaction, which must be committed or rolled back.
 
     Reads see a snapshot from the first call, plus the transaction's own writes. An optimistic transaction conflicts if
@@ -154,7 +154,7 @@ class Transaction(Calls, Protocol):
         """Discard all writes. This never raises, and has no effect after ``commit``."""
 
 
-class Access(Calls, Protocol):
+class Access(KeyValueCalls, Protocol):
     """Key-value access to one table, shared by any number of clients.
 
     Each call takes effect independently. With ``tikv.type=txn``, each call is a separate transaction that is retried
@@ -185,14 +185,16 @@ class AutoCommit(Access):
     for ``seconds``."""
 
     def __init__(self, seconds: float) -> None:
-        self._seconds = seconds
+        self._retry_timeout_s = seconds
 
-    def _reader(self) -> Transaction:
+    def _begin_read(self) -> Transaction:
         """Begin the transaction for a single ``get``."""
         return self.begin()
 
-    async def _alone(self, begin: Callable[[], Transaction], call: Callable[[Calls], Awaitable[ResultT]]) -> ResultT:
-        deadline = time.monotonic() + self._seconds
+    async def _run_in_transaction(
+        self, begin: Callable[[], Transaction], call: Callable[[KeyValueCalls], Awaitable[ResultT]]
+    ) -> ResultT:
+        deadline = time.monotonic() + self._retry_timeout_s
         while True:
             transaction = begin()
             try:
@@ -207,16 +209,16 @@ class AutoCommit(Access):
                 await transaction.rollback()
 
     async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
-        return await self._alone(self._reader, lambda calls: calls.get(key))
+        return await self._run_in_transaction(self._begin_read, lambda calls: calls.get(key))
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
         listed = list(keys)
-        return await self._alone(self.begin, lambda calls: calls.get_many(listed))
+        return await self._run_in_transaction(self.begin, lambda calls: calls.get_many(listed))
 
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
-        return await self._alone(
+        return await self._run_in_transaction(
             self.begin, lambda calls: calls.scan(start, end, count, reverse=reverse, keys_only=keys_only)
         )
 
@@ -224,14 +226,14 @@ class AutoCommit(Access):
         await self.put_many({key: value}, ttl=ttl)
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
-        await self._alone(self.begin, lambda calls: calls.put_many(pairs, ttl=ttl))
+        await self._run_in_transaction(self.begin, lambda calls: calls.put_many(pairs, ttl=ttl))
 
     async def delete(self, key: bytes) -> None:
         await self.delete_many([key])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
         listed = list(keys)
-        await self._alone(self.begin, lambda calls: calls.delete_many(listed))
+        await self._run_in_transaction(self.begin, lambda calls: calls.delete_many(listed))
 
     async def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None

@@ -48,7 +48,7 @@ class BufferedTransaction(Transaction):
         self._writes: dict[bytes, bytes | None] = {}
         """The buffered writes. A value of ``None`` deletes the key."""
         self._locked: set[bytes] = set()
-        self._known = WriteOverlay()
+        self._overlay = WriteOverlay()
         """The values that override the snapshot: buffered writes, and the newest values of locked keys."""
         self._has_ended = False
 
@@ -75,11 +75,11 @@ class BufferedTransaction(Transaction):
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
         self._check_open()
-        wanted, known = checked_keys(keys), self._known.values
+        wanted, known = checked_keys(keys), self._overlay.values
         if to_write and self._pessimistic and (unlocked := [key for key in wanted if key not in self._locked]):
             newest = await self._lock(unlocked)
             self._locked.update(unlocked)
-            self._known.update({key: newest.get(key) for key in unlocked if key not in known})
+            self._overlay.update({key: newest.get(key) for key in unlocked if key not in known})
         found = {key: value for key in wanted if (value := known.get(key)) is not None}
         if unknown := [key for key in wanted if key not in known]:
             found |= await self._read(unknown)
@@ -89,7 +89,7 @@ class BufferedTransaction(Transaction):
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
         self._check_open()
-        return await self._known.scan(self._scan, start, end, count, reverse=reverse, keys_only=keys_only)
+        return await self._overlay.scan(self._scan, start, end, count, reverse=reverse, keys_only=keys_only)
 
     async def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> None:
         await self.put_many({key: value}, ttl=ttl)
@@ -116,7 +116,7 @@ class BufferedTransaction(Transaction):
     def _write(self, values: Mapping[bytes, bytes | None]) -> None:
         self._check_open()
         self._writes.update(values)
-        self._known.update(values)
+        self._overlay.update(values)
 
     def _check_open(self) -> None:
         if self._has_ended:

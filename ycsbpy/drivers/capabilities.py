@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Capabilities",
-    "Intent",
+    "JobIntent",
     "Watcher",
     "capabilities_of",
     "catalog_of",
@@ -37,7 +37,7 @@ __all__ = [
     "unwrapped",
 ]
 
-_FLAGS = {
+_DRIVER_FLAG_TYPES = {
     "needs_tikv": object,
     "keeps_data": object,
     "batches": object,
@@ -55,7 +55,7 @@ _TIDB_DATABASE = "ycsbpy.databases.tidb.database:TidbDatabase"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Intent:
+class JobIntent:
     """A summary of a planned job, which the database validates before the job starts."""
 
     command: Command
@@ -126,7 +126,7 @@ class Capabilities:
     has_server: bool = False
     any_loop: bool = False
     data_limits: DataLimits = field(default_factory=DataLimits)
-    skips_equal_writes: bool = False
+    skips_noop_updates: bool = False
     """Whether the server writes nothing for an update that changes nothing."""
 
     scenario_calls: frozenset[str] = frozenset({"keys"})
@@ -143,7 +143,7 @@ class Capabilities:
 
     address: Callable[[Any], str] | None = None
     """Returns the address that the driver would connect to, without secrets. The driver need not be open."""
-    reports_waits_to: Callable[[Any, Callable[[str], None]], None] | None = None
+    set_wait_notifier: Callable[[Any, Callable[[str], None]], None] | None = None
     """Registers a callback that notifies the user when ``open`` or a catalog search is slow."""
     expiring_insert: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
     """Returns an ``insert`` function that takes a time to live as its last argument, if the driver's settings allow
@@ -151,9 +151,9 @@ class Capabilities:
     replaces_records: Callable[[Any, str], bool] | None = None
     """Returns whether an insert into a table overwrites a record with the same key. Only set if that is not always
     so."""
-    check_job: Callable[[Any, Intent], None] | None = None
+    check_job: Callable[[Any, JobIntent], None] | None = None
     """Raises ``UsageError`` for a job that cannot work. The driver is not open."""
-    check_server: Callable[[Any, Intent], Awaitable[None]] | None = None
+    check_server: Callable[[Any, JobIntent], Awaitable[None]] | None = None
     """Raises ``UsageError`` if the server cannot run the job. The driver is open, but the hook must not write."""
     check_command: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
     """Validates the arguments of ``db.command`` or ``db.sql`` in a dry run. For a script, it returns the statements."""
@@ -167,8 +167,8 @@ class Capabilities:
 
     def __set_name__(self, driver: type, _name: str) -> None:
         """Copy non-default flags to the driver class, where programs and subclasses expect them as attributes."""
-        for name in _FLAGS:
-            if getattr(self, name) != getattr(_USUAL, name):
+        for name in _DRIVER_FLAG_TYPES:
+            if getattr(self, name) != getattr(_DEFAULT_CAPABILITIES, name):
                 setattr(driver, name, getattr(self, name))
 
     @property
@@ -184,16 +184,16 @@ class Capabilities:
         return _TIDB_DATABASE if self.may_be_tidb else ""
 
 
-_USUAL = Capabilities()
+_DEFAULT_CAPABILITIES = Capabilities()
 
 
 def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
     """Return the capabilities of a driver or driver class."""
     flags: dict[str, Any] = {}
-    for name, kind in _FLAGS.items():
-        flags[name] = getattr(driver if has_value(driver, name, kind) else _USUAL, name)
+    for name, kind in _DRIVER_FLAG_TYPES.items():
+        flags[name] = getattr(driver if has_value(driver, name, kind) else _DEFAULT_CAPABILITIES, name)
     return replace(
-        getattr(driver, "_ycsbpy_capabilities", _USUAL),
+        getattr(driver, "_ycsbpy_capabilities", _DEFAULT_CAPABILITIES),
         has_catalog=has_method(driver, Driver, "catalog") or bool(driver.needs_tikv),
         has_access=has_method(driver, Driver, "access"),
         expects_clients=has_method(driver, Driver, "expect_clients"),

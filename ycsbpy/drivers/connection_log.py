@@ -17,7 +17,7 @@ from ycsbpy.measure.problems import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-__all__ = ["ConnectionLog", "connection_log", "logging_to"]
+__all__ = ["ConnectionLog", "connection_log", "use_connection_log"]
 
 
 class ConnectionLog:
@@ -29,7 +29,7 @@ class ConnectionLog:
     def __init__(self) -> None:
         self.listeners: list[Callable[[], None]] = []
         """Callbacks for any sign of a restart or failover, after which the server may have lost writes."""
-        self.why_not_renewed = ""
+        self.no_reconnect_reason = ""
         self.pooler_with_settings = ""
         """The label of a connection pooler through which a scenario's ``on_connect`` has changed session settings."""
         self.setting_before_run = ""
@@ -44,62 +44,60 @@ class ConnectionLog:
         """Reset the counts for a new phase."""
         self._lost: Counter[str] = Counter()
         self._reopened: Counter[str] = Counter()
-        self._left_out: dict[str, str] = {}
-        self._renewed: Counter[str] = Counter()
-        self._signs: dict[str, str] = {}
-        self._displaced: Counter[tuple[str, str]] = Counter()
+        self._excluded_servers: dict[str, str] = {}
+        self._reconnect_rounds: Counter[str] = Counter()
+        self._failover_messages: dict[str, str] = {}
+        self._evicted_statements: Counter[tuple[str, str]] = Counter()
 
-    def disturbed(self) -> None:
+    def notify_failover(self) -> None:
         """Notify the listeners of a possible failover. Drivers call this on their event loop when a server changes its
         role."""
         for listener in self.listeners:
             listener()
 
-    def lost(self, server: str) -> None:
+    def record_loss(self, server: str) -> None:
         self._lost[server] += 1
-        self.disturbed()
+        self.notify_failover()
 
-    def made(self, server: str) -> None:
+    def record_connect(self, server: str) -> None:
         if self._reopened[server] < self._lost[server]:
             self._reopened[server] += 1
 
-    def renewed(self, server: str, message: str) -> None:
+    def record_reconnect_round(self, server: str, message: str) -> None:
         """Record that all connections to a server are being reopened after an error such as "read only"."""
-        self._signs.setdefault(server, message)
-        self._renewed[server] += 1
-        self.disturbed()
+        self._failover_messages.setdefault(server, message)
+        self._reconnect_rounds[server] += 1
+        self.notify_failover()
 
     @property
-    def has_renewed(self) -> bool:
+    def has_reconnect_rounds(self) -> bool:
         """Whether connections were reopened after an error such as "read only"."""
-        return bool(self._renewed)
+        return bool(self._reconnect_rounds)
 
-    def left_out(self, server: str, reason: str) -> None:
+    def record_excluded_server(self, server: str, reason: str) -> None:
         """Record that one of several servers gets no load, because it rejected a connection or lost its last one."""
-        self._left_out.setdefault(server, reason)
-        self.disturbed()
+        self._excluded_servers.setdefault(server, reason)
+        self.notify_failover()
 
-    def displaced(self, server: str, count: int, advice: str) -> None:
+    def record_evictions(self, server: str, count: int, advice: str) -> None:
         """Record that prepared statements were evicted from a full cache."""
         if self.cache_warning is None:
-            self._displaced[server, advice] += count
+            self._evicted_statements[server, advice] += count
 
     def problems(self) -> Iterator[Problem]:
         if count := self._lost.total():
             places, again = ", ".join(sorted(self._lost)), self._reopened.total()
             made = {0: "none was", 1: "1 was"}.get(again, f"{again:,} were")
             yield make_problem(Kind.CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} reopened")
-        for server, rounds in self._renewed.items():
+        for server, rounds in self._reconnect_rounds.items():
             times = "once" if rounds == 1 else f"{rounds:,} times"
-            text = (
-                f'{times}, in case the address leads to another server now; {server} returned "{self._signs[server]}"'
-            )
-            if self.why_not_renewed:
-                text += f"; but {self.why_not_renewed}"
+            text = f'{times}, in case the address leads to another server now; {server} returned "{self._failover_messages[server]}"'
+            if self.no_reconnect_reason:
+                text += f"; but {self.no_reconnect_reason}"
             yield make_problem(Kind.CONNECTIONS_RENEWED, text)
-        for server, reason in self._left_out.items():
+        for server, reason in self._excluded_servers.items():
             yield make_problem(Kind.SERVER_LEFT_OUT, f"{server}: {reason}; the other servers got its load")
-        for (server, advice), count in self._displaced.items():
+        for (server, advice), count in self._evicted_statements.items():
             text = f"{count:,} evicted on {server}, and preparing is part of the latency; {advice}"
             yield make_problem(Kind.STATEMENTS_NOT_KEPT, text)
         if self.cache_warning is not None:
@@ -127,7 +125,7 @@ def connection_log() -> ConnectionLog:
 
 
 @contextmanager
-def logging_to(log: ConnectionLog) -> Iterator[ConnectionLog]:
+def use_connection_log(log: ConnectionLog) -> Iterator[ConnectionLog]:
     """Make ``log`` the connection log within the ``with`` block and the tasks that it starts."""
     token = _LOG.set(log)
     try:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, ClassVar
 
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.memory_access import MemoryAccess, MemoryPairs, count_growth
+from ycsbpy.drivers.memory_access import MemoryAccess, MemoryPairs, track_memory_use
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome, Result, Row
@@ -43,7 +43,7 @@ class _Table:
         if self.rows.pop(key, None) is not None and self.order is not None:
             self.order.remove(key)
 
-    def from_key(self, key: bytes) -> Iterator[bytes]:
+    def keys_from(self, key: bytes) -> Iterator[bytes]:
         if self.order is None:
             self.order = SortedKeys(sorted(self.rows))
         return self.order.starting_at(key)
@@ -66,24 +66,24 @@ class MemoryTables:
         row = self._table(table).rows.get(key)
         if row is None:
             return _NOT_FOUND_RESULT
-        return Result(Outcome.OK, row if fields is None else _only_fields(row, fields))
+        return Result(Outcome.OK, row if fields is None else _select_fields(row, fields))
 
     def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         stored = self._table(table)
         keys: list[bytes] = []
         rows: list[Row] = []
         if count > 0:
-            for key in stored.from_key(start_key):
+            for key in stored.keys_from(start_key):
                 row = stored.rows[key]
                 keys.append(key)
-                rows.append(row if fields is None else _only_fields(row, fields))
+                rows.append(row if fields is None else _select_fields(row, fields))
                 if len(rows) == count:
                     break
         return Result(Outcome.OK, rows=rows, keys=keys)
 
     def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        count_growth(len(key), values.values())
-        self._table(table).put(key, self._in_order(dict(values)))
+        track_memory_use(len(key), values.values())
+        self._table(table).put(key, self._sort_fields(dict(values)))
         return _OK_RESULT
 
     def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
@@ -91,9 +91,9 @@ class MemoryTables:
         old = stored.rows.get(key)
         if old is None:
             return _NOT_FOUND_RESULT
-        count_growth(0, values.values())
+        track_memory_use(0, values.values())
         new = {**old, **values}
-        stored.rows[key] = new if len(new) == len(old) else self._in_order(new)
+        stored.rows[key] = new if len(new) == len(old) else self._sort_fields(new)
         return _OK_RESULT
 
     def delete(self, table: str, key: bytes) -> Result:
@@ -114,14 +114,14 @@ class MemoryTables:
             table = self._tables[name] = _Table()
         return table
 
-    def _in_order(self, row: dict[str, bytes]) -> dict[str, bytes]:
+    def _sort_fields(self, row: dict[str, bytes]) -> dict[str, bytes]:
         if list(row) == self._fields[: len(row)]:
             return row
         after = len(self._position)
         return {name: row[name] for name in sorted(row, key=lambda name: self._position.get(name, after))}
 
 
-def _only_fields(row: Row, fields: Sequence[str]) -> Row:
+def _select_fields(row: Row, fields: Sequence[str]) -> Row:
     if len(fields) == 1:
         return {fields[0]: row[fields[0]]} if fields[0] in row else {}
     return {name: value for name, value in row.items() if name in fields}

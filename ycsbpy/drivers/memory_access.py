@@ -21,17 +21,17 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.access import Pair
 
-__all__ = ["MemoryAccess", "MemoryPairs", "count_growth"]
+__all__ = ["MemoryAccess", "MemoryPairs", "track_memory_use"]
 
 _ABSENT = (None, math.inf)
-_PER_VALUE = 150
+_VALUE_OVERHEAD_BYTES = 150
 """The approximate Python object overhead per stored value, in bytes."""
 _growth = Growth("the database memory")
 
 
-def count_growth(key_bytes: int, values: Collection[bytes]) -> None:
+def track_memory_use(key_bytes: int, values: Collection[bytes]) -> None:
     """Account for values that are about to be stored, and abort the job if memory is nearly full."""
-    _growth.add(key_bytes + sum(map(len, values)) + _PER_VALUE * (1 + len(values)))
+    _growth.add(key_bytes + sum(map(len, values)) + _VALUE_OVERHEAD_BYTES * (1 + len(values)))
 
 
 class MemoryPairs:
@@ -41,7 +41,7 @@ class MemoryPairs:
         self._values: dict[bytes, tuple[bytes, float]] = {}
         """The value and expiry time of each key."""
         self._order = SortedKeys()
-        self.open: set[_Transaction] = set()
+        self.open_transactions: set[_Transaction] = set()
 
     def get(self, key: bytes) -> bytes | None:
         value, expires = self._values.get(_require_bytes(key), _ABSENT)
@@ -55,9 +55,9 @@ class MemoryPairs:
 
     def write(self, key: bytes, value: bytes | None, ttl: int | None = None) -> None:
         """Store a value, or delete the key if the value is ``None``."""
-        _growth.add(len(key) + len(value or b"") + _PER_VALUE)
-        for transaction in self.open:
-            transaction.keep(key, self.get(key))
+        _growth.add(len(key) + len(value or b"") + _VALUE_OVERHEAD_BYTES)
+        for transaction in self.open_transactions:
+            transaction.save_snapshot_value(key, self.get(key))
         if value is not None:
             if key not in self._values:
                 self._order.add(key)
@@ -102,20 +102,20 @@ class _Transaction(Transaction):
         self._writes: dict[bytes, bytes | None] = {}
         self._locked: set[bytes] = set()
         self._changed: set[bytes] = set()
-        self._known = WriteOverlay()
+        self._overlay = WriteOverlay()
         """The transaction's writes, and the snapshot values of keys that other writers have changed since it began."""
-        pairs.open.add(self)
+        pairs.open_transactions.add(self)
 
-    def keep(self, key: bytes, old: bytes | None) -> None:
+    def save_snapshot_value(self, key: bytes, old: bytes | None) -> None:
         """Save a key's snapshot value before another writer changes it."""
         self._changed.add(key)
-        if key not in self._known.values:
-            self._known.update({key: old})
+        if key not in self._overlay.values:
+            self._overlay.update({key: old})
 
     async def get(self, key: bytes, *, to_write: bool = False) -> bytes | None:
         if to_write and self._pessimistic:
             self._locked.add(key)
-        return self._known.values.get(key, self._pairs.get(key))
+        return self._overlay.values.get(key, self._pairs.get(key))
 
     async def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> dict[bytes, bytes]:
         return {key: value for key in keys if (value := await self.get(key, to_write=to_write)) is not None}
@@ -123,7 +123,7 @@ class _Transaction(Transaction):
     async def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> list[Pair]:
-        return await self._known.scan(self._stored_pairs, start, end, count, reverse=reverse, keys_only=keys_only)
+        return await self._overlay.scan(self._stored_pairs, start, end, count, reverse=reverse, keys_only=keys_only)
 
     async def _stored_pairs(
         self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool
@@ -146,9 +146,9 @@ class _Transaction(Transaction):
         self._write(dict.fromkeys(map(_require_bytes, keys)))
 
     def _write(self, values: Mapping[bytes, bytes | None]) -> None:
-        count_growth(sum(map(len, values)), [value or b"" for value in values.values()])
+        track_memory_use(sum(map(len, values)), [value or b"" for value in values.values()])
         self._writes.update(values)
-        self._known.update(values)
+        self._overlay.update(values)
 
     async def commit(self) -> None:
         await self.rollback()
@@ -158,7 +158,7 @@ class _Transaction(Transaction):
             self._pairs.write(key, value)
 
     async def rollback(self) -> None:
-        self._pairs.open.discard(self)
+        self._pairs.open_transactions.discard(self)
 
 
 def _is_in_range(key: bytes, start: bytes, end: bytes) -> bool:

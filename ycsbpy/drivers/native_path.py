@@ -19,7 +19,14 @@ if TYPE_CHECKING:
     SqlCall = tuple[str | int, ...]
     """The arguments of ``db.sql``: a statement, and then its parameters in the order of their placeholders."""
 
-__all__ = ["EngineAdapter", "NativeEngine", "NativeWork", "NeedsPythonError", "RecordForm", "SingleStatements"]
+__all__ = [
+    "EngineAdapter",
+    "EngineRequirements",
+    "NativeEngine",
+    "NeedsPythonError",
+    "RecordConstraints",
+    "SingleStatementOperation",
+]
 
 
 class NeedsPythonError(NotSupportedError):
@@ -32,7 +39,7 @@ class NeedsPythonError(NotSupportedError):
 
 
 @dataclass(frozen=True, slots=True)
-class NativeWork:
+class EngineRequirements:
     """The features that a phase needs from the engine. ``operations`` are names such as ``READ``, also for batches."""
 
     operations: frozenset[str]
@@ -41,7 +48,7 @@ class NativeWork:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class RecordForm:
+class RecordConstraints:
     """The constraints on Python-generated operations that the engine can send, beyond the driver's ``DataLimits``."""
 
     fields: Sequence[str]
@@ -59,7 +66,7 @@ class RecordForm:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SingleStatements:
+class SingleStatementOperation:
     """A scenario operation that consists of one SQL statement, so that the engine can run it if it is the only one."""
 
     name: str
@@ -103,15 +110,15 @@ class EngineAdapter(ABC):
     """Adapts a database driver to the native engine."""
 
     @abstractmethod
-    def unsupported_reason(self, work: NativeWork) -> str:
+    def unsupported_reason(self, work: EngineRequirements) -> str:
         """Return why the engine cannot run this phase, or an empty string. The driver need not be open."""
 
     @abstractmethod
-    def record_form(self) -> RecordForm:
+    def record_constraints(self) -> RecordConstraints:
         """Return the constraints on operations from a ``Workload`` class or a trace."""
 
     @abstractmethod
-    def phase_engine(
+    def create_phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
         """Create an engine for one phase. The driver must be open. If ``threads`` is 0, the adapter chooses the number.
@@ -119,7 +126,7 @@ class EngineAdapter(ABC):
         ``plan`` has the arguments of ``PhaseEngine``, plus ``strict`` and ``retries_inserts`` of ``Engine``.
         """
 
-    def for_statements(self, work: SingleStatements) -> EngineAdapter:
+    def for_statements(self, work: SingleStatementOperation) -> EngineAdapter:
         """Return an adapter that sends a scenario's statements instead of records. Only SQL servers support this."""
         raise NotImplementedError
 
@@ -131,12 +138,12 @@ class EngineAdapter(ABC):
         """Return whether an error name from the engine indicates a bug in the scenario."""
         return False
 
-    def call_engine(self, table: str, clients: int) -> NativeEngine | None:
+    def create_call_engine(self, table: str, clients: int) -> NativeEngine | None:
         """Create an engine for clients that run in Python, if the driver sends their calls through one."""
         return None
 
     async def serve(self, engine: NativeEngine) -> None:
-        """Route the driver's calls through a connected engine from ``call_engine``."""
+        """Route the driver's calls through a connected engine from ``create_call_engine``."""
         raise NotImplementedError
 
     def response_wait_ns(self) -> int:

@@ -18,23 +18,23 @@ from ycsbpy.errors import NotSupportedError
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 
-    from ycsbpy.drivers.sessions import Sessions
+    from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = [
-    "COMPUTED",
-    "GUARD",
+    "CURRENT_GUARD",
+    "RUNTIME_PLACEHOLDER",
     "DatabaseObject",
-    "Definitions",
-    "Guard",
-    "Holdings",
+    "DefinedObjects",
+    "HookPermissions",
     "LoadLog",
-    "Purpose",
-    "Rights",
+    "OwnedObjects",
     "ScenarioTableManager",
+    "SchemaGuard",
+    "SchemaHook",
     "ScriptRefusedError",
 ]
 
-COMPUTED = "__computed__"
+RUNTIME_PLACEHOLDER = "__computed__"
 """The placeholder for run-time expressions in a string extracted from a scenario's source code."""
 
 
@@ -62,7 +62,7 @@ class DatabaseObject(NamedTuple):
         return f"the {self.kind} {self.reference}"
 
 
-class Definitions(NamedTuple):
+class DefinedObjects(NamedTuple):
     """The existing objects whose names appear as targets of a script's ``CREATE`` and ``RENAME`` statements."""
 
     created: Sequence[DatabaseObject] = ()
@@ -70,7 +70,7 @@ class Definitions(NamedTuple):
     """The targets of renames. These objects existed under another name, so they may belong to the user."""
 
 
-class Holdings(NamedTuple):
+class OwnedObjects(NamedTuple):
     """The tables and objects that a scenario owns or has created, after one of its hooks has run."""
 
     tables: Sequence[str]
@@ -78,12 +78,12 @@ class Holdings(NamedTuple):
     objects: Sequence[DatabaseObject]
     """The objects that the scenario owns in addition to ``tables=``."""
     replaceable: Sequence[DatabaseObject]
-    """The objects in ``Rights.replaceable`` that still exist."""
-    of_before_run: Sequence[DatabaseObject] = ()
+    """The objects in ``HookPermissions.replaceable`` that still exist."""
+    created_by_before_run: Sequence[DatabaseObject] = ()
     """The objects that this call of ``before_run`` has created. They belong to the user."""
 
 
-class Purpose(StrEnum):
+class SchemaHook(StrEnum):
     """The scenario hooks that may change the database schema."""
 
     SCHEMA = auto()
@@ -92,15 +92,15 @@ class Purpose(StrEnum):
     BEFORE_DROP = auto()
 
     @property
-    def is_of_load(self) -> bool:
-        return self in (Purpose.SCHEMA, Purpose.AFTER_LOAD)
+    def runs_during_load(self) -> bool:
+        return self in (SchemaHook.SCHEMA, SchemaHook.AFTER_LOAD)
 
 
 @dataclass(slots=True)
-class Rights:
+class HookPermissions:
     """The tables and objects that a scenario's schema hook may drop, truncate or replace."""
 
-    hook: Purpose
+    hook: SchemaHook
     names: Sequence[str]
     """All table names declared in ``tables=``."""
     tables: Sequence[str]
@@ -112,53 +112,53 @@ class Rights:
     notify: Callable[[str], None]
     unowned_table_ids: Collection[str] = ()
     """The server's internal ids of all tables that existed before the hook ran and do not belong to the scenario."""
-    mistaken: set[str] = field(default_factory=set)
+    colliding_tables: set[str] = field(default_factory=set)
     """The user's existing tables that the scenario has tried to create, and therefore wrongly treats as its own."""
     is_trusted: bool = False
     """Whether the statements may also remove the user's objects. This is never true in a load."""
     advice: str = ""
     """The hint appended to a rejection message, explaining how to allow the statement."""
-    is_ready: bool = False
+    is_schema_done: bool = False
     """Whether the ``schema`` hook has completed without an error."""
-    sent_before: frozenset[str] | None = frozenset()
+    earlier_ddl_checksums: frozenset[str] | None = frozenset()
     """Checksums of the DDL statements that an earlier ``after_load`` call sent and the server did not reject.
 
     Their objects may already exist. ``None`` if that call was made by a release that did not record checksums.
     """
-    sent: set[str] = field(default_factory=set)
+    ddl_checksums: set[str] = field(default_factory=set)
     """Checksums of the DDL statements that the current ``after_load`` call has sent."""
     save_ddl_checksums: Callable[[], Awaitable[None]] | None = None
-    """A callback that saves ``sent`` in the metadata. Set only for ``after_load``."""
+    """A callback that saves ``ddl_checksums`` in the metadata. Set only for ``after_load``."""
     save_planned_objects: Callable[[Sequence[DatabaseObject]], Awaitable[None]] | None = None
     """A callback that saves the names of objects about to be created, in case the process is killed. Set only in a
     load."""
 
 
-class Guard:
+class SchemaGuard:
     """Checks the statements of one schema hook, and tracks the objects that they create.
 
     This base class serves databases without SQL scripts, where a scenario creates only its ``tables=``.
     """
 
-    may_be_at_work = True
+    may_still_be_running = True
     """Whether the server may still be executing an abandoned statement after the hook has failed."""
     is_retryable = False
     """Whether the hook has sent only reads and DDL so far, so that a retry writes nothing twice."""
 
-    def __init__(self, rights: Rights) -> None:
-        self.rights = rights
+    def __init__(self, permissions: HookPermissions) -> None:
+        self.permissions = permissions
 
-    async def find_mistaken_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
-        """Search source code strings for a write to a table in ``Rights.mistaken``. Return its description, or an empty
+    async def find_colliding_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
+        """Search source code strings for a write to a table in ``HookPermissions.colliding_tables``. Return its description, or an empty
         string."""
         return ""
 
-    async def holdings(self, *, has_failed: bool) -> Holdings:
+    async def owned_objects(self, *, has_failed: bool) -> OwnedObjects:
         """Return the tables and objects that the scenario owns after the hook has ended."""
-        return Holdings(self.rights.names, self.rights.objects, self.rights.replaceable)
+        return OwnedObjects(self.permissions.names, self.permissions.objects, self.permissions.replaceable)
 
 
-GUARD: ContextVar[Guard | None] = ContextVar("guard", default=None)
+CURRENT_GUARD: ContextVar[SchemaGuard | None] = ContextVar("guard", default=None)
 """The guard of the running schema hook, which sessions use to check their statements."""
 
 
@@ -171,7 +171,7 @@ class LoadLog:
 
     loaded: Sequence[range]
     """The committed ranges of record numbers, sorted, with adjacent ranges merged."""
-    is_torn: bool
+    has_partial_batch: bool
     """Whether the log has an unfinished entry, because a load statement committed in the middle of a batch."""
     begin_entry: Callable[[int], tuple[str, Sequence[object]]]
     finish_entry: Callable[[range], tuple[str, Sequence[object]]]
@@ -210,20 +210,20 @@ class ScenarioTableManager(ABC):
         The string is empty if the database provides no identity. Raises ``UsageError`` for an invalid table name.
         """
 
-    async def proven(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def verified_tables(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Return the tables whose current identity matches the identity recorded in the metadata."""
         return [name for name, identity in present.items() if recorded.get(name) == identity]
 
     def stable_identity(self, identity: str) -> str:
-        """Return the part of a table's identity that survives a rebuild. ``proven`` accepts it as a recorded
+        """Return the part of a table's identity that survives a rebuild. ``verified_tables`` accepts it as a recorded
         identity."""
         return identity
 
-    async def serials(self) -> set[str]:
+    async def table_ids(self) -> set[str]:
         """Return the server's internal ids of all tables, if the database exposes them."""
         return set()
 
-    def serial_of(self, identity: str) -> str:
+    def table_id_of(self, identity: str) -> str:
         """Extract the internal table id from an identity; empty if unknown. The id survives a rename, and differs in a
         copy."""
         return ""
@@ -239,10 +239,10 @@ class ScenarioTableManager(ABC):
         """
         return await self.identities(names)
 
-    def guard(self, rights: Rights) -> Guard:
-        return Guard(rights)
+    def guard(self, permissions: HookPermissions) -> SchemaGuard:
+        return SchemaGuard(permissions)
 
-    async def proven_objects(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+    async def verified_objects(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         """Return the recorded objects that still exist."""
         return []
 
@@ -256,15 +256,15 @@ class ScenarioTableManager(ABC):
         """Return the views among ``candidates`` that depend on the given tables and objects."""
         return []
 
-    async def definitions_in(self, texts: Sequence[str]) -> Definitions:
+    async def find_defined_objects(self, texts: Sequence[str]) -> DefinedObjects:
         """Find the existing objects that the SQL in ``texts`` would create or rename, without executing it."""
-        return Definitions()
+        return DefinedObjects()
 
     async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
         """Return the metadata entry ``name`` of every table except ``table``, if the database can list them."""
         return {}
 
-    async def names_with_other_meaning(self, names: Sequence[str], clients: Sessions) -> list[str]:
+    async def shadowed_table_names(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
         """Return the table names that resolve to different tables on the clients' connections than on other
         connections."""
         return []
@@ -275,11 +275,16 @@ class ScenarioTableManager(ABC):
 
     @abstractmethod
     async def drop(
-        self, names: Sequence[str], objects: Sequence[DatabaseObject], notify: Callable[[str], None], *, at_once: bool
+        self,
+        names: Sequence[str],
+        objects: Sequence[DatabaseObject],
+        notify: Callable[[str], None],
+        *,
+        all_or_nothing: bool,
     ) -> None:
         """Drop exactly these tables and objects, reporting progress through the callback.
 
-        If an object outside the scenario depends on one of them, a drop with ``at_once`` deletes nothing and raises
+        If an object outside the scenario depends on one of them, a drop with ``all_or_nothing`` deletes nothing and raises
         ``UsageError``. A schema or extension that others use is kept.
         """
 
@@ -305,7 +310,7 @@ class ScenarioTableManager(ABC):
         """Return why these tables could disagree with the load log after a crash or rollback; empty if they cannot."""
         return ""
 
-    async def is_spread(self) -> bool:
+    async def is_sharded(self) -> bool:
         """Return whether the records are sharded over several servers, so that a crash can lose records but keep the
         metadata."""
         return False

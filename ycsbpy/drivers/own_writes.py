@@ -21,7 +21,7 @@ _MAX_EXTRA_SCAN_PAIRS = 64
 transaction."""
 
 
-class _Range(NamedTuple):
+class _ScanRange(NamedTuple):
     """The key range ``start <= key < end`` and direction of a scan. An ``end`` of ``None`` means the end of the
     table."""
 
@@ -40,14 +40,14 @@ class _Range(NamedTuple):
             return takewhile(lambda key: key >= self.start, keys.before(self.end or b""))
         return takewhile(lambda key: self.end is None or key < self.end, keys.starting_at(self.start))
 
-    def split_after(self, key: bytes) -> tuple[_Range, _Range]:
+    def split_after(self, key: bytes) -> tuple[_ScanRange, _ScanRange]:
         """Split the range into the part scanned up to and including ``key``, and the remainder."""
         if self.reverse:
             return self._replace(start=key), self._replace(end=key)
         return self._replace(end=key + b"\0"), self._replace(start=key + b"\0")
 
 
-class _HiddenRanges:
+class _OverwrittenRanges:
     """Key ranges that scans can skip, because the transaction has overwritten or deleted every stored key in them.
 
     Otherwise, a transaction that drains a queue would reread all deleted entries to find each next entry.
@@ -60,7 +60,7 @@ class _HiddenRanges:
         first, last = bisect_left(self._edges, start), bisect_right(self._edges, end)
         self._edges[first:last] = [edge for edge, index in ((start, first), (end, last)) if index % 2 == 0]
 
-    def skip_beginning(self, keys: _Range) -> _Range:
+    def skip_beginning(self, keys: _ScanRange) -> _ScanRange:
         """Return the scan range without any leading part that is fully overwritten or deleted."""
         if not keys.reverse:
             if (index := bisect_right(self._edges, keys.start)) % 2:
@@ -70,7 +70,7 @@ class _HiddenRanges:
         return keys
 
 
-class _KeyOrder(NamedTuple):
+class _SortedWrites(NamedTuple):
     """A transaction's written keys and deleted keys, as two sorted sets."""
 
     present: SortedKeys
@@ -86,8 +86,8 @@ class WriteOverlay:
     def __init__(self) -> None:
         self.values: dict[bytes, bytes | None] = {}
         """The overriding value of each key, or ``None`` if deleted. Modify only through ``update``."""
-        self._order: _KeyOrder | None = None
-        self._hidden = _HiddenRanges()
+        self._order: _SortedWrites | None = None
+        self._overwritten = _OverwrittenRanges()
 
     def update(self, values: Mapping[bytes, bytes | None]) -> None:
         if self._order is not None:
@@ -114,9 +114,9 @@ class WriteOverlay:
             return await stored(start, end, count, reverse=reverse, keys_only=keys_only)
         present, deleted = self._present_and_deleted_keys()
         found: Pairs = []
-        rest, max_extra = _Range(start, end or None, reverse), _MAX_EXTRA_SCAN_PAIRS
+        rest, max_extra = _ScanRange(start, end or None, reverse), _MAX_EXTRA_SCAN_PAIRS
         while len(found) < count:
-            requested, wanted = self._hidden.skip_beginning(rest), count - len(found)
+            requested, wanted = self._overwritten.skip_beginning(rest), count - len(found)
             limit = wanted + len(list(islice(requested.keys_of(deleted), max_extra)))
             page: Pairs = []
             if not requested.is_empty:
@@ -135,21 +135,21 @@ class WriteOverlay:
             max_extra *= 2
         return found
 
-    def end_for(self, start: bytes, end: bytes, count: int) -> bytes:
+    def tighten_scan_end(self, start: bytes, end: bytes, count: int) -> bytes:
         """Return a tighter end key that still yields ``count`` pairs in a forward scan. This helps libraries that visit
         every buffered write in the range."""
-        keys = _Range(start, end or None, reverse=False).keys_of(self._present_and_deleted_keys().present)
+        keys = _ScanRange(start, end or None, reverse=False).keys_of(self._present_and_deleted_keys().present)
         return next(islice(keys, min(count, len(self.values)), None), end)
 
-    def _present_and_deleted_keys(self) -> _KeyOrder:
+    def _present_and_deleted_keys(self) -> _SortedWrites:
         if self._order is None:
             present = sorted(key for key, value in self.values.items() if value is not None)
             deleted = sorted(key for key, value in self.values.items() if value is None)
-            self._order = _KeyOrder(SortedKeys(present), SortedKeys(deleted))
+            self._order = _SortedWrites(SortedKeys(present), SortedKeys(deleted))
         return self._order
 
-    def _record_overwritten(self, requested: _Range, page: Pairs) -> None:
+    def _record_overwritten(self, requested: _ScanRange, page: Pairs) -> None:
         replaced = list(takewhile(self.values.__contains__, (key for key, _ in page)))
         if any(self.values[key] is None for key in replaced):
             passed, _ = requested.split_after(replaced[-1])
-            self._hidden.add(passed.start, passed.end or replaced[0] + b"\0")
+            self._overwritten.add(passed.start, passed.end or replaced[0] + b"\0")

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from types import FrameType
 
-__all__ = ["PLACED_CALLS", "record_call_site"]
+__all__ = ["MAX_CALL_SITE_SAMPLES", "record_call_site"]
 
-PLACED_CALLS = 50
+MAX_CALL_SITE_SAMPLES = 50
 """The number of calls of each kind whose source line is recorded. The limit exists because walking the stack is
 slow."""
 

@@ -25,7 +25,7 @@ from ycsbpy.deprecated import OLD_DRIVERS, current_driver
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import database_hint
-from ycsbpy.drivers.server_names import SERVER_DRIVERS, SERVERS, incomplete_extra, missing_library
+from ycsbpy.drivers.server_names import SERVER_DRIVERS, SERVERS, missing_library_message, missing_packages_message
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
 from ycsbpy.garbage import before_foreign_code
 
@@ -50,13 +50,13 @@ ENTRY_POINT_GROUP = "ycsbpy.drivers"
 DATABASE_TIKV = "tikv"
 """The DB argument for TiKV. The property ``tikv.driver`` selects its driver."""
 
-_BUILT_IN: Mapping[str, str] = {
+_BUILT_IN_DRIVERS: Mapping[str, str] = {
     "memory": "ycsbpy.drivers.memory:MemoryDriver",
     "native": "ycsbpy.databases.tikv.native_driver:TikvNativeDriver",
     "python": "ycsbpy.databases.tikv.python_driver:TikvPythonDriver",
     "tikv-client": "ycsbpy.databases.tikv.rust_driver:TikvClientDriver",
 }
-_BASIC = "basic"
+_YCSB_DUMMY_DATABASE = "basic"
 """The name of the dummy database in YCSB and go-ycsb, which maps to the memory driver."""
 _TIKV_DRIVERS = {"raw": ("native", "tikv-client", "python"), "txn": ("native", "python")}
 """The drivers that ``tikv.driver=auto`` tries, fastest first. tikv-client is not tried for transactions: it always uses
@@ -79,30 +79,30 @@ class DriverChoice(NamedTuple):
 
 def driver_names() -> list[str]:
     """Return the valid values of the DB argument, sorted: ``tikv`` and all driver names. No driver is imported."""
-    return sorted({DATABASE_TIKV, *_BUILT_IN, *SERVER_DRIVERS, *_entry_points()})
+    return sorted({DATABASE_TIKV, *_BUILT_IN_DRIVERS, *SERVER_DRIVERS, *_entry_points()})
 
 
 def driver_class(name: str) -> type[DriverBase]:
     """Return the driver of that name. Raises ``UsageError`` if there is none, ``DriverError`` if it cannot be
     imported."""
     name = current_driver(name)
-    if name in _BUILT_IN:
-        return _built_in_class(name, _BUILT_IN[name])
+    if name in _BUILT_IN_DRIVERS:
+        return _built_in_class(name, _BUILT_IN_DRIVERS[name])
     entries = _entry_points().get(name, [])
     if not entries and name in SERVER_DRIVERS:
-        if line := missing_library(name):
+        if line := missing_library_message(name):
             raise DriverError(line)
         try:
             return _built_in_class(name, SERVER_DRIVERS[name].driver)
         except DriverError as error:
-            raise DriverError(incomplete_extra(name) or str(error)) from error
-    if not entries and name == _BASIC:
+            raise DriverError(missing_packages_message(name) or str(error)) from error
+    if not entries and name == _YCSB_DUMMY_DATABASE:
         return driver_class("memory")
     if not entries:
-        raise _unknown_driver(name)
+        raise _unknown_driver_error(name)
     if len(entries) > 1:
-        homes = ", ".join(sorted(_package_of(entry) for entry in entries))
-        raise DriverError(f'driver "{name}" is declared by several packages: {homes}')
+        packages = ", ".join(sorted(_package_of(entry) for entry in entries))
+        raise DriverError(f'driver "{name}" is declared by several packages: {packages}')
     before_foreign_code()
     return _load_driver_class(name, _package_of(entries[0]), entries[0].load)
 
@@ -128,7 +128,7 @@ def driver_properties(database: str, tikv_driver: str | None = None) -> list[Pro
     the value that the user set, if any. Raises the same errors as ``driver_class``.
     """
     if database != DATABASE_TIKV:
-        return [*driver_specific_properties(driver_class(database)), *_misnomers(database)]
+        return [*driver_specific_properties(driver_class(database)), *_other_tools_properties(database)]
     others = sorted(_entry_points())
     if not others:
         return []
@@ -149,14 +149,14 @@ def login_files() -> list[tuple[str, Path | str]]:
     return [file for server in SERVERS for file in server.login_files()]
 
 
-def _misnomers(database: str) -> list[ForeignProperty]:
+def _other_tools_properties(database: str) -> list[ForeignProperty]:
     if (server := SERVER_DRIVERS.get(database)) is None:
         return []
     others = server.other_properties.items()
     return [ForeignProperty(f"{server.name}.{name}", Kind.TEXT, None, advice) for name, advice in others]
 
 
-def _unknown_driver(name: str) -> UsageError:
+def _unknown_driver_error(name: str) -> UsageError:
     names = driver_names()
     if name in ONLY_IN_GO_YCSB:
         return NotSupportedError(
@@ -178,29 +178,29 @@ def _unknown_driver(name: str) -> UsageError:
 
 def _choose_tikv_driver(tikv: TikvSettings) -> DriverChoice:
     """Select the fastest driver that can be imported and supports the settings."""
-    passed_over: list[str] = []
+    skip_reasons: list[str] = []
     refused = False
     for name in _TIKV_DRIVERS[tikv.type]:
         try:
             driver: Any = driver_class(name)  # a TikvDriver
         except DriverError as error:
-            passed_over.append(str(error))
+            skip_reasons.append(str(error))
             continue
         refusals = driver.refusals(tikv)
         if not refusals:
-            return DriverChoice(name, driver, "; ".join(passed_over), tikv)
+            return DriverChoice(name, driver, "; ".join(skip_reasons), tikv)
         refused = True
-        passed_over += [f"{prop}: {why}" for prop, why in refusals.items()]
-    message = f"no TiKV driver can be used: {'; '.join(passed_over)}"
+        skip_reasons += [f"{prop}: {why}" for prop, why in refusals.items()]
+    message = f"no TiKV driver can be used: {'; '.join(skip_reasons)}"
     raise NotSupportedError(message) if refused else DriverError(message)
 
 
 def _entry_points() -> dict[str, list[importlib.metadata.EntryPoint]]:
     """Return the third-party entry points by name. Several packages may declare the same name."""
-    return _entry_points_in(tuple((folder, _changed_ns(folder)) for folder in sys.path))
+    return _entry_points_in(tuple((folder, _mtime_ns(folder)) for folder in sys.path))
 
 
-def _changed_ns(folder: str) -> int:
+def _mtime_ns(folder: str) -> int:
     try:
         return Path(folder).stat().st_mtime_ns
     except OSError:
@@ -213,7 +213,7 @@ def _entry_points_in(_folders: object) -> dict[str, list[importlib.metadata.Entr
     folder of packages has changed."""
     entries: dict[str, list[importlib.metadata.EntryPoint]] = {}
     for entry in importlib.metadata.entry_points(group=ENTRY_POINT_GROUP):
-        if entry.name not in (*_BUILT_IN, *OLD_DRIVERS, DATABASE_TIKV):
+        if entry.name not in (*_BUILT_IN_DRIVERS, *OLD_DRIVERS, DATABASE_TIKV):
             entries.setdefault(entry.name, []).append(entry)
     return entries
 
@@ -227,16 +227,16 @@ def _package_of(entry: importlib.metadata.EntryPoint) -> str:
     return f"{entry.dist.name} {entry.dist.version}" if entry.dist is not None else entry.value
 
 
-def _load_driver_class(name: str, home: str, load: Callable[[], object]) -> type[DriverBase]:
+def _load_driver_class(name: str, package: str, load: Callable[[], object]) -> type[DriverBase]:
     try:
         loaded = load()
     except Exception as error:
         reason = " ".join(str(error).split())
         if not isinstance(error, ImportError):  # the text of a KeyError is only the key
             reason = f"{type(error).__name__}: {reason}"
-        raise DriverError(f'driver "{name}" of {home} cannot be imported: {reason}') from error
+        raise DriverError(f'driver "{name}" of {package} cannot be imported: {reason}') from error
     if not isinstance(loaded, type) or not issubclass(loaded, (Driver, SyncDriver)):
-        raise DriverError(f'driver "{name}" of {home} is not a subclass of Driver or SyncDriver')
+        raise DriverError(f'driver "{name}" of {package} is not a subclass of Driver or SyncDriver')
     if missing := sorted(loaded.__abstractmethods__):
-        raise DriverError(f'driver "{name}" from {home} does not define {", ".join(missing)}')
+        raise DriverError(f'driver "{name}" from {package} does not define {", ".join(missing)}')
     return loaded

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RowCodec", "field_names", "record_key", "table_prefix", "table_range"]
 
-_SPARE_COLUMNS = 1024
+_MAX_UNKNOWN_COLUMNS = 1024
 """The number of unknown columns that an update preserves. Data may have been loaded with more fields than are
 configured now."""
 
@@ -83,7 +83,7 @@ class RowCodec:
         # field's name.
         self._all_names = [
             *self._names,
-            *(f"\0{column}" for column in range(first_spare, first_spare + _SPARE_COLUMNS)),
+            *(f"\0{column}" for column in range(first_spare, first_spare + _MAX_UNKNOWN_COLUMNS)),
         ]
         self._all_columns = {name: column for column, name in enumerate(self._all_names)}
 

@@ -14,11 +14,11 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.database_url import DatabaseUrl
 
-__all__ = ["ServerEntry", "UrlForm", "install_command"]
+__all__ = ["ServerEntry", "UrlSyntax", "install_command"]
 
 
 @dataclass(frozen=True, kw_only=True)
-class UrlForm:
+class UrlSyntax:
     """The connection URL syntax that a database accepts in place of its name."""
 
     schemes: tuple[str, ...]
@@ -44,7 +44,7 @@ class ServerEntry:
     """The packages required to import the driver. Each package name is also its import name."""
     extra: tuple[str, ...] = ()
     """The requirements of the driver's pip extra, as in ``pyproject.toml``, such as ``asyncpg>=0.32``."""
-    url: UrlForm | None = None
+    url: UrlSyntax | None = None
     other_names: tuple[str, ...] = ()
     """Names that other tools use for this or a compatible database. They are rejected with a hint."""
     other_schemes: Mapping[str, str] = field(default_factory=dict)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.drivers.server_entry import ServerEntry
 
-__all__ = ["SERVERS", "SERVER_DRIVERS", "aliases", "incomplete_extra", "missing_library"]
+__all__ = ["SERVERS", "SERVER_DRIVERS", "aliases", "missing_library_message", "missing_packages_message"]
 
 _ENTRIES = (
     "ycsbpy.databases.mysql.entry:MYSQL",
@@ -30,7 +30,7 @@ def aliases() -> list[str]:
     return [alias for server in SERVERS for alias in server.aliases]
 
 
-def missing_library(name: str) -> str:
+def missing_library_message(name: str) -> str:
     """Return an error message if the named driver's client library is not installed, otherwise an empty string."""
     missing = [library for library in SERVER_DRIVERS[name].libraries if importlib.util.find_spec(library) is None]
     if not missing:
@@ -38,7 +38,7 @@ def missing_library(name: str) -> str:
     return f"{name} needs {' and '.join(missing)}; {SERVER_DRIVERS[name].install_hint()}"
 
 
-def incomplete_extra(name: str) -> str:
+def missing_packages_message(name: str) -> str:
     """Return an error message if a package in the named driver's pip extra is missing or too old, otherwise an empty
     string."""
     server = SERVER_DRIVERS[name]
@@ -53,10 +53,10 @@ def _is_installed(requirement: str) -> bool:
 
     package, _, oldest = requirement.partition(">=")
     try:
-        return _numbers_of(metadata.version(package)) >= _numbers_of(oldest)
+        return _parse_version(metadata.version(package)) >= _parse_version(oldest)
     except metadata.PackageNotFoundError:
         return False
 
 
-def _numbers_of(version: str) -> list[int]:
+def _parse_version(version: str) -> list[int]:
     return [int(number) for number in re.findall(r"\d+", version)]

@@ -1,7 +1,7 @@
 """The session interface between scenarios and database servers. Each operation gets a session, which may pin a
 connection.
 
-For these databases, ``Driver.access`` returns a ``Sessions``. A database overrides the calls that it supports; the
+For these databases, ``Driver.access`` returns a ``SessionFactory``. A database overrides the calls that it supports; the
 others raise an error that suggests an alternative.
 """
 
@@ -14,7 +14,7 @@ from ycsbpy._native.channels import Statement
 from ycsbpy.config.masking import safe_data
 from ycsbpy.drivers.access import Access, AccessError
 from ycsbpy.drivers.catalog import UNMEASURED_S
-from ycsbpy.drivers.places import PLACED_CALLS, record_call_site
+from ycsbpy.drivers.places import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.statement_groups import group_key
 from ycsbpy.measure.statement_words import name_of
@@ -27,22 +27,22 @@ if TYPE_CHECKING:
     from ycsbpy.errors import NotSupportedError
 
 __all__ = [
-    "CANNOT_WRITE",
     "MAX_RESULT_BYTES",
-    "NO_KEYS_BESIDE_TABLES",
+    "NO_KEY_VALUE_API_MESSAGE",
+    "READ_ONLY_HOOK_MESSAGE",
     "UNMEASURED_S",
-    "Example",
+    "ExampleStatement",
     "Session",
-    "Sessions",
+    "SessionFactory",
     "StatementError",
     "StatementTally",
 ]
 
-Example = tuple[str, tuple[object, ...]]
+ExampleStatement = tuple[str, tuple[object, ...]]
 """A statement with values for its parameters."""
 
-CANNOT_WRITE = "a check cannot write, and neither can a function of before_run without writes=True"
-NO_KEYS_BESIDE_TABLES = "a scenario with tables= cannot use the key-value API; write db.sql(…), or leave out tables="
+READ_ONLY_HOOK_MESSAGE = "a check cannot write, and neither can a function of before_run without writes=True"
+NO_KEY_VALUE_API_MESSAGE = "a scenario with tables= cannot use the key-value API; write db.sql(…), or leave out tables="
 MAX_RESULT_BYTES = 256 << 20
 """The maximum size of the response to one call."""
 
@@ -87,7 +87,7 @@ class StatementTally(dict[str, Statement]):
             if len(self._groups) > _MAX_STATEMENT_GROUPS or len(self) >= _MAX_STATEMENTS:
                 name = OTHER_STATEMENTS
         counts = self.setdefault(name, Statement())
-        if counts.count < PLACED_CALLS:
+        if counts.count < MAX_CALL_SITE_SAMPLES:
             record_call_site(self.call_sites.setdefault(name, set()))
         return counts
 
@@ -102,7 +102,7 @@ class Session(Access):
     uses_keys = False
     """Whether the operation has used the key-value API."""
 
-    def _key_calls(self) -> Access:
+    def _key_value_api(self) -> Access:
         """Return the object that implements the key-value API."""
         raise self._key_value_error()
 
@@ -118,7 +118,7 @@ class Session(Access):
     def check_ended(self) -> None:
         """Raise ``UsageError`` if the operation has left something unfinished, such as a transaction."""
 
-    def give_up(self) -> None:
+    def abandon_call(self) -> None:
         """Abandon the call in flight, and try to cancel it on the server."""
 
     def release(self) -> None:
@@ -130,35 +130,35 @@ class Session(Access):
         raise self._key_value_error()
 
     def get(self, key: bytes, *, to_write: bool = False) -> Awaitable[bytes | None]:
-        return self._key_calls().get(key, to_write=to_write)
+        return self._key_value_api().get(key, to_write=to_write)
 
     def get_many(self, keys: Iterable[bytes], *, to_write: bool = False) -> Awaitable[dict[bytes, bytes]]:
-        return self._key_calls().get_many(keys, to_write=to_write)
+        return self._key_value_api().get_many(keys, to_write=to_write)
 
     def scan(
         self, start: bytes, end: bytes, count: int, *, reverse: bool = False, keys_only: bool = False
     ) -> Awaitable[list[Pair]]:
-        return self._key_calls().scan(start, end, count, reverse=reverse, keys_only=keys_only)
+        return self._key_value_api().scan(start, end, count, reverse=reverse, keys_only=keys_only)
 
     def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Awaitable[None]:
-        return self._key_calls().put(key, value, ttl=ttl)
+        return self._key_value_api().put(key, value, ttl=ttl)
 
     def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Awaitable[None]:
-        return self._key_calls().put_many(pairs, ttl=ttl)
+        return self._key_value_api().put_many(pairs, ttl=ttl)
 
     def delete(self, key: bytes) -> Awaitable[None]:
-        return self._key_calls().delete(key)
+        return self._key_value_api().delete(key)
 
     def delete_many(self, keys: Iterable[bytes]) -> Awaitable[None]:
-        return self._key_calls().delete_many(keys)
+        return self._key_value_api().delete_many(keys)
 
     def compare_and_swap(
         self, key: bytes, expected: bytes | None, value: bytes, *, ttl: int | None = None
     ) -> Awaitable[tuple[bool, bytes | None]]:
-        return self._key_calls().compare_and_swap(key, expected, value, ttl=ttl)
+        return self._key_value_api().compare_and_swap(key, expected, value, ttl=ttl)
 
 
-class Sessions(ABC):
+class SessionFactory(ABC):
     """Creates a session for each scenario operation, and counts the statements."""
 
     seconds: float
@@ -193,13 +193,13 @@ class Sessions(ABC):
         write.
         """
 
-    def set_up_with(self, function: Callable[[Session], Awaitable[None]] | None) -> None:  # noqa: B027  only for SQL
+    def set_on_connect(self, function: Callable[[Session], Awaitable[None]] | None) -> None:  # noqa: B027  only for SQL
         """Set the function that initialises each new client connection.
 
         No connection may be in use. Connections that were not initialised by an equal function are closed.
         """
 
-    async def prepare(self, find_examples: Callable[[], Awaitable[list[Example]]]) -> None:  # noqa: B027  only for SQL
+    async def prepare(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:  # noqa: B027  only for SQL
         """Prepare statements, without executing them, on each idle connection that has not done so yet.
 
         A connection stops preparing at its first error. The operations later hit the same error and report it.

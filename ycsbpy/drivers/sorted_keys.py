@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 __all__ = ["SortedKeys"]
 
-_BLOCK = 512
+_KEYS_PER_BLOCK = 512
 """The number of keys in a block after a split. An insert moves at most twice as many pointers, in about a
 microsecond."""
 
@@ -24,35 +24,35 @@ class SortedKeys:
 
     def __init__(self, keys: Sequence[bytes] = ()) -> None:
         """Create the set from ``keys``, which must be sorted and distinct."""
-        self._blocks = [list(keys[i : i + _BLOCK]) for i in range(0, len(keys), _BLOCK)]
-        self._last = [block[-1] for block in self._blocks]
+        self._blocks = [list(keys[i : i + _KEYS_PER_BLOCK]) for i in range(0, len(keys), _KEYS_PER_BLOCK)]
+        self._last_keys = [block[-1] for block in self._blocks]
 
     def add(self, key: bytes) -> None:
         """Add a key that is not in the set."""
         if not self._blocks:
-            self._blocks, self._last = [[key]], [key]
+            self._blocks, self._last_keys = [[key]], [key]
             return
-        at = min(bisect.bisect_left(self._last, key), len(self._blocks) - 1)
+        at = min(bisect.bisect_left(self._last_keys, key), len(self._blocks) - 1)
         block = self._blocks[at]
         bisect.insort(block, key)
-        self._last[at] = block[-1]
-        if len(block) > 2 * _BLOCK:
-            self._blocks[at : at + 1] = [block[:_BLOCK], block[_BLOCK:]]
-            self._last[at : at + 1] = [block[_BLOCK - 1], block[-1]]
+        self._last_keys[at] = block[-1]
+        if len(block) > 2 * _KEYS_PER_BLOCK:
+            self._blocks[at : at + 1] = [block[:_KEYS_PER_BLOCK], block[_KEYS_PER_BLOCK:]]
+            self._last_keys[at : at + 1] = [block[_KEYS_PER_BLOCK - 1], block[-1]]
 
     def remove(self, key: bytes) -> None:
         """Remove a key that is in the set."""
-        at = bisect.bisect_left(self._last, key)
+        at = bisect.bisect_left(self._last_keys, key)
         block = self._blocks[at]
         del block[bisect.bisect_left(block, key)]
         if block:
-            self._last[at] = block[-1]
+            self._last_keys[at] = block[-1]
         else:
-            del self._blocks[at], self._last[at]
+            del self._blocks[at], self._last_keys[at]
 
     def starting_at(self, key: bytes) -> Iterator[bytes]:
         """Yield the keys greater than or equal to ``key``, in ascending order."""
-        at = bisect.bisect_left(self._last, key)
+        at = bisect.bisect_left(self._last_keys, key)
         for number in range(at, len(self._blocks)):
             block = self._blocks[number]
             start = bisect.bisect_left(block, key) if number == at else 0
@@ -61,7 +61,7 @@ class SortedKeys:
 
     def before(self, key: bytes) -> Iterator[bytes]:
         """Yield the keys less than ``key`` in descending order, or all keys if ``key`` is empty."""
-        at = bisect.bisect_left(self._last, key) if key else len(self._blocks)
+        at = bisect.bisect_left(self._last_keys, key) if key else len(self._blocks)
         for number in reversed(range(min(at + 1, len(self._blocks)))):
             block = self._blocks[number]
             end = bisect.bisect_left(block, key) if number == at else len(block)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from ycsbpy.drivers.access import CONFLICTS
+from ycsbpy.drivers.access import CONFLICT_ERRORS
 
-__all__ = ["TRANSIENT", "TRANSIENT_FROM_START"]
+__all__ = ["ALWAYS_RETRIED_ERRORS", "TRANSIENT_ERRORS"]
 
-TRANSIENT_FROM_START = CONFLICTS | {
+ALWAYS_RETRIED_ERRORS = CONFLICT_ERRORS | {
     "connection_lost", "timeout",
     # MySQL and TiDB
     "lock_deadlock", "lock_wait_timeout", "query_interrupted", "mysql_8002", "mysql_8005", "mysql_8022", "mysql_8028",
@@ -23,7 +23,7 @@ TRANSIENT_FROM_START = CONFLICTS | {
 }  # fmt: skip
 """The errors that are retried even before the first successful operation."""
 
-TRANSIENT = TRANSIENT_FROM_START | {
+TRANSIENT_ERRORS = ALWAYS_RETRIED_ERRORS | {
     "no_connection", "not_sent", "unavailable",
     # MySQL: a read-only server, and a statement timeout. TiDB reports many TiKV errors as unknown_error.
     "mysql_1792", "mysql_1836", "option_prevents_statement", "unknown_com_error", "mysql_1969", "unknown_error",

@@ -13,8 +13,8 @@ import time
 from contextlib import AsyncExitStack, contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
-from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
+from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stopped_by_signals
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_phases import run_phases
@@ -81,8 +81,8 @@ async def run_job_async(
     running = RunningJob(
         job, observers, notify, stop or StopSignal(), start or _scheduled_start(job), is_worker=start is not None
     )
-    reads = reading_the_leader() if job.existing_data else nullcontext()  # a verification must see every write
-    with memory_errors_in_one_line(), logging_to(ConnectionLog()), reads:
+    reads = force_leader_reads() if job.existing_data else nullcontext()  # a verification must see every write
+    with memory_errors_in_one_line(), use_connection_log(ConnectionLog()), reads:
         async with AsyncExitStack() as stack:
             await _run_steps(running, workers, stack)
     return running.document()

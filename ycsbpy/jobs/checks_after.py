@@ -13,7 +13,7 @@ from ycsbpy.config.masking import MASK
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import Kind, has_problem, make_problem
@@ -55,7 +55,7 @@ async def run_checks_after(running: RunningJob, driver: DriverBase) -> None:
         running.problems.append(make_problem(Kind.NOT_PROVEN, f"the {job.command} was stopped, so no check has run"))
         return
     try:
-        with reading_the_leader():
+        with force_leader_reads():
             proof = await running.stop.unless_requested(job.workload.check_table(driver, running.notify))
         if proof is None:
             raise Interrupted("the checks were interrupted")

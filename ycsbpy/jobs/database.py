@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config, TikvSettings
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Intent, Watcher
+    from ycsbpy.drivers.capabilities import JobIntent, Watcher
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Observer
@@ -137,7 +137,7 @@ class Database:
         yield
 
     @asynccontextmanager
-    async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: Intent) -> AsyncIterator[None]:
+    async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent) -> AsyncIterator[None]:
         """Reject a job that would harm the database, and stop the job if it becomes harmful within the context."""
         yield
 

@@ -32,7 +32,7 @@ def equal_values(job: Job, driver: DriverBase) -> Problem | None:
     """Return a warning if the run's updates may rewrite identical values, and the database skips such writes."""
     workload = job.workload
     updates = any(name.removeprefix("BATCH_") in _UPDATES for name in workload.operation_names(Phase.RUN))
-    if job.command != "run" or not updates or not capabilities_of(unwrapped(driver)).skips_equal_writes:
+    if job.command != "run" or not updates or not capabilities_of(unwrapped(driver)).skips_noop_updates:
         return None
     if job.config.text("dataintegrity") == "true":
         why = "with dataintegrity=true, each update stores the value that the record already has"

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import Rank
 from ycsbpy.config.no_effect import no_effect_warning
 from ycsbpy.config.resumed import set_by_resume
-from ycsbpy.drivers.capabilities import Intent, capabilities_of
+from ycsbpy.drivers.capabilities import JobIntent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import check_recordable
 from ycsbpy.jobs.checks_after import validate_check_option
@@ -69,7 +69,7 @@ def check_job(
     return database
 
 
-def check_driver(job: Job, driver: DriverBase, intent: Intent) -> None:
+def check_driver(job: Job, driver: DriverBase, intent: JobIntent) -> None:
     """Check that the driver, which need not be open, supports the job. This runs again once the manifest is read."""
     capabilities, workload = capabilities_of(driver), job.workload
     _check_limits(job, capabilities.data_limits)
@@ -86,14 +86,14 @@ def check_driver(job: Job, driver: DriverBase, intent: Intent) -> None:
         capabilities.check_job(driver, intent)
 
 
-def intent_of(job: Job, warn: Notify, *, is_new: bool) -> Intent:
+def intent_of(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
     """Summarise what the job will do, for the database's checks. In a new database, a run loads the records first."""
     loads = job.command == "load" or is_new or bool(job.preload)
     operations = operations_of(job.workload, Phase.RUN) if job.command == "run" else frozenset()
     if loads:
         operations |= operations_of(job.workload, Phase.LOAD)
     settings = settings_of(job.workload)
-    intent = Intent(
+    intent = JobIntent(
         command=job.command,
         config=job.config,
         table=job.workload.table,

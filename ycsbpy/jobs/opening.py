@@ -27,7 +27,7 @@ CLOSE_S = 5.0
 @asynccontextmanager
 async def opened(driver: Driver | SyncDriver, notify: Notify, warn: Notify | None = None) -> AsyncIterator[None]:
     """Open the driver for the duration of the context."""
-    if reports_waits_to := capabilities_of(driver).reports_waits_to:
+    if reports_waits_to := capabilities_of(driver).set_wait_notifier:
         reports_waits_to(driver, notify)
     try:
         if isinstance(driver, SyncDriver):

@@ -9,7 +9,7 @@ from contextvars import copy_context
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
+from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.jobs.opening import opened
 from ycsbpy.measure.progress import NullObserver
@@ -67,7 +67,7 @@ class Prober(NullObserver):
             silent.extend(await self._watcher.unresponsive_servers())
             return servers > 0 and not silent
 
-        with logging_to(ConnectionLog()):  # keep the probes out of the phase's connection log
+        with use_connection_log(ConnectionLog()):  # keep the probes out of the phase's connection log
             requests = [asyncio.create_task(all_answer())]
             if self._new_driver is not None and servers <= 1:
                 requests.append(asyncio.create_task(_can_open(self._new_driver)))

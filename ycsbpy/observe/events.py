@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.access import CONFLICTS
+from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.events import ClusterEvent
@@ -52,7 +52,7 @@ def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
         count.count
         for count in summary.errors
         if count.outcome == Outcome.FAILED.name
-        and (count.error in CONFLICTS or (count.kind in summary.calls and count.error.startswith("raised_")))
+        and (count.error in CONFLICT_ERRORS or (count.kind in summary.calls and count.error.startswith("raised_")))
     )
     bad = summary.accounting.failed + summary.accounting.unknown - harmless
     if not bad and not any(event.kind == "lost" for event in events):

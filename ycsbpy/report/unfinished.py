@@ -104,7 +104,7 @@ def recovered(name: str, notify: Callable[[str], None]) -> str:
     else:
         folders = [one for destination in journal_path_prefixes(name) for one in _folders_beginning_with(destination)]
     folders = sorted(
-        (one for one in folders if _changed_ns(one / "document")), key=lambda one: _changed_ns(one / "document")
+        (one for one in folders if _mtime_ns(one / "document")), key=lambda one: _mtime_ns(one / "document")
     )
     killed = [folder for folder in folders if not _is_running(folder)]
     if not killed:
@@ -114,7 +114,7 @@ def recovered(name: str, notify: Callable[[str], None]) -> str:
             raise UsageError("name the JSON report that --json has written; there is no killed run to recover")
         return name
     folder = killed[-1]
-    if Path(name).is_file() and _changed_ns(path) > _changed_ns(folder / "document"):
+    if Path(name).is_file() and _mtime_ns(path) > _mtime_ns(folder / "document"):
         notify(f"an earlier run was killed; to recover it: ycsbpy report {folder}")
         return name
     document, target = _read_saved_run(folder), str(_free_name(path if name else Path("run.json")))
@@ -135,7 +135,7 @@ def _folders_beginning_with(prefix: Path) -> list[Path]:
     return []
 
 
-def _changed_ns(path: Path) -> int:
+def _mtime_ns(path: Path) -> int:
     with suppress(OSError):
         return path.stat().st_mtime_ns
     return 0

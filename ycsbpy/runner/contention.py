@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.drivers.access import CONFLICTS
+from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.measure.call_counts import CallCounts, first_attempts
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.ops import TOTAL
@@ -20,7 +20,7 @@ _NOTABLE = 0.1
 _MIN_CONFLICTS = 5
 _RARE = 0.01
 """Conflicts that waste less than this fraction of the total time do not limit the throughput."""
-_ERRORS = CONFLICTS | {"locked"}
+_ERRORS = CONFLICT_ERRORS | {"locked"}
 
 
 class Lost(NamedTuple):

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
-from ycsbpy.drivers.transient_errors import TRANSIENT, TRANSIENT_FROM_START
+from ycsbpy.drivers.transient_errors import ALWAYS_RETRIED_ERRORS, TRANSIENT_ERRORS
 from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
 from ycsbpy.measure.windows import StoreWindow
@@ -73,7 +73,7 @@ async def serving_engine(
 ) -> CountingEngine | None:
     """Create and connect an engine for a driver's calls from Python. Return ``None`` if none is needed, or after a
     stop."""
-    if (native := adapter.call_engine(table, clients)) is None:
+    if (native := adapter.create_call_engine(table, clients)) is None:
         return None
     await _prepare(native, stop)
     if stop.reason:
@@ -216,7 +216,7 @@ def _make_engine(
 ) -> NativeEngine:
     source = workload.native_source if queue is None else queue
     assert source is not None
-    return adapter.phase_engine(
+    return adapter.create_phase_engine(
         source,
         workload.table,
         threads=plan.threads,
@@ -228,8 +228,8 @@ def _make_engine(
         catch_up=CATCH_UP[plan.catch_up],
         retries_inserts=plan.phase == Phase.LOAD and queue is None,  # a load in Python may write a key twice
         backoff_ns=[round(pause * NS_PER_SECOND) for pause in plan.insert_retries.backoff],
-        transient=TRANSIENT,
-        transient_from_start=TRANSIENT_FROM_START,
+        transient=TRANSIENT_ERRORS,
+        transient_from_start=ALWAYS_RETRIED_ERRORS,
         batch_size=plan.batch,
         recorded_as=_kinds_to_record(plan.batch),
         absent_as=len(workload.kind_names) - 1 if workload.absent_share else 0,

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.native_path import EngineAdapter, SingleStatements
+    from ycsbpy.drivers.native_path import EngineAdapter, SingleStatementOperation
     from ycsbpy.ops import Phase, Result
     from ycsbpy.runner.engine import EngineResult
     from ycsbpy.runner.phase_state import PhaseState
@@ -63,14 +63,14 @@ class LookAhead:
         workload: Workload,
         driver: DriverBase,
         adapter: EngineAdapter,
-        statements: SingleStatements | None = None,
+        statements: SingleStatementOperation | None = None,
     ) -> None:
         """Create the queue. If given, a scenario's ``statements`` are generated instead of the workload's
         operations."""
         self._plan, self._workload = plan, workload
         self._times = plan.recorded or due_times(plan)
         self.queue = OperationQueue(
-            adapter.record_form(),
+            adapter.record_constraints(),
             capabilities_of(driver).data_limits,
             max_bytes=AHEAD_BYTES,
             blind_updates=bool(workload.blind_updates),

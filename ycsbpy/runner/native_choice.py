@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import engine_adapter_of
-from ycsbpy.drivers.native_path import NativeWork
+from ycsbpy.drivers.native_path import EngineRequirements
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.workload.base import Workload
@@ -32,7 +32,7 @@ def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
     if (adapter := engine_adapter_of(driver)) is None:
         return f"the driver is {driver.name}"
     return adapter.unsupported_reason(
-        NativeWork(operations_of(workload, plan.phase), plan.batch, workload.strict_data is not None)
+        EngineRequirements(operations_of(workload, plan.phase), plan.batch, workload.strict_data is not None)
     )
 
 

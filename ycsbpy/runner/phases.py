@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, unwrapped
-from ycsbpy.drivers.connection_log import connection_log, logging_to
+from ycsbpy.drivers.connection_log import connection_log, use_connection_log
 from ycsbpy.garbage import collect_as_usual
 from ycsbpy.measure.collector import Collector
 from ycsbpy.measure.load_steps import RecentRecords, mean_batch_sizes
@@ -85,7 +85,7 @@ async def run_phase(
     if start is not None:
         await stop.unless_requested(start.wait_to_connect())
     async with AsyncExitStack() as stack:
-        connections = stack.enter_context(logging_to(connection_log()))
+        connections = stack.enter_context(use_connection_log(connection_log()))
         adapter = engine_adapter_of(unwrapped(driver))
         clients = await stack.enter_async_context(
             connected_clients(plan, workload, driver, adapter, stop, sinks, notify)

@@ -22,7 +22,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.drivers.transient_errors import TRANSIENT, TRANSIENT_FROM_START
+from ycsbpy.drivers.transient_errors import ALWAYS_RETRIED_ERRORS, TRANSIENT_ERRORS
 from ycsbpy.measure.summary import Attempts
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.runner.calls import checked
@@ -50,7 +50,7 @@ class InsertRetries:
         self._pauses_s = plan.insert_retries.backoff or (plan.insert_retries.interval,)
         self._workload = workload
         self._custom_kinds: Collection[int] = ()
-        self._transient = TRANSIENT_FROM_START
+        self._transient = ALWAYS_RETRIED_ERRORS
         self._clock = clock
         self._deadline_ns = deadline_ns
         self._lock = threading.Lock()
@@ -110,7 +110,7 @@ class InsertRetries:
 
     def _should_retry(self, op: Operation, result: Result, retries: int) -> bool:
         if result.outcome not in _FAILURES:
-            self._transient = TRANSIENT
+            self._transient = TRANSIENT_ERRORS
             return False
         if self._limit:
             may_retry = retries < self._limit and (self._is_load or result.outcome is Outcome.FAILED)

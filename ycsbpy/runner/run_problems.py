@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.access import CONFLICTS
-from ycsbpy.drivers.transient_errors import TRANSIENT
+from ycsbpy.drivers.access import CONFLICT_ERRORS
+from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows, rows_not_found
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
@@ -283,7 +283,7 @@ def describe_top_error(errors: Sequence[ErrorCount], calls: Mapping[str, CallCou
     if first is None:
         return ""
     text = first.error + _ADVICE_BY_ERROR.get(first.error, "")
-    if first.error in CONFLICTS and calls is not None:
+    if first.error in CONFLICT_ERRORS and calls is not None:
         text += f" ({_advice_on_conflict(first.error, calls.get(first.kind))})"
     if _is_in_scenario(first):
         text = printable(first.example, _MAX_EXCEPTION_CHARS)
@@ -327,7 +327,7 @@ def _wrong_data(summary: Summary) -> Problem | None:
 
 def give_up_seconds(plan: PhasePlan, ended: Accounting, errors: Sequence[ErrorCount]) -> float:
     """Return how long a phase may continue without a successful operation; 0 for no limit."""
-    has_permanent_error = any(one.error not in TRANSIENT and one.error != INTERRUPTED for one in errors)
+    has_permanent_error = any(one.error not in TRANSIENT_ERRORS and one.error != INTERRUPTED for one in errors)
     if plan.max_outage is None or not ended.ok + ended.not_found or (plan.phase == Phase.LOAD and has_permanent_error):
         return plan.give_up_after
     return plan.max_outage

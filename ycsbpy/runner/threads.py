@@ -56,7 +56,7 @@ async def run_threads(phase: PhaseState) -> ClientsResult:
         if phase.retries is not None:
             phase.retries.stopped.set()
         for client in clients if at_once else ():
-            client.give_up(shared)
+            client.abandon_call(shared)
 
     with phase.stop.listening(lambda: end(phase.stop.reason, at_once=phase.stop.forced)), shared.delays:
         for thread in threads:
@@ -117,7 +117,7 @@ class _ThreadClient:
         self.workload = workload
         self._key_order_slot = None if workload.key_order is None else workload.key_order.place()
         self._in_flight: list[_Call] = []
-        """The call in flight, if any. Whoever pops it, this thread or ``give_up``, records its result."""
+        """The call in flight, if any. Whoever pops it, this thread or ``abandon_call``, records its result."""
 
     def run(self, shared: _Shared) -> None:
         error: BaseException | None = None
@@ -134,7 +134,7 @@ class _ThreadClient:
         shared.delays.thread_ends()
         shared.ended(error)
 
-    def give_up(self, shared: _Shared) -> None:
+    def abandon_call(self, shared: _Shared) -> None:
         """Record the call in flight, if any, as interrupted. Its eventual response is ignored."""
         try:
             call = self._in_flight.pop()

@@ -14,8 +14,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ycsbpy._native.workload import DbCalls
-from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError, ended_by
-from ycsbpy.drivers.places import PLACED_CALLS, record_call_site
+from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError, aborted_transaction_error
+from ycsbpy.drivers.places import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback, expected_name, leaves_of
@@ -166,7 +166,7 @@ class Db(DbCalls):
             database = self._table.database
             raise NotSupportedError(f"{database} has no commands; db.command needs Redis or MongoDB") from None
         if self._failure is not None and _is_expected(self, self._failure):
-            raise ended_by(self._failure)
+            raise aborted_transaction_error(self._failure)
         return self._with_reply(command(words))
 
     def transaction(
@@ -215,7 +215,7 @@ class Db(DbCalls):
     def _record_call_site(self, locations: set[str], count: int) -> bool:
         """Record the source location of a key-value call. Return whether to record the next call of this kind too."""
         record_call_site(locations)
-        return count < PLACED_CALLS
+        return count < MAX_CALL_SITE_SAMPLES
 
     def _sql_unsupported_error(self) -> NotSupportedError:
         return NotSupportedError(f"{self._table.database} has no SQL; db.sql needs PostgreSQL or MySQL")
@@ -224,7 +224,7 @@ class Db(DbCalls):
         if isinstance(error, asyncio.CancelledError):
             error = AccessError(Outcome.FAILED, "cancelled", "the scenario gave up a call")
             if self._table.has_sessions:
-                self._calls.give_up()
+                self._calls.abandon_call()
         elif isinstance(error, Rollback) or (isinstance(error, AccessError) and error.result.outcome is Outcome.FAILED):
             self._writes -= writes
         if not isinstance(error, AccessError):
@@ -291,7 +291,7 @@ async def _back_off(table: Table, error: AccessError, conflicts: int, seconds: f
 def check_calls(db: Db) -> None:
     """Raise an error if a scenario's function swallowed a failed database call or did not await a call."""
     if db._failure is not None:
-        raise _unexpected_failure(db) or ended_by(db._failure)
+        raise _unexpected_failure(db) or aborted_transaction_error(db._failure)
     if db._open:
         dropped = (db._outer or db)._forgotten
         line = dropped.line if isinstance(dropped, MissingAwaitError) else None

@@ -62,7 +62,7 @@ def expected_name(error: BaseException, expected: Collection[str]) -> str:
         return ROLLBACK if error._is_done and ROLLBACK in expected else ""  # noqa: SLF001  hidden from users
     if not isinstance(error, AccessError) or error.result.outcome is not Outcome.FAILED:
         return ""
-    if not all(expected_name(other, expected) for other in error.others):
+    if not all(expected_name(other, expected) for other in error.other_errors):
         return ""
     name = error.result.error
     if name not in expected and name in _DUPLICATE_KEYS:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ycsbpy._native.workload import Draw
-    from ycsbpy.drivers.sessions import Example
+    from ycsbpy.drivers.sessions import ExampleStatement
     from ycsbpy.scenario.definition import Function
 
 __all__ = ["ONLY_COUNTING_ROWS", "find_statements"]
@@ -42,10 +42,10 @@ _COLUMN_VALUES: dict[str, tuple[object, ...]] = {
 1."""
 
 
-async def find_statements(operations: Iterable[Function]) -> list[Example]:
+async def find_statements(operations: Iterable[Function]) -> list[ExampleStatement]:
     """Return an example of each SQL statement that the operations send, per combination of parameter types and list
     lengths."""
-    examples: dict[object, Example] = {}
+    examples: dict[object, ExampleStatement] = {}
     source = DrawSource(0, Phase.RUN)
     for operation in operations:
         db = _RecordingDb(DrawSource(1, Phase.RUN).draw(0))
@@ -64,7 +64,7 @@ class _RecordingDb:
 
     def __init__(self, draw: Draw) -> None:
         self._draw = draw
-        self.examples: dict[object, Example] = {}
+        self.examples: dict[object, ExampleStatement] = {}
         self.repeated_calls = 0
         """The number of calls since the last new statement was found."""
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy._native.channels import Rows
 from ycsbpy.drivers.access import unsupported_call_error
 from ycsbpy.drivers.memory import MemoryDriver
-from ycsbpy.drivers.sessions import NO_KEYS_BESIDE_TABLES
+from ycsbpy.drivers.sessions import NO_KEY_VALUE_API_MESSAGE
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, Outcome, Phase, Result
 from ycsbpy.scenario.awaits import noticing_awaits
@@ -186,7 +186,7 @@ class _NotingAccess:
         if name not in _SERVER_ONLY_APIS:
             if "keys" not in self.supported_apis and name.startswith(("get", "put", "delete", "scan", "compare")):
                 if "sql" in self.supported_apis:
-                    raise NotSupportedError(NO_KEYS_BESIDE_TABLES)
+                    raise NotSupportedError(NO_KEY_VALUE_API_MESSAGE)
                 instead = " or ".join(f"db.{call}(…)" for call in sorted(self.supported_apis))
                 raise NotSupportedError(f"this database has no key-value API; write {instead}")
             return partial(self._call, name)

@@ -12,7 +12,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import Rows
-from ycsbpy.drivers.native_path import SingleStatements
+from ycsbpy.drivers.native_path import SingleStatementOperation
 from ycsbpy.drivers.places import record_call_site
 from ycsbpy.scenario.definition import RETRIES
 from ycsbpy.scenario.model_identity import identity_of
@@ -33,7 +33,7 @@ OPERATIONS = {"oltp": ("point_select", "update_index", "update_non_index", "dele
 
 def single_statements(
     scenario: Scenario, config: LoadConfig, step: Step, kind: int, source: DrawSource
-) -> SingleStatements | None:
+) -> SingleStatementOperation | None:
     """Prepare a run's single-statement operation for the native engine. Return ``None`` if it must run in Python."""
     if identity_of(config.source) is None or step.name not in OPERATIONS.get(scenario.name, ()):
         return None
@@ -45,7 +45,7 @@ def single_statements(
         failure = result_of_exception(step, error)
     if empty.statements != 1:  # as with index_updates=2
         return None
-    return SingleStatements(
+    return SingleStatementOperation(
         name=step.name,
         kind=kind,
         generate=_RecordingDb(function, source).generate_statement,

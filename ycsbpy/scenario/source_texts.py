@@ -17,7 +17,7 @@ from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.own_tables import COMPUTED
+from ycsbpy.drivers.own_tables import RUNTIME_PLACEHOLDER
 from ycsbpy.scenario.script import file_of
 
 if TYPE_CHECKING:
@@ -140,4 +140,4 @@ def _joined_text(node: ast.expr, variables: Mapping[str, object]) -> str:
             return "".join(_joined_text(part, variables) for part in parts)
         case ast.BinOp(left=left, op=ast.Add(), right=right):
             return _joined_text(left, variables) + _joined_text(right, variables)
-    return COMPUTED
+    return RUNTIME_PLACEHOLDER

@@ -11,7 +11,7 @@ from ycsbpy._native.workload import Draw, DrawSource, StepCall
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.sessions import Sessions, StatementError
+from ycsbpy.drivers.sessions import SessionFactory, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.measure.mistakes import ScriptErrorResult
 from ycsbpy.ops import Outcome, Phase, Result
@@ -62,7 +62,7 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
         seconds=getattr(access, "call_seconds", None) or settings.timeout_s,
         database="TiKV" if driver.needs_tikv else driver.name,
     )
-    if not isinstance(access, Sessions):
+    if not isinstance(access, SessionFactory):
         return table
     access.has_scenario_tables = scenario._has_tables  # noqa: SLF001  ours
     return replace(table, seconds=access.seconds, has_sessions=True)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.masking import safe_data
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import connection_log
-from ycsbpy.drivers.sessions import CANNOT_WRITE
+from ycsbpy.drivers.sessions import READ_ONLY_HOOK_MESSAGE
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.awaits import noticing_awaits
 from ycsbpy.scenario.cancellation import failing_if_cancelled_inside
@@ -92,7 +92,7 @@ async def connect_clients(scenario: Scenario, config: Config, table: Table, clie
     Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
     """
     steps = tuple(scenario._connect_steps.values())  # noqa: SLF001  hidden from users
-    table.access.set_up_with(_OnConnect(steps, scenario, config, table) if steps else None)
+    table.access.set_on_connect(_OnConnect(steps, scenario, config, table) if steps else None)
     try:
         await table.access.connect(clients)
     except ClusterError as error:
@@ -130,5 +130,5 @@ class _ReadOnly:
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith(("put", "delete", "compare")):
-            raise UsageError(CANNOT_WRITE)
+            raise UsageError(READ_ONLY_HOOK_MESSAGE)
         return getattr(self.target, name)

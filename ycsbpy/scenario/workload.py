@@ -30,8 +30,8 @@ if TYPE_CHECKING:
     from typing import Self
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.native_path import SingleStatements
-    from ycsbpy.drivers.sessions import Sessions
+    from ycsbpy.drivers.native_path import SingleStatementOperation
+    from ycsbpy.drivers.sessions import SessionFactory
     from ycsbpy.ops import Operation, Result
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.load_config import LoadConfig
@@ -100,7 +100,7 @@ class ScenarioWorkload(StepSource, Workload):
             notify(f"creating the schema: {name} …")
             await call_once(step, self.scenario, self.config, driver, only_reads=False)
 
-    def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatements | None:
+    def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
         names = self.operation_names(phase)
         if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).scenario_calls:
             return None
@@ -129,7 +129,7 @@ class ScenarioWorkload(StepSource, Workload):
                 await table.access.prepare(partial(find_statements, functions))
         return table.has_sessions
 
-    async def _check_names_of_clients(self, driver: DriverBase, clients: Sessions) -> None:
+    async def _check_names_of_clients(self, driver: DriverBase, clients: SessionFactory) -> None:
         """Raise ``UsageError`` if an ``on_connect`` hook makes table names resolve to other tables than the load
         creates."""
         scenario_tables, has_set_up = capabilities_of(driver).scenario_tables, bool(self.scenario._connect_steps)  # noqa: SLF001  ours
@@ -139,7 +139,7 @@ class ScenarioWorkload(StepSource, Workload):
             or self.config.boolean("ignoremanifest")
         ):
             return
-        if names := await scenario_tables(driver).names_with_other_meaning(self.tables, clients):
+        if names := await scenario_tables(driver).shadowed_table_names(self.tables, clients):
             raise UsageError(
                 f"after on_connect, the name {printable(names[0])} means another table than the one of the scenario's "
                 "schema; choose the schema or the database in the URL, or write it before the name everywhere"

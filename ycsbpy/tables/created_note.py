@@ -44,7 +44,7 @@ class CreatedObjects:
     """Whether the last load wrote no rows, so that empty tables do not indicate data loss."""
     sent: frozenset[str] | None = frozenset()
     """Checksums of the DDL statements that ``after_load`` has already sent; ``None`` if they were not recorded."""
-    mistaken: frozenset[str] = frozenset()
+    colliding_tables: frozenset[str] = frozenset()
     """The user's existing tables that the scenario's schema tried to create."""
     checksums: Mapping[str, str] | None = field(default_factory=dict)
     """Checksums of the source code of ``schema`` and ``after_load`` when they last ran.
@@ -73,7 +73,7 @@ class CreatedObjects:
                 # With "replace", 0.6.0 has cleared "whole" even if nothing had been loaded.
                 lacks_objects=not (stored.get("whole") or stored.get("replace")),
                 was_left_empty=bool(stored.get("empty")),
-                mistaken=frozenset(map(str, stored.get("mistaken", ()))),
+                colliding_tables=frozenset(map(str, stored.get("mistaken", ()))),
                 checksums=None if stored.get("checksums") is None else dict(stored["checksums"]),
                 sent=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
                 planned_tables=tuple(map(str, stored.get("planned_tables", ()))),
@@ -92,7 +92,7 @@ class CreatedObjects:
             "whole": not self.lacks_objects,
             "empty": self.was_left_empty,
             "sent": None if self.sent is None else sorted(self.sent),
-            "mistaken": sorted(self.mistaken),
+            "mistaken": sorted(self.colliding_tables),
             "checksums": self.checksums,
             "planned_tables": self.planned_tables if self.stage is Stage.BEGUN else (),
             "planned_properties": self.planned_properties,

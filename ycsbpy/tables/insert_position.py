@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.runner.blocking import to_its_end
@@ -143,7 +143,7 @@ async def exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterab
     if isinstance(driver, Driver):
         # An SQL table may have other fields than are configured so far.
         fields = () if capabilities_of(driver).has_server else None
-        with reading_the_leader():
+        with force_leader_reads():
             results = await asyncio.gather(*(driver.read(workload.table, key, fields) for key in keys))
     else:
         given_up = threading.Event()

@@ -12,7 +12,7 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_tables import DatabaseObject, Purpose
+from ycsbpy.drivers.own_tables import DatabaseObject, SchemaHook
 from ycsbpy.formats import Format
 from ycsbpy.tables.created_note import parse_object
 
@@ -34,10 +34,10 @@ class Reason(Enum):
     REPLACED = "which somebody has rebuilt or replaced since the load"
     INTERRUPTED = "which an interrupted load may have created"
 
-    def allows(self, purpose: Purpose) -> bool:
+    def allows(self, purpose: SchemaHook) -> bool:
         """Return whether a scenario function of this kind may drop, truncate or replace the kept object."""
         if self is Reason.DOUBTFUL:
-            return purpose is Purpose.BEFORE_RUN
+            return purpose is SchemaHook.BEFORE_RUN
         return self in (Reason.BEFORE_RUN, Reason.UNLISTED)
 
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Capabilities, Intent
+    from ycsbpy.drivers.capabilities import Capabilities, JobIntent
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.scenario.load import ScenarioLoad
     from ycsbpy.tables.load_proof import Rest
@@ -46,11 +46,11 @@ class DataLifecycle:
 
     # -- plan
 
-    def complete_intent(self, intent: Intent) -> Intent:
+    def complete_intent(self, intent: JobIntent) -> JobIntent:
         """Add workload-specific details to the job summary that the database's checks receive."""
         return intent
 
-    def check_calls(self, capabilities: Capabilities, intent: Intent) -> None:
+    def check_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
         """Raise ``NotSupportedError`` if the load would make a call that the database does not support."""
 
     def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:

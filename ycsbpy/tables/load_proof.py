@@ -77,7 +77,7 @@ async def rest_of_scenario(table: Table, config: ScenarioConfig, this_part: Part
         return Rest(this_part.first)
     if start == this_part.end:
         return Rest(start)
-    if isinstance(table.catalog, ScenarioTables) and await table.catalog.table_manager.is_spread():
+    if isinstance(table.catalog, ScenarioTables) and await table.catalog.table_manager.is_sharded():
         return Rest(
             this_part.first, may_rewrite=True
         )  # one server can lose writes while the metadata's server does not
@@ -108,7 +108,7 @@ async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, this
     if missing := log.missing(range(this_part.first, min(start, steps[-1].numbers.stop))):
         start = missing[0].start
     reason = ""
-    if log.is_torn:
+    if log.has_partial_batch:
         reason = "a statement of the load has committed a part of a batch"
     elif _has_skipped_records(log, steps):
         reason = "the database has lost records of a step, and a later step has run without them"

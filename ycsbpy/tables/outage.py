@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.config.outages import load_backoff, max_load_outage
 from ycsbpy.drivers.access import AccessError
-from ycsbpy.drivers.transient_errors import TRANSIENT
+from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.long_work import telling_time
 
@@ -40,7 +40,7 @@ async def retry_after_outage(
             return await call()
         except ClusterError as error:
             if isinstance(cause := error.__cause__, AccessError):
-                is_transient = cause.result.error in TRANSIENT
+                is_transient = cause.result.error in TRANSIENT_ERRORS
             else:
                 unclassified += 1
                 is_transient = unclassified <= _UNCLASSIFIED_RETRIES

@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_tables import GUARD, Purpose, Rights, ScriptRefusedError
+from ycsbpy.drivers.own_tables import CURRENT_GUARD, HookPermissions, SchemaHook, ScriptRefusedError
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.tables.created_note import CreatedObjects, Stage
 from ycsbpy.tables.description import CREATED, MANIFEST_ENTRY, Manifest
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.drivers.own_tables import Guard, ScenarioTableManager
+    from ycsbpy.drivers.own_tables import ScenarioTableManager, SchemaGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.kept_note import Kept
 
@@ -140,11 +140,11 @@ class Inventory:
         present = await self.table_manager.identities(list(dict.fromkeys([*self.names, *created.planned_tables])))
         if self.scenario._tables_function is not None:  # noqa: SLF001  a load with other parameters has other names
             others = await self.table_manager.identities([name for name in created.tables if name not in self.names])
-            present |= {name: others[name] for name in await self.table_manager.proven(created.tables, others)}
+            present |= {name: others[name] for name in await self.table_manager.verified_tables(created.tables, others)}
         unnamed = {each.identity for each in created.objects}  # tables= may name them only now
         recorded = {**{name: identity for name, identity in present.items() if identity in unnamed}, **created.tables}
         missing = [name for name in self.names if name not in present and recorded.get(name) != ""]
-        owned_tables = await self.table_manager.proven(recorded, present)
+        owned_tables = await self.table_manager.verified_tables(recorded, present)
         return Ownership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
 
     async def checked_objects(self, state: Ownership) -> tuple[CreatedObjects, Kept]:
@@ -153,7 +153,7 @@ class Inventory:
         manager = self.table_manager
         if not manager.has_objects:
             return state.created, {}
-        proven = await manager.proven_objects(state.created.objects)
+        proven = await manager.verified_objects(state.created.objects)
         owned = {each.reference for each in proven}
         entries = {each: Reason.REPLACED for each in state.created.objects if each.reference not in owned}
         entries |= await self.kept_store.read() | state.disowned
@@ -161,18 +161,26 @@ class Inventory:
         for reason in Reason:
             objects = [each for each in entries if entries[each] is reason]
             has_identity = reason not in (Reason.REPLACED, Reason.INTERRUPTED)
-            find = manager.proven_objects if has_identity else manager.objects_named_like
+            find = manager.verified_objects if has_identity else manager.objects_named_like
             kept |= {each: reason for each in await find(objects) if each not in kept and each not in proven}
         return replace(state.created, objects=tuple(proven)), kept
 
-    def rights(self, purpose: Purpose, state: Ownership, kept: Kept, notify: Callable[[str], None]) -> Rights:
+    def rights(
+        self, purpose: SchemaHook, state: Ownership, kept: Kept, notify: Callable[[str], None]
+    ) -> HookPermissions:
         replaceable = [each for each, reason in kept.items() if reason.allows(purpose)]
         created = state.created
-        rights = Rights(
-            purpose, self.names, state.owned_tables, created.objects, replaceable, notify, is_ready=created.is_ready
+        rights = HookPermissions(
+            purpose,
+            self.names,
+            state.owned_tables,
+            created.objects,
+            replaceable,
+            notify,
+            is_schema_done=created.is_ready,
         )
-        if purpose is not Purpose.SCHEMA:
-            rights.mistaken = set(created.mistaken)
+        if purpose is not SchemaHook.SCHEMA:
+            rights.colliding_tables = set(created.colliding_tables)
         return rights
 
     async def unowned_table_ids(self, state: Ownership) -> set[str]:
@@ -181,12 +189,14 @@ class Inventory:
             *(state.present[name] for name in state.owned_tables),
             *(each.identity for each in state.created.objects),
         ]
-        return await self.table_manager.serials() - {"", *map(self.table_manager.serial_of, identities)}
+        return await self.table_manager.table_ids() - {"", *map(self.table_manager.table_id_of, identities)}
 
     async def without_renamed(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
         """Filter out the names to which one of the user's tables has been renamed."""
         present = await self.table_manager.identities(names) if unowned_table_ids else {}
-        return [name for name in names if self.table_manager.serial_of(present.get(name, "")) not in unowned_table_ids]
+        return [
+            name for name in names if self.table_manager.table_id_of(present.get(name, "")) not in unowned_table_ids
+        ]
 
     # -- for a run without a load, such as that of a cache
 
@@ -239,9 +249,9 @@ class Inventory:
         with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
             for other, text in (await self.table_manager.metadata_of_other_tables(self.table, CREATED)).items():
                 created = CreatedObjects.parse(text, other)
-                if created is not None and len(await self.table_manager.proven(created.tables, foreign)) == len(
-                    foreign
-                ):
+                if created is not None and len(
+                    await self.table_manager.verified_tables(created.tables, foreign)
+                ) == len(foreign):
                     return printable(other)
         return ""
 
@@ -257,9 +267,9 @@ def listed(kind: str, names: Sequence[str]) -> str:
 
 
 @contextmanager
-def guarded(guard: Guard) -> Iterator[None]:
+def guarded(guard: SchemaGuard) -> Iterator[None]:
     """Check all statements within the context with ``guard``. A rejection raises ``UsageError``, not ``RunError``."""
-    token = GUARD.set(guard)
+    token = CURRENT_GUARD.set(guard)
     try:
         yield
     except RunError as error:
@@ -267,4 +277,4 @@ def guarded(guard: Guard) -> Iterator[None]:
             raise UsageError(str(error)) from None
         raise
     finally:
-        GUARD.reset(token)
+        CURRENT_GUARD.reset(token)

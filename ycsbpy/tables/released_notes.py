@@ -51,9 +51,9 @@ async def narrowed(
     if not (created_objects.objects or scenario._resets):
         return created_objects, {}
     load_texts, run_texts = _load_texts(scenario), texts_of(scenario._resets)
-    of_load = _references((await manager.definitions_in(load_texts)).created)
-    of_run = _references((await manager.definitions_in(run_texts)).created)
-    renamed = (await manager.definitions_in([*load_texts, *run_texts])).renamed if run_texts else ()
+    of_load = _references((await manager.find_defined_objects(load_texts)).created)
+    of_run = _references((await manager.find_defined_objects(run_texts)).created)
+    renamed = (await manager.find_defined_objects([*load_texts, *run_texts])).renamed if run_texts else ()
     kept: Kept = {}
     for each in created_objects.objects:
         if each.reference in _references(renamed):
@@ -75,7 +75,7 @@ async def narrowed(
 
 async def unlisted_objects(manager: ScenarioTableManager, scenario: Scenario) -> Kept:
     """Return the existing objects that a load before version 0.6.0 probably created without recording them."""
-    created, renamed = await manager.definitions_in([*_load_texts(scenario), *texts_of(scenario._resets)])
+    created, renamed = await manager.find_defined_objects([*_load_texts(scenario), *texts_of(scenario._resets)])
     return {each: Reason.UNLISTED for each in created if each not in renamed}
 
 

@@ -13,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_tables import Purpose
+from ycsbpy.drivers.own_tables import SchemaHook
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.scenario.before_drop import drop_with_steps
 from ycsbpy.tables.created_note import CreatedObjects, Stage
@@ -116,7 +116,7 @@ class ScenarioDrop:
     async def _check_no_rows(self, state: Ownership, kept: Kept) -> None:
         objects = list(state.created.objects)
         if self._calls_before_drop(state):
-            objects += [each for each, reason in kept.items() if reason.allows(Purpose.BEFORE_DROP)]
+            objects += [each for each, reason in kept.items() if reason.allows(SchemaHook.BEFORE_DROP)]
         names = [
             *state.owned_tables,
             *(each.reference for each in objects if each.kind in ("table", "materialized view")),
@@ -157,31 +157,31 @@ class ScenarioDrop:
             await self._check_no_rows(state, kept)
             await inventory.write(replace(state.stored or state.created, stage=Stage.NONE))
         if self._calls_before_drop(state):
-            rights = inventory.rights(Purpose.BEFORE_DROP, state, kept, notify)
+            rights = inventory.rights(SchemaHook.BEFORE_DROP, state, kept, notify)
             rights.is_trusted = not self._checks_before_drop(state)
             with guarded(manager.guard(rights)):
                 drop_proven = partial(self._drop_after_steps, state, notify)
                 await drop_with_steps(inventory.scenario, inventory.workload.config, self._driver, drop_proven, notify)
         else:
-            await manager.drop(state.owned_tables, state.created.objects, notify, at_once=True)
+            await manager.drop(state.owned_tables, state.created.objects, notify, all_or_nothing=True)
         await manager.clear_load_log(inventory.table)
         existing = {each.reference for each in await manager.objects_named_like(list(kept))}
         kept = {each: reason for each, reason in kept.items() if each.reference in existing}
         await inventory.kept_store.write(kept)
         tables = {name: state.created.tables[name] for name in await self._unnamed_tables(state)}
-        return CreatedObjects(tables, tuple(await manager.proven_objects(state.created.objects))), kept
+        return CreatedObjects(tables, tuple(await manager.verified_objects(state.created.objects))), kept
 
     async def _drop_after_steps(self, state: Ownership, notify: Callable[[str], None]) -> None:
         """Drop the objects that the scenario still owns after ``before_drop``, which may have renamed tables."""
         manager, lasting = self._table_manager, self._table_manager.stable_identity
         present = await manager.identities(state.owned_tables)
         tables = [name for name in present if lasting(present[name]) == lasting(state.present[name])]
-        objects = await manager.proven_objects(state.created.objects)
+        objects = await manager.verified_objects(state.created.objects)
         if self._checks_before_drop(state):
             references = {each.reference for each in objects}
             gone = (each for each in state.created.objects if each.reference not in references)
             self._taken_by_before_drop = [*set(state.owned_tables).difference(tables), *gone]
-        await manager.drop(tables, objects, notify, at_once=self._checks_before_drop(state))
+        await manager.drop(tables, objects, notify, all_or_nothing=self._checks_before_drop(state))
 
     def _checks_before_drop(self, state: Ownership) -> bool:
         """Return whether the statements of ``before_drop`` can be validated, which needs a list of all owned
@@ -216,7 +216,7 @@ class ScenarioDrop:
     async def _staying(self, state: Ownership, kept: Kept) -> list[str]:
         """Describe the objects that the drop keeps, with reasons. Indexes and triggers are implied by their table."""
         unnamed = await self._unnamed_tables(state)
-        proven = await self._table_manager.proven(state.created.tables, unnamed)
+        proven = await self._table_manager.verified_tables(state.created.tables, unnamed)
         texts = [f"{text}, which tables= does not name any more" for text in self._by_kind(proven, [])]
         parents = {*state.owned_tables, *(each.name for each in (*state.created.objects, *kept))}
         for reason in Reason:
@@ -237,7 +237,7 @@ class ScenarioDrop:
         with suppress(ClusterError):
             present, left = (
                 await self._table_manager.identities(state.owned_tables),
-                await self._table_manager.proven_objects(state.created.objects),
+                await self._table_manager.verified_objects(state.created.objects),
             )
             gone += [name for name in state.owned_tables if name not in present]
             gone += [each.name for each in state.created.objects if each not in left]

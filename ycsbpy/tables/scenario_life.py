@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.own_tables import Purpose
+from ycsbpy.drivers.own_tables import SchemaHook
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.scenario.after_load import call_after_load
@@ -45,9 +45,9 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.capabilities import Capabilities, Intent
+    from ycsbpy.drivers.capabilities import Capabilities, JobIntent
     from ycsbpy.drivers.catalog import Selection
-    from ycsbpy.drivers.own_tables import Guard
+    from ycsbpy.drivers.own_tables import SchemaGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.load_parts import Part
     from ycsbpy.tables.load_progress import Checkpointer
@@ -63,7 +63,7 @@ _FINAL_METADATA_TIMEOUT_S = 60.0
 
 class ScenarioLifecycle(DataLifecycle):
     needs_proof = True
-    _after_load_guard: Guard | None = None
+    _after_load_guard: SchemaGuard | None = None
 
     def __init__(self, workload: ScenarioWorkload) -> None:
         assert isinstance(workload.config, ScenarioConfig)
@@ -73,11 +73,11 @@ class ScenarioLifecycle(DataLifecycle):
         if isinstance(workload, ScenarioLoad) and workload.config.has_order:
             self.ordered_load = workload
 
-    def complete_intent(self, intent: Intent) -> Intent:
+    def complete_intent(self, intent: JobIntent) -> JobIntent:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
         return replace(intent, is_scenario=True, scenario_tables=self.tables, transactions=transactions)
 
-    def check_calls(self, capabilities: Capabilities, intent: Intent) -> None:
+    def check_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
         may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
         if may_lack_calls and (intent.loads or "keys" not in capabilities.scenario_calls):
             self._workload.check_load_calls()
@@ -196,7 +196,9 @@ class ScenarioLifecycle(DataLifecycle):
             await call_after_load(self._config, driver, notify)
             return
         is_retry = self._after_load_guard is not None
-        async with altering(catalog.inventory, Purpose.AFTER_LOAD, notify, is_retry=is_retry) as self._after_load_guard:
+        async with altering(
+            catalog.inventory, SchemaHook.AFTER_LOAD, notify, is_retry=is_retry
+        ) as self._after_load_guard:
             await call_after_load(self._config, driver, notify)
 
     def can_retry_finish(self) -> bool:
@@ -235,7 +237,7 @@ class ScenarioLifecycle(DataLifecycle):
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
                 await catalog.inventory.watch_absent_tables()
         created = None if table is None else CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
-        if catalog is not None and created is not None and created.mistaken and not created.lacks_objects:
+        if catalog is not None and created is not None and created.colliding_tables and not created.lacks_objects:
             await check_operations(catalog.inventory, notify)
         if table is not None and self.tables and created is not None and not (resets or table.is_cached):
             await record_run_start(table)
@@ -260,7 +262,7 @@ class ScenarioLifecycle(DataLifecycle):
         if shard.index == 0:
             if table is not None and not job.config.boolean("ignoremanifest"):
                 await self._check_reset(table, resets[0].name)
-            async with nullcontext() if catalog is None else altering(catalog.inventory, Purpose.BEFORE_RUN, notify):
+            async with nullcontext() if catalog is None else altering(catalog.inventory, SchemaHook.BEFORE_RUN, notify):
                 for step in resets:
                     notify(f"before the run: {step.name} …")
                     result = await call_once(step, self._scenario, self._config, driver, only_reads=False)

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_tables import Purpose
+from ycsbpy.drivers.own_tables import SchemaHook
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.model_identity import identity_of
 from ycsbpy.scenario.source_texts import checksum_of, texts_of
@@ -21,7 +21,7 @@ from ycsbpy.tables.ownership import guarded
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
-    from ycsbpy.drivers.own_tables import DatabaseObject, Guard, Holdings
+    from ycsbpy.drivers.own_tables import DatabaseObject, OwnedObjects, SchemaGuard
     from ycsbpy.scenario.load_config import LoadConfig
     from ycsbpy.tables.created_note import CreatedObjects
     from ycsbpy.tables.kept_note import Kept
@@ -84,7 +84,7 @@ async def create_tables(
         await inventory.write(replace(entry, stage=Stage.BEGUN))
     else:
         entry, kept = await inventory.checked_objects(state)
-    call = _GuardedCall(inventory, Purpose.SCHEMA, replace(state, created=entry, owned_tables=()), kept, notify)
+    call = _GuardedCall(inventory, SchemaHook.SCHEMA, replace(state, created=entry, owned_tables=()), kept, notify)
     async with call.running():
         await schema()
         await call.check_load_steps()
@@ -113,13 +113,15 @@ async def wait_until_created(inventory: Inventory, notify: Notify) -> None:
 
 @asynccontextmanager
 async def altering(
-    inventory: Inventory, purpose: Purpose, notify: Notify, *, is_retry: bool = False
-) -> AsyncIterator[Guard]:
+    inventory: Inventory, purpose: SchemaHook, notify: Notify, *, is_retry: bool = False
+) -> AsyncIterator[SchemaGuard]:
     """Guard and record the schema changes of ``after_load`` or ``before_run``. Both may rebuild or recreate tables."""
     state = await inventory.ownership()
     entry, kept = await inventory.checked_objects(state)
-    if purpose is Purpose.BEFORE_RUN and "schema" in changed_functions(entry, inventory.workload.config):
-        entry = replace(entry, mistaken=entry.mistaken | await _mistaken_by_source(inventory, state, entry, kept))
+    if purpose is SchemaHook.BEFORE_RUN and "schema" in changed_functions(entry, inventory.workload.config):
+        entry = replace(
+            entry, colliding_tables=entry.colliding_tables | await _mistaken_by_source(inventory, state, entry, kept)
+        )
     async with _GuardedCall(
         inventory, purpose, replace(state, created=entry), kept, notify, is_retry=is_retry
     ).running() as guard:
@@ -128,7 +130,9 @@ async def altering(
 
 async def _mistaken_by_source(inventory: Inventory, state: Ownership, entry: CreatedObjects, kept: Kept) -> set[str]:
     """Return the user's tables that the schema's source would try to create, for a schema edited after the load."""
-    created = (await inventory.table_manager.definitions_in(texts_of(inventory.scenario.schema_steps.values()))).created
+    created = (
+        await inventory.table_manager.find_defined_objects(texts_of(inventory.scenario.schema_steps.values()))
+    ).created
     known = {
         *(state.present[name] for name in state.owned_tables),
         *(each.identity for each in (*entry.objects, *kept)),
@@ -140,8 +144,8 @@ async def check_operations(inventory: Inventory, notify: Notify) -> None:
     """Raise ``UsageError`` if the operations delete rows of a user's table that the schema has tried to create."""
     state, workload = await inventory.ownership(), inventory.workload
     operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
-    guard = inventory.table_manager.guard(inventory.rights(Purpose.BEFORE_RUN, state, {}, notify))
-    if reason := await guard.find_mistaken_write(texts_of(operations), only_removals=True):
+    guard = inventory.table_manager.guard(inventory.rights(SchemaHook.BEFORE_RUN, state, {}, notify))
+    if reason := await guard.find_colliding_write(texts_of(operations), only_removals=True):
         raise UsageError(printable(f"nothing was run, because an operation {reason}{_ADVICE_TO_INSIST}", 600))
 
 
@@ -165,7 +169,7 @@ class _GuardedCall:
     def __init__(
         self,
         inventory: Inventory,
-        purpose: Purpose,
+        purpose: SchemaHook,
         before: Ownership,
         kept: Kept,
         notify: Notify,
@@ -183,20 +187,20 @@ class _GuardedCall:
         self.missing: Sequence[str] = ()
         """The tables in ``tables=`` that the schema function did not create."""
         self._rights = rights = inventory.rights(purpose, before, kept, notify)
-        if purpose is Purpose.BEFORE_RUN:
+        if purpose is SchemaHook.BEFORE_RUN:
             rights.is_trusted = not inventory.uses_metadata or (entry.lacks_objects and not inventory.names)
             rights.advice = _ADVICE_TO_INSIST
         else:
             rights.save_planned_objects = self._record_planned
             rights.advice = _ADVICE_TO_REPLACE if entry.lacks_objects else ""
-        if purpose is Purpose.AFTER_LOAD:
+        if purpose is SchemaHook.AFTER_LOAD:
             rights.save_ddl_checksums = lambda: inventory.write(self._with_sent(self._entry))
             if is_retry or inventory.workload.config.continues_load():
-                rights.sent_before = entry.sent
+                rights.earlier_ddl_checksums = entry.sent
         self._guard = self._table_manager.guard(rights)
 
     @asynccontextmanager
-    async def running(self) -> AsyncIterator[Guard]:
+    async def running(self) -> AsyncIterator[SchemaGuard]:
         """Guard the statements sent within the context, and record the created objects, even after a failure."""
         self._rights.unowned_table_ids = await self._inventory.unowned_table_ids(self._before)
         await self._prepare_for_kill()
@@ -213,9 +217,9 @@ class _GuardedCall:
 
         Without a list of owned objects, the table may come from an earlier load, so a warning must suffice.
         """
-        if self._rights.mistaken and self._inventory.uses_metadata and not self._entry.lacks_objects:
+        if self._rights.colliding_tables and self._inventory.uses_metadata and not self._entry.lacks_objects:
             texts = texts_of(self._inventory.scenario.load_steps)
-            if reason := await self._guard.find_mistaken_write(texts):
+            if reason := await self._guard.find_colliding_write(texts):
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _prepare_for_kill(self) -> None:
@@ -228,7 +232,7 @@ class _GuardedCall:
             tables={**before.created.tables, **{name: lasting(before.present[name]) for name in before.owned_tables}},
             objects=tuple(each._replace(identity=lasting(each.identity)) for each in before.created.objects),
         )
-        if self._rights.hook is not Purpose.SCHEMA and before.has_metadata and self._entry != before.stored:
+        if self._rights.hook is not SchemaHook.SCHEMA and before.has_metadata and self._entry != before.stored:
             await self._inventory.write(self._entry)
 
     async def _record_planned(self, objects: Sequence[DatabaseObject]) -> None:
@@ -238,7 +242,7 @@ class _GuardedCall:
     async def _record_failure(self, error: BaseException) -> None:
         """Record what a failed function has created. During the schema, retry briefly: the server may be restarting."""
         deadline_s = time.monotonic()
-        if isinstance(error, ClusterError) and self._rights.hook is Purpose.SCHEMA:
+        if isinstance(error, ClusterError) and self._rights.hook is SchemaHook.SCHEMA:
             deadline_s += _RESTART_S
         while True:
             with suppress(ClusterError):  # the function's own error is more useful
@@ -250,17 +254,17 @@ class _GuardedCall:
 
     async def _record_result(self, *, has_failed: bool) -> None:
         inventory, purpose = self._inventory, self._rights.hook
-        holdings = await self._guard.holdings(has_failed=has_failed)
+        holdings = await self._guard.owned_objects(has_failed=has_failed)
         claimable = await inventory.without_renamed(holdings.tables, self._rights.unowned_table_ids)
         entry = self._with_sent(replace(self._entry, objects=tuple(holdings.objects)))
-        if purpose is Purpose.SCHEMA:
+        if purpose is SchemaHook.SCHEMA:
             entry = await self._with_created_tables(entry, claimable, has_failed=has_failed)
         else:
             entry = await self._with_altered_tables(entry, claimable)
-        if purpose.is_of_load and not has_failed:
+        if purpose.runs_during_load and not has_failed:
             ran = {name: text for name, text in _checksums(inventory.workload.config).items() if name == purpose.value}
             entry = replace(entry, checksums={**(entry.checksums or {}), **ran})
-        if purpose.is_of_load or entry != self._entry:
+        if purpose.runs_during_load or entry != self._entry:
             await inventory.write(entry)
         await inventory.kept_store.write(self._kept_after(holdings))
 
@@ -269,10 +273,12 @@ class _GuardedCall:
     ) -> CreatedObjects:
         created = await self._table_manager.claim(names)
         self.missing = [name for name in self._inventory.names if name not in created]
-        entry = replace(entry, tables={**entry.tables, **created}, mistaken=frozenset(self._rights.mistaken))
+        entry = replace(
+            entry, tables={**entry.tables, **created}, colliding_tables=frozenset(self._rights.colliding_tables)
+        )
         if not has_failed and not self.missing:
             return replace(entry, stage=Stage.READY, checksums={})
-        if has_failed and self.missing and self._guard.may_be_at_work:
+        if has_failed and self.missing and self._guard.may_still_be_running:
             return replace(entry, stage=Stage.BEGUN)
         return entry
 
@@ -281,21 +287,21 @@ class _GuardedCall:
         self._inventory.absent -= (await manager.identities(sorted(self._inventory.absent))).keys() - set(names)
         owned = entry.tables.keys() - before.foreign
         present = await manager.identities([name for name in names if name in owned])
-        same = await manager.proven(entry.tables, present)
+        same = await manager.verified_tables(entry.tables, present)
         present |= await manager.claim([name for name in present if name not in same])
         # A name that has lost its table gets its exact identity back, which a copy of that table does not match.
         return replace(
             entry, tables={**entry.tables, **{name: before.present[name] for name in before.owned_tables}, **present}
         )
 
-    def _kept_after(self, holdings: Holdings) -> Kept:
+    def _kept_after(self, holdings: OwnedObjects) -> Kept:
         reasons = {each.reference: reason for each, reason in self._kept.items()}
         kept = {each: reason for each, reason in self._kept.items() if each not in self._rights.replaceable}
         kept |= {each: reasons.get(each.reference, Reason.DOUBTFUL) for each in holdings.replaceable}
-        kept |= dict.fromkeys(holdings.of_before_run, Reason.BEFORE_RUN)
-        if self._guard.may_be_at_work:
+        kept |= dict.fromkeys(holdings.created_by_before_run, Reason.BEFORE_RUN)
+        if self._guard.may_still_be_running:
             kept |= self._planned
         return kept
 
     def _with_sent(self, entry: CreatedObjects) -> CreatedObjects:
-        return entry if entry.sent is None else replace(entry, sent=entry.sent | self._rights.sent)
+        return entry if entry.sent is None else replace(entry, sent=entry.sent | self._rights.ddl_checksums)

@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.errors import ClusterError
 from ycsbpy.tables.description import MANIFEST_ENTRY, Manifest
 
@@ -67,7 +67,7 @@ class Table:
         if not self.uses_metadata:
             return
         try:
-            with reading_the_leader():
+            with force_leader_reads():
                 self.metadata = await self.catalog.notes(self.name)
             self.known |= self.metadata
         except ClusterError as error:
@@ -127,7 +127,7 @@ class Table:
     async def is_empty(self) -> bool:
         """Return whether the table has no records. Raises ``ClusterError`` if it cannot be read."""
         try:
-            with reading_the_leader():
+            with force_leader_reads():
                 return await self.catalog.is_empty(self.name)
         except ClusterError as error:
             raise ClusterError(f"{self} cannot be read: {error}") from None

@@ -346,7 +346,7 @@ async def using(
         return
     try:
         await heartbeat.write()
-        if user.command == "run" and heartbeat.name not in table.known and connection_log().has_renewed:
+        if user.command == "run" and heartbeat.name not in table.known and connection_log().has_reconnect_rounds:
             table.is_read_only = True  # as a replica is
         async with each_second(heartbeat.beat):
             await heartbeat.enter()

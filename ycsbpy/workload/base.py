@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource, StrictData
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.native_path import SingleStatements
+    from ycsbpy.drivers.native_path import SingleStatementOperation
     from ycsbpy.measure.load_steps import StepSize
     from ycsbpy.ops import Operation, OpKind, Phase, Result
     from ycsbpy.workload.explain import Explanation
@@ -199,7 +199,7 @@ class Workload(ABC):
     def _ycsbpy_seed_values(self, seed: int) -> None:  # noqa: B027  optional
         """Reseed the contents of generated values, without affecting anything else. The initial seed is 0."""
 
-    def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatements | None:
+    def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
         """Return SQL statements that the native engine can send instead of running ``own_calls``, if any. The driver
         need not be open."""
         return None

@@ -9,7 +9,7 @@ import pytest
 from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
 from ycsbpy.databases.common.connections import Connector, Pool, SharedConnection
 from ycsbpy.databases.common.renewals import ReconnectTracker
-from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
+from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
@@ -125,7 +125,7 @@ def test_cancelled_calls_stay_cancelled_and_leave_their_places():
 
 
 def reported(scene):
-    with logging_to(ConnectionLog()) as log:
+    with use_connection_log(ConnectionLog()) as log:
         asyncio.run(scene)
     return {problem.title: problem.text for problem in log.problems()}
 

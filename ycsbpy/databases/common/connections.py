@@ -233,7 +233,7 @@ class Pool(ConnectionSource[C]):
         self._all[id(connection)] = connection
         self._round_at_connect[id(connection)] = rounds_before
         if self._unreplaced_losses:
-            connection_log().made(self._unreplaced_losses.pop())
+            connection_log().record_connect(self._unreplaced_losses.pop())
         return connection
 
     def give_back(self, connection: C) -> None:
@@ -254,11 +254,11 @@ class Pool(ConnectionSource[C]):
         """Log a lost connection, and report its server if no connection to it remains. At a low rate, no later call
         might try that server."""
         log, lost_server = connection_log(), self.connector.lost_server(connection)
-        log.lost(lost_server)
+        log.record_loss(lost_server)
         self._unreplaced_losses.append(lost_server)
         server = self.connector.server_label_of(connection)
         if self._all and all(self.connector.server_label_of(other) != server for other in self._all.values()):
-            log.left_out(server, "its last connection broke or timed out")
+            log.record_excluded_server(server, "its last connection broke or timed out")
 
     def _offer_free_slot(self) -> None:
         if self._hand_over(None):
@@ -305,7 +305,7 @@ class SharedConnection(ConnectionSource[C]):
             if connection is None:
                 self._round_at_connect = self.connector.reconnects.rounds
                 connection = self._current = await self.connector.connect_with_timeout()
-                connection_log().made(self.connector.server_label)
+                connection_log().record_connect(self.connector.server_label)
             return connection
 
     def give_back(self, connection: C) -> None:
@@ -316,7 +316,7 @@ class SharedConnection(ConnectionSource[C]):
             self._current = None
             self.connector.abort(connection)
             if is_lost:
-                connection_log().lost(self.connector.server_label)
+                connection_log().record_loss(self.connector.server_label)
 
     def retire(self, connection: C) -> None:
         if connection is self._current:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.wire import Wire
-from ycsbpy.drivers.connection_log import connection_log, logging_to
+from ycsbpy.drivers.connection_log import connection_log, use_connection_log
 from ycsbpy.drivers.native_path import NativeEngine, NeedsPythonError
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.shared_limits import max_logins
@@ -107,7 +107,7 @@ class EngineConnections(NativeEngine):
         """Return the IDs of a thread's connections to replace after an error such as "read only"."""
         failed_slot, renewals = self._slots[ticket], self._server.renewals
         if renewals.begin_round(failed_slot.server):
-            self._loop.call_soon_threadsafe(self._log.renewed, failed_slot.server, message)
+            self._loop.call_soon_threadsafe(self._log.record_reconnect_round, failed_slot.server, message)
         slot_ids = []
         for slot in self._slots:
             if (
@@ -142,7 +142,7 @@ class EngineConnections(NativeEngine):
     async def _open(self) -> None:
         if self._is_cancelled:
             return
-        with logging_to(self._log):  # inherited by the tasks and callbacks created here
+        with use_connection_log(self._log):  # inherited by the tasks and callbacks created here
             self._opening = asyncio.create_task(self._connect_all())
         await asyncio.wait([self._opening])
         if not self._opening.cancelled():
@@ -170,7 +170,7 @@ class EngineConnections(NativeEngine):
             self._schedule_reconnect(slot)
 
     async def _connect_slot(self, slot: _ConnectionSlot) -> None:
-        with closing(Wire()) as wire, logging_to(self._log):
+        with closing(Wire()) as wire, use_connection_log(self._log):
             rounds_before = self._server.renewals.rounds
             login = await self._server.log_in_with_timeout(wire, slot.pool, slot.number)
             slot.server, slot.rounds_before, slot.is_outdated = self._server.server_label_of(wire), rounds_before, False
@@ -185,7 +185,7 @@ class EngineConnections(NativeEngine):
             slot = self._slots[ticket]
             slot.is_open = False
             if not slot.is_outdated:
-                self._log.lost(slot.server)
+                self._log.record_loss(slot.server)
             self._server.on_connection_lost(slot.pool)
             self._schedule_reconnect(slot)
 
@@ -216,7 +216,7 @@ class EngineConnections(NativeEngine):
                     pause = min(2 * pause, _MAX_BACKOFF_S)
                 else:
                     self.engine.set_problem(slot.pool, "")
-                    self._log.made(server_before)
+                    self._log.record_connect(server_before)
         slot.reconnect_task = None
 
     def _tasks(self) -> list[asyncio.Task[None]]:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.databases.common.engine_connections import EngineConnections
     from ycsbpy.databases.common.wire import Wire
-    from ycsbpy.drivers.native_path import NativeEngine, NativeWork
+    from ycsbpy.drivers.native_path import EngineRequirements, NativeEngine
 
     CodecArgs = Sequence[bytes | str | int]
 
@@ -69,7 +69,7 @@ class ServerAdapter(EngineAdapter):
     batch: int
     connections: EngineConnections
 
-    def unsupported_reason(self, work: NativeWork) -> str:
+    def unsupported_reason(self, work: EngineRequirements) -> str:
         return "strict checks need TiKV" if work.is_strict else ""
 
     def shared_thread_count(self, clients: int) -> int:
@@ -120,7 +120,7 @@ class ServerAdapter(EngineAdapter):
     def on_connection_lost(self, pool: int) -> None:
         """Handle a lost connection or a failed reconnect in this pool."""
 
-    def phase_engine(
+    def create_phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
         from ycsbpy._native.engine import ServerEngine

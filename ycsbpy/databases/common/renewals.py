@@ -53,7 +53,7 @@ class ReconnectTracker:
         """Start a reconnect round, if one is due, after an error such as "read only". Call this on the event loop,
         because it writes to the connection log."""
         if self.begin_round(server):
-            connection_log().renewed(server, message)
+            connection_log().record_reconnect_round(server, message)
 
     def begin_round(self, server: str) -> bool:
         """Start a reconnect round for a server, unless its last round is too recent. Return whether a round started.

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
-from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
+from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.measure.statement_words import name_of
 from ycsbpy.measure.waits import Activity, Wait, Waits
 
@@ -112,7 +112,7 @@ class ActivitySampler:
         self._samples_per_period = max(2, round(1 / pause_s))
 
     def start(self) -> None:
-        with logging_to(ConnectionLog()):  # keep the sampler's connection out of the clients' log
+        with use_connection_log(ConnectionLog()):  # keep the sampler's connection out of the clients' log
             self._task = asyncio.create_task(self._sample())
         self._task.add_done_callback(lambda _: self._close())
 

@@ -14,7 +14,7 @@ from ycsbpy.proto.etcdpb_pb2 import PutRequest, RangeRequest, RequestOp, TxnRequ
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.capabilities import JobIntent
 
     SendRequest = Callable[[object], Awaitable[Any]]
 
@@ -38,7 +38,7 @@ async def send_if_allowed(send: SendRequest, request: object) -> Any:
         raise
 
 
-async def check_job_allowed(send: SendRequest, intent: Intent) -> None:
+async def check_job_allowed(send: SendRequest, intent: JobIntent) -> None:
     """Raise ``UsageError`` if the job would write to a TiKV cluster's PD, or the user lacks a permission."""
     config, table = intent.config, intent.table
     key = record_key(table, config.text("keyprefix").encode(errors="surrogateescape") + b"0")

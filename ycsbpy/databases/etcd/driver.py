@@ -30,7 +30,7 @@ from ycsbpy.databases.etcd.properties import PROPERTIES, make_connectors
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.own_reads import reads_the_leader
+from ycsbpy.drivers.own_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import record_key, table_prefix, table_range
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.proto.etcdpb_pb2 import Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.capabilities import JobIntent
     from ycsbpy.ops import Operation, Row
 
     Request = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequest
@@ -78,7 +78,7 @@ class EtcdDriver(Driver):
     def from_config(cls, config: Config) -> Self:
         return cls(config)
 
-    def record_update_hint(self, intent: Intent) -> None:
+    def record_update_hint(self, intent: JobIntent) -> None:
         if "UPDATE" in intent.operations and not intent.config.boolean("blindupdates"):
             self._info["remark"] = "an update reads and then writes; -p blindupdates=true makes it one call"
 
@@ -108,7 +108,7 @@ class EtcdDriver(Driver):
 
     @property
     def _serializable(self) -> bool:
-        return self._allows_stale_reads and not reads_the_leader()
+        return self._allows_stale_reads and not must_read_leader()
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         request = RangeRequest(key=record_key(table, key), serializable=self._serializable)

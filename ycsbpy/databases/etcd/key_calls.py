@@ -16,7 +16,7 @@ from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, split_batch
 from ycsbpy.databases.etcd.members import Channel
 from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommit, unsupported_call_error
 from ycsbpy.drivers.buffered import BufferedTransaction, checked_keys, checked_pairs, write_conflict
-from ycsbpy.drivers.own_reads import reads_the_leader
+from ycsbpy.drivers.own_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.proto.etcdpb_pb2 import (
@@ -148,7 +148,7 @@ class EtcdAccess(AutoCommit):
 
     @property
     def _may_be_stale(self) -> bool:
-        return self._allows_stale_reads and not reads_the_leader()
+        return self._allows_stale_reads and not must_read_leader()
 
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         return _Transaction(self._table, pessimistic=pessimistic)

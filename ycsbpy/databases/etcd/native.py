@@ -14,8 +14,8 @@ from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_escapes
 from ycsbpy.databases.etcd.catalog import MAX_TXN_BYTES, MAX_TXN_REQUESTS
 from ycsbpy.databases.etcd.members import NO_SUCH_KEY, STALE_TOKEN_ERRORS, classify_status
-from ycsbpy.drivers.native_path import RecordForm
-from ycsbpy.drivers.own_reads import reads_the_leader
+from ycsbpy.drivers.native_path import RecordConstraints
+from ycsbpy.drivers.own_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import field_names, table_range
 from ycsbpy.errors import ClusterError
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.native_path import CodecArgs
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.etcd.members import MemberConnections
-    from ycsbpy.drivers.native_path import NativeWork
+    from ycsbpy.drivers.native_path import EngineRequirements
     from ycsbpy.ops import Result
 
 __all__ = ["EtcdAdapter"]
@@ -42,16 +42,16 @@ class EtcdAdapter(ServerAdapter):
     def __init__(self, members: MemberConnections, config: Config) -> None:
         self._members = members
         self._config = config
-        self._serializable = config.boolean("etcd.serializable_reads") and not reads_the_leader()
+        self._serializable = config.boolean("etcd.serializable_reads") and not must_read_leader()
         self.server_label = "etcd at " + ",".join(member.address for member in members.connectors)
         self.call_timeout_s = config.number("etcd.timeout")
         self.connect_timeout_s = 3 * members.connector.seconds  # health check, new channel, and engine connection
 
-    def unsupported_reason(self, work: NativeWork) -> str:
+    def unsupported_reason(self, work: EngineRequirements) -> str:
         return super().unsupported_reason(work) or json_unsupported_reason(self._config)
 
-    def record_form(self) -> RecordForm:
-        return RecordForm(fields=field_names(self._config), is_plain_name=needs_no_escapes)
+    def record_constraints(self) -> RecordConstraints:
+        return RecordConstraints(fields=field_names(self._config), is_plain_name=needs_no_escapes)
 
     def shared_thread_count(self, clients: int) -> int:
         return max(1, min(super().shared_thread_count(clients), clients // _MIN_CLIENTS_PER_THREAD))

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mongodb.layout import CollectionLayout
     from ycsbpy.databases.mongodb.sessions import Document
-    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.capabilities import JobIntent
 
 __all__ = [
     "MAX_COMMAND_BYTES",
@@ -64,7 +64,7 @@ def statement_bytes(key_bytes: int, fields: Collection[str], value_bytes: int) -
     )
 
 
-def check_record_size(intent: Intent) -> None:
+def check_record_size(intent: JobIntent) -> None:
     config = intent.config
     numbered = len(config.text("keyprefix").encode(errors="replace")) + max(
         config.integer("zeropadding"), _MAX_KEY_DIGITS
@@ -85,7 +85,7 @@ def check_isolation(isolation: str) -> None:
         )
 
 
-def check_capped_size(intent: Intent, layout: CollectionLayout) -> None:
+def check_capped_size(intent: JobIntent, layout: CollectionLayout) -> None:
     """Raise ``UsageError`` if a capped collection is too small for the load.
 
     A full capped collection acknowledges each insert, and silently deletes its oldest records.
@@ -142,7 +142,7 @@ def check_write_concern(copies: object, response: Document) -> None:
         raise UsageError(f"mongodb.url has w={printable(str(copies))}, but {reason}; write w=majority")
 
 
-def check_privileges(intent: Intent, database: str, privileges: Iterable[Document], hint: str) -> None:
+def check_privileges(intent: JobIntent, database: str, privileges: Iterable[Document], hint: str) -> None:
     """Raise ``UsageError`` if the user lacks a privilege for the job. ``privileges`` come from ``connectionStatus``."""
     granted = granted_actions(privileges, database, intent.table)
     needed = _required_privileges(intent)
@@ -152,7 +152,7 @@ def check_privileges(intent: Intent, database: str, privileges: Iterable[Documen
         raise UsageError(f"the user lacks the privilege to {', '.join(missing)} in {namespace}; {advice}")
 
 
-def _required_privileges(intent: Intent) -> set[str]:
+def _required_privileges(intent: JobIntent) -> set[str]:
     """Return the privilege actions that a job needs on its table.
 
     A workload that does not declare its operations may use only some, so no privileges are required for them.

@@ -33,7 +33,7 @@ from ycsbpy.databases.mongodb.waits import mongodb_sampler
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.own_reads import reading_the_leader, reads_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads, must_read_leader
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.mongodb.sessions import Document
-    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.capabilities import JobIntent
     from ycsbpy.ops import Operation, Row
 
 __all__ = ["MongoDriver"]
@@ -70,7 +70,7 @@ class MongoDriver(Driver):
     _ycsbpy_capabilities = Capabilities(
         batches=True,
         has_server=True,
-        skips_equal_writes=True,
+        skips_noop_updates=True,
         data_limits=DataLimits(any_bytes=False, record_bytes=checks.MAX_COMMAND_BYTES),
         address=lambda driver: driver.connector.address,
         check_job=lambda driver, intent: driver.check_job(intent),
@@ -115,7 +115,7 @@ class MongoDriver(Driver):
         if self.databases.must_search_admin:
             await self._calls.run_admin(self._sessions, lambda _: self.databases.search_admin())
 
-    def check_job(self, intent: Intent) -> None:
+    def check_job(self, intent: JobIntent) -> None:
         checks.check_record_size(intent)
         for transaction in intent.transactions:
             if isinstance(transaction, str):
@@ -125,7 +125,7 @@ class MongoDriver(Driver):
         ):
             intent.warn(warning)
 
-    async def check_server(self, intent: Intent) -> None:
+    async def check_server(self, intent: JobIntent) -> None:
         self._table = table = intent.table
         database = self.databases.database_of(table).name
         if warning := self.databases.admin_table_warning(table):
@@ -144,7 +144,7 @@ class MongoDriver(Driver):
         if intent.drops:
             self._catalog.plan_reload(table)
 
-    async def _check_writes(self, intent: Intent, database: str) -> None:
+    async def _check_writes(self, intent: JobIntent, database: str) -> None:
         run_command, copies = self._catalog.command_if_allowed, self._client.write_concern.document.get("w")
         # a scenario may use any type
         collections = [] if intent.is_scenario else await self._catalog.list_collection(intent.table)
@@ -309,7 +309,7 @@ class MongoDriver(Driver):
         if not matched:
             return results | dict.fromkeys(accepted, NOT_FOUND_RESULT)
         # The server only counts the records that it has found.
-        with reading_the_leader():
+        with force_leader_reads():
             documents = await self._find(table, {"$in": accepted}, ["_id"], len(accepted))
         if isinstance(documents, Result) or len(documents) != matched:
             return results | dict.fromkeys(accepted, _AMBIGUOUS_RESULT)
@@ -357,7 +357,7 @@ class MongoDriver(Driver):
     def _database_for_read(self, table: str) -> AsyncDatabase[Document]:
         """Return the table's database, with the read preference and read concern for the current read."""
         home = self.databases.database_of(table)
-        return home.on_primary if reads_the_leader() else home.for_workload
+        return home.on_primary if must_read_leader() else home.for_workload
 
     def _read_command(self, session: AsyncClientSession, table: str, command: Document) -> Awaitable[Document]:
         database = self._database_for_read(table)

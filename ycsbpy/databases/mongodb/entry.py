@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.server_entry import ServerEntry, UrlForm
+from ycsbpy.drivers.server_entry import ServerEntry, UrlSyntax
 
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
@@ -25,7 +25,7 @@ MONGODB = ServerEntry(
     driver="ycsbpy.databases.mongodb.driver:MongoDriver",
     libraries=("pymongo",),
     extra=("pymongo>=4.13", "scramp>=1.4.5"),
-    url=UrlForm(schemes=("mongodb", "mongodb+srv"), example="mongodb://HOST/DATABASE", read=_read_url),
+    url=UrlSyntax(schemes=("mongodb", "mongodb+srv"), example="mongodb://HOST/DATABASE", read=_read_url),
     other_names=("mongo", "mongodb-async", "documentdb", "ferretdb"),
     other_properties={
         "writeconcern": "write it into the URL, as in mongodb://HOST/DATABASE?w=majority",

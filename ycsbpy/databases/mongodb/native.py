@@ -25,8 +25,8 @@ from ycsbpy.databases.mongodb.sessions import (
     classify_server_error,
     short_error_message,
 )
-from ycsbpy.drivers.native_path import NeedsPythonError, RecordForm
-from ycsbpy.drivers.own_reads import reads_the_leader
+from ycsbpy.drivers.native_path import NeedsPythonError, RecordConstraints
+from ycsbpy.drivers.own_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.ops import Outcome, Result
 
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.mongodb.databases import DatabaseLocator
     from ycsbpy.databases.mongodb.sessions import Document, MongoConnector
-    from ycsbpy.drivers.native_path import NativeWork
+    from ycsbpy.drivers.native_path import EngineRequirements
 
 __all__ = ["MongoAdapter", "is_plain_name"]
 
@@ -71,13 +71,13 @@ class MongoAdapter(ServerAdapter):
         self.server_label, self.call_timeout_s = connector.server_label, config.number("mongodb.timeout")
         self._config, self._connector, self._client = config, connector, connector.client
         self._databases = databases
-        self._read_concern = LOCAL_READ_CONCERN if reads_the_leader() else connector.client.read_concern
+        self._read_concern = LOCAL_READ_CONCERN if must_read_leader() else connector.client.read_concern
         self._client_options = {name.lower(): value for name, value in connector.options.items()}
         self._tls: TlsContext | None = None
         self._user: Credentials | None = None
         self._application = ""
 
-    def unsupported_reason(self, work: NativeWork) -> str:
+    def unsupported_reason(self, work: EngineRequirements) -> str:
         if not self._connector.exposes_tls_context():
             return "this version of PyMongo does not reveal how it uses TLS"
         for option in filter(None, re.split("[&;]", self._config.text("mongodb.url").partition("?")[2])):
@@ -89,8 +89,8 @@ class MongoAdapter(ServerAdapter):
                 return f"the engine does not support the option {printable(name)} of mongodb.url"
         return super().unsupported_reason(work)
 
-    def record_form(self) -> RecordForm:
-        return RecordForm(fields=field_names(self._config), is_plain_name=is_plain_name)
+    def record_constraints(self) -> RecordConstraints:
+        return RecordConstraints(fields=field_names(self._config), is_plain_name=is_plain_name)
 
     async def prepare(self) -> None:
         url = self._config.text("mongodb.url")

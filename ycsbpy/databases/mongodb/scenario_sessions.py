@@ -33,8 +33,15 @@ from ycsbpy.databases.mongodb.scenario_commands import (
 )
 from ycsbpy.databases.mongodb.sessions import classify_error, classify_server_error
 from ycsbpy.drivers.access import unsupported_call_error as access_refusal
-from ycsbpy.drivers.own_tables import GUARD, ScriptRefusedError
-from ycsbpy.drivers.sessions import CANNOT_WRITE, UNMEASURED_S, Session, Sessions, StatementError, StatementTally
+from ycsbpy.drivers.own_tables import CURRENT_GUARD, ScriptRefusedError
+from ycsbpy.drivers.sessions import (
+    READ_ONLY_HOOK_MESSAGE,
+    UNMEASURED_S,
+    Session,
+    SessionFactory,
+    StatementError,
+    StatementTally,
+)
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 
@@ -78,7 +85,7 @@ class SharedSessionState:
             calls.close()
 
 
-class MongoSessions(Sessions):
+class MongoSessions(SessionFactory):
     def __init__(self, shared: SharedSessionState, table_database: TableDatabase) -> None:
         self.shared, self._table_database = shared, table_database
         self.database = table_database.for_workload
@@ -131,7 +138,7 @@ class _MongoSession(Session):
     def command(self, words: Sequence[object]) -> Awaitable[Document]:
         command = parse_command(words)
         if self._sessions.only_reads and command.effect is CommandEffect.WRITES:
-            raise UsageError(CANNOT_WRITE)
+            raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if command.name == "renameCollection":
             _check_rename(command.document, self._sessions.database.name)
         if self._insert_buffer is None:
@@ -425,10 +432,10 @@ def _check_rename(rename: Document, database: str) -> None:
 
     The collection would get a new UUID, and so appear to have been created by the scenario.
     """
-    guard = GUARD.get()
-    if guard is None or guard.rights.is_trusted or str(rename["renameCollection"]).startswith(f"{database}."):
+    guard = CURRENT_GUARD.get()
+    if guard is None or guard.permissions.is_trusted or str(rename["renameCollection"]).startswith(f"{database}."):
         return
-    if rename.get("to") in [f"{database}.{name}" for name in guard.rights.names]:
+    if rename.get("to") in [f"{database}.{name}" for name in guard.permissions.names]:
         raise ScriptRefusedError(
             "renameCollection would move a collection from another database into tables=, where a drop would delete "
             "it; copy it with $out instead"

@@ -58,7 +58,7 @@ class MongoTables(ScenarioTableManager):
             if name in listed
         }
 
-    async def proven(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def verified_tables(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         """Return the collections whose current identity matches the one recorded in the metadata.
 
         Version 0.4.0 recorded an empty identity for views and time series.
@@ -70,10 +70,10 @@ class MongoTables(ScenarioTableManager):
             or (recorded.get(name) == "" and identity.startswith(_VIEW_IDENTITY_PREFIX))
         ]
 
-    async def serials(self) -> set[str]:
+    async def table_ids(self) -> set[str]:
         return set(map(_uuid_of, (await self._list_collections({})).values()))
 
-    def serial_of(self, identity: str) -> str:
+    def table_id_of(self, identity: str) -> str:
         return identity
 
     async def database_name(self) -> str:
@@ -105,7 +105,12 @@ class MongoTables(ScenarioTableManager):
         return True
 
     async def drop(
-        self, names: Sequence[str], objects: Sequence[DatabaseObject], notify: Callable[[str], None], *, at_once: bool
+        self,
+        names: Sequence[str],
+        objects: Sequence[DatabaseObject],
+        notify: Callable[[str], None],
+        *,
+        all_or_nothing: bool,
     ) -> None:
         for name in names:
             await self._catalog.run_in_session(self._collection(name).drop, UNMEASURED_S)
@@ -126,7 +131,7 @@ class MongoTables(ScenarioTableManager):
 
         return {found["name"]: found for found in await self._catalog.run_in_session(list_all)}
 
-    async def is_spread(self) -> bool:
+    async def is_sharded(self) -> bool:
         return is_router(await self._catalog.run_in_session(partial(self._database.command, {"hello": 1})))
 
     async def idempotency_predicate(self) -> Callable[[Any], bool]:

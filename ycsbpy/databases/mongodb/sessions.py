@@ -207,7 +207,7 @@ class MongoConnector(Connector[AsyncClientSession]):
                     if server := self.client._topology.get_server_by_address(address):  # noqa: SLF001  no public way
                         await server.pool.reset_without_pause()  # sockets that are in use are closed after their calls
             except AttributeError:
-                connection_log().why_not_renewed = "this version of PyMongo keeps its old sockets"
+                connection_log().no_reconnect_reason = "this version of PyMongo keeps its old sockets"
 
     def lost_server(self, connection: AsyncClientSession) -> str:
         known = self.client.topology_description.server_descriptions()

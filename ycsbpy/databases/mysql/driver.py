@@ -58,7 +58,7 @@ from ycsbpy.databases.tidb import errors as tidb_errors
 from ycsbpy.databases.tidb.cancel import CLUSTER_SESSION_IDENTITY_QUERY, TidbAbandonedCall
 from ycsbpy.databases.tidb.layout import KeyClustering
 from ycsbpy.databases.tidb.limits import parse_table_limits
-from ycsbpy.drivers.own_reads import reading_the_leader, reads_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads, must_read_leader
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 
@@ -72,7 +72,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.sql.checks import SqlJobChecks
     from ycsbpy.databases.sql.layout import TableName
-    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.capabilities import JobIntent
 
 __all__ = ["MysqlDriver"]
 
@@ -254,7 +254,7 @@ class _MysqlDialect(Dialect):
         return "; ".join(shown)
 
     def variables_statement(self) -> str:
-        is_client_of_run = self.is_run and not reads_the_leader()
+        is_client_of_run = self.is_run and not must_read_leader()
         assignments = [each.assignment for each in self.variables if is_client_of_run or not each.is_only_for_runs]
         return "SET " + ", ".join(assignments) if assignments and self._are_variables_checked else ""
 
@@ -522,7 +522,7 @@ class MysqlDriver(SqlDriver):
     _ycsbpy_capabilities = replace(
         SqlDriver._ycsbpy_capabilities,
         native=MysqlAdapter,
-        skips_equal_writes=True,
+        skips_noop_updates=True,
         may_be_tidb=True,
         check_server=lambda driver, intent: driver.check_server(intent),
     )
@@ -577,7 +577,7 @@ class MysqlDriver(SqlDriver):
         """Whether the server is TiDB. Valid once the driver is open."""
         return self.dialect.is_tidb
 
-    def checks(self, intent: Intent) -> SqlJobChecks:
+    def checks(self, intent: JobIntent) -> SqlJobChecks:
         if intent.config.text("mysql.prepare") == "never":
             if intent.is_scenario:
                 self.dialect.prepares_statements = False
@@ -585,7 +585,7 @@ class MysqlDriver(SqlDriver):
                 intent.warn(no_effect_warning("mysql.prepare", "it is for scenarios, such as oltp"))
         return super().checks(intent)
 
-    async def check_server(self, intent: Intent) -> None:
+    async def check_server(self, intent: JobIntent) -> None:
         await self.checks(intent).check_server()
         if self.dialect.is_run and (seconds := sum(each.staleness_s for each in self.dialect.variables)):
             intent.warn(f"tidb_read_staleness: the run first waits {seconds} s, so that it sees all loaded rows")
@@ -618,7 +618,7 @@ class MysqlDriver(SqlDriver):
             return self._rows_if_allowed(self._admin_pool, lambda connection: query_text_rows(connection, sql))
 
         async def strict_query(sql: str) -> Sequence[Sequence[Any]]:
-            with reading_the_leader():
+            with force_leader_reads():
                 return await self._calls.run_admin(self._admin_pool, query_text_rows, sql)
 
         if self.dialect.is_tidb:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.config import URL_ORIGIN
 from ycsbpy.databases.sql.urls import read_url
-from ycsbpy.drivers.server_entry import ServerEntry, UrlForm
+from ycsbpy.drivers.server_entry import ServerEntry, UrlSyntax
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ MYSQL = ServerEntry(
     driver="ycsbpy.databases.mysql.driver:MysqlDriver",
     libraries=("asyncmy", "cryptography"),
     extra=("asyncmy>=0.3", "cryptography>=42"),
-    url=UrlForm(
+    url=UrlSyntax(
         schemes=("mysql", "tidb"),
         example="mysql://USER@HOST/DATABASE",
         read=_read_mysql_url,

@@ -180,7 +180,7 @@ class MysqlObjects(SchemaObjects):
             return self.dialect.fold_case(first) == self.dialect.fold_case(second)
         return first.lower() == second.lower()
 
-    async def serials(self) -> set[str]:
+    async def table_ids(self) -> set[str]:
         """Return the ids of all tables.
 
         On TiDB the result is empty, because its query accepts no pattern. That is harmless: TiDB has no stored routines
@@ -188,7 +188,7 @@ class MysqlObjects(SchemaObjects):
         """
         return set((await self._fetch_table_ids("%")).values())
 
-    def serial_of(self, identity: str) -> str:
+    def table_id_of(self, identity: str) -> str:
         identity_parts = _TableIdentity.parse(identity)
         return "" if identity_parts.marker == _VIEW_MARKER else identity_parts.table_id
 
@@ -271,7 +271,7 @@ class MysqlObjects(SchemaObjects):
         )
         return [key for key in keys if key.target in tables]
 
-    async def drop(self, objects: Sequence[DatabaseObject], *, at_once: bool) -> None:
+    async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool) -> None:
         """Drop the objects, first removing the foreign keys between them if necessary.
 
         MariaDB cannot drop tables that reference each other. Disabling foreign key checks instead would also ignore

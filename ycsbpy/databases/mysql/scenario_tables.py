@@ -12,7 +12,7 @@ from ycsbpy.databases.sql.schema.scenario_tables import SqlTables, query_as_clie
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.drivers.sessions import Sessions
+    from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = ["MysqlTables"]
 
@@ -50,7 +50,7 @@ class MysqlTables(SqlTables):
             engines |= {wanted[folded(table)]: engine for table, engine in rows if folded(table) in wanted}
         return engines
 
-    async def names_with_other_meaning(self, names: Sequence[str], clients: Sessions) -> list[str]:
+    async def shadowed_table_names(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
         [(database,)] = await query_as_client(clients, "SELECT DATABASE()")
         has_left = (database or "") != (await self._objects.session_state()).database
         return [name for name in names if has_left and len(name_parts(name)) == 1]

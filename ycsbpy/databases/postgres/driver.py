@@ -42,7 +42,7 @@ from ycsbpy.databases.sql.native import SqlAdapter
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.databases.sql.statements.parsing import POSTGRES
 from ycsbpy.drivers.native_path import NeedsPythonError
-from ycsbpy.drivers.own_reads import reading_the_leader, reads_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads, must_read_leader
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
@@ -113,7 +113,7 @@ class _Connection(SqlConnection):
         self._statements: dict[str, Any] = {}
 
     async def rows(self, sql: str, parameters: Sequence[object]) -> Sequence[Sequence[Any]]:
-        if reads_the_leader():
+        if must_read_leader():
             sql = _route_to_primary(sql)
         statement = self._statements.get(sql) or await self._prepare(sql)
         try:
@@ -205,7 +205,7 @@ class PostgresDialect(Dialect):
     def session_settings(self) -> PostgresSettings:
         """Return the settings for a new connection. Timeouts in ``pg.options`` apply only to a run's clients."""
         startup = self.settings.startup
-        if "options" not in startup or (self.is_run and not reads_the_leader()):
+        if "options" not in startup or (self.is_run and not must_read_leader()):
             return self.settings
         return replace(self.settings, startup={**startup, "options": disable_timeouts(startup["options"])})
 
@@ -376,7 +376,7 @@ class PostgresAdapter(SqlAdapter):
 
     def __init__(self, driver: SqlDriver) -> None:
         super().__init__(driver)
-        self._must_read_leader = reads_the_leader()  # the engine's threads and logins run in other contexts
+        self._must_read_leader = must_read_leader()  # the engine's threads and logins run in other contexts
 
     def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         """Handle a request from the native engine.
@@ -405,7 +405,7 @@ class PostgresAdapter(SqlAdapter):
             abandoned = partial(PostgresAbandonedCall, settings, attempt, handshake.cancel_key)
             wire.cancel_call = lambda duplicate: self._dialect.cancellations.add(abandoned(duplicate))
 
-        with reading_the_leader() if self._must_read_leader else nullcontext():
+        with force_leader_reads() if self._must_read_leader else nullcontext():
             await self._dialect.log_in(log_in_by)
         return (f"ycsbpy_{secrets.token_hex(12)}_",)
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.config import URL_ORIGIN
 from ycsbpy.databases.postgres import libpq
 from ycsbpy.databases.sql.urls import read_url
-from ycsbpy.drivers.server_entry import ServerEntry, UrlForm
+from ycsbpy.drivers.server_entry import ServerEntry, UrlSyntax
 
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
@@ -36,7 +36,9 @@ POSTGRESQL = ServerEntry(
     driver="ycsbpy.databases.postgres.driver:PostgresDriver",
     libraries=("asyncpg",),
     extra=("asyncpg>=0.32", "scramp>=1.4.5", "asn1crypto>=1.5.1"),
-    url=UrlForm(schemes=("postgres", "postgresql"), example="postgres://USER@HOST/DATABASE", read=_read_postgresql_url),
+    url=UrlSyntax(
+        schemes=("postgres", "postgresql"), example="postgres://USER@HOST/DATABASE", read=_read_postgresql_url
+    ),
     other_names=("jdbc", "sql", "postgres", "postgrenosql", "psql", "pgsql", "cockroachdb", "yugabyte", "yugabytedb"),
     login_files=libpq.login_files,
 )

@@ -10,7 +10,7 @@ from ycsbpy.databases.postgres.login import ConnectAttempt, RejectedBeforeAuthEr
 from ycsbpy.databases.sql.dialect import NoTlsError
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.native_path import NeedsPythonError
-from ycsbpy.drivers.own_reads import reads_the_leader
+from ycsbpy.drivers.own_reads import must_read_leader
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -71,14 +71,14 @@ class HostSelector:
                 else:
                     self._wrong_role.discard(server)
                     for missing in down if settings.balances_load else ():
-                        connection_log().left_out(f"pg at {missing}", reasons[missing])
+                        connection_log().record_excluded_server(f"pg at {missing}", reasons[missing])
                     return connection
         raise ConnectionError("; ".join(f"{server}: {reason}" for server, reason in reasons.items()))
 
     def _acceptable_roles(self) -> tuple[str, ...]:
         """Return the acceptable server roles, in order of preference. With load balancing, internal checks prefer the
         primary, because a standby may lag."""
-        if self._settings.balances_load and self._roles == ("any",) and reads_the_leader():
+        if self._settings.balances_load and self._roles == ("any",) and must_read_leader():
             return "primary", "any"
         return self._roles
 

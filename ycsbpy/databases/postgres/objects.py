@@ -107,22 +107,24 @@ class PostgresObjects(SchemaObjects):
             rows = [fields for _, *fields in await self.rows(sql, listed)]
         return [DatabaseObject(kind.removesuffix(" object"), *fields) for kind, *fields in rows]
 
-    async def serials(self) -> set[str]:
+    async def table_ids(self) -> set[str]:
         return {oid for (oid,) in await self.rows("SELECT oid::text FROM pg_class WHERE relkind NOT IN ('i', 't')")}
 
-    def serial_of(self, identity: str) -> str:
+    def table_id_of(self, identity: str) -> str:
         return identity.partition("/")[0]
 
     async def routine_body(self, routine: DatabaseObject) -> str:
-        rows = await self.rows("SELECT prosrc FROM pg_proc WHERE oid = $1::text::oid", self.serial_of(routine.identity))
+        rows = await self.rows(
+            "SELECT prosrc FROM pg_proc WHERE oid = $1::text::oid", self.table_id_of(routine.identity)
+        )
         return rows[0][0] if rows else ""
 
     async def dependents(self, objects: Sequence[DatabaseObject]) -> list[DependentObject]:
-        numbers = json.dumps([self.serial_of(each.identity) for each in objects])
+        numbers = json.dumps([self.table_id_of(each.identity) for each in objects])
         rows = await self.optional_rows("what depends on the tables", _DEPENDENTS_QUERY, numbers)
         return [DependentObject(f"the {text}", bool(is_constraint)) for text, is_constraint in rows or ()]
 
-    async def drop(self, objects: Sequence[DatabaseObject], *, at_once: bool) -> None:
+    async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool) -> None:
         async def in_one_transaction(connection: SqlConnection) -> str:
             """Drop the objects. Return the error message if a dependency blocks one, otherwise an empty string."""
             reasons: dict[DatabaseObject, str] = {}
@@ -143,7 +145,7 @@ class PostgresObjects(SchemaObjects):
 
             await connection.begin()
             rest = [each for each in await drop_in_passes(objects, try_to_drop) if each.kind not in SHARED_OBJECT_KINDS]
-            await connection.end("ROLLBACK" if rest and at_once else "COMMIT")
+            await connection.end("ROLLBACK" if rest and all_or_nothing else "COMMIT")
             return reasons[rest[0]] if rest else ""
 
         if reason := await self._catalog.run_long_task(in_one_transaction):

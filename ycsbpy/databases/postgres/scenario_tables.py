@@ -13,7 +13,7 @@ from ycsbpy.databases.sql.schema.scenario_tables import SqlTables, query_as_clie
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.drivers.sessions import Sessions
+    from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = ["PostgresTables"]
 
@@ -51,7 +51,7 @@ class PostgresTables(SqlTables):
         readable = await self._rows(f"SELECT name {named} WHERE relispopulated", self._names_as_json(names))
         return await self._have_no_visible_rows([name for (name,) in readable])
 
-    async def names_with_other_meaning(self, names: Sequence[str], clients: Sessions) -> list[str]:
+    async def shadowed_table_names(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
         sql = f"SELECT name, to_regclass(name)::oid::text FROM {NAME_LIST_SQL}"
         theirs = {row[0]: row[1] for row in await query_as_client(clients, sql, self._names_as_json(names))}
         ours = await self.identities(names)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy.databases.redis.router import Router
-    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.capabilities import JobIntent
 
 __all__ = ["check_can_drop", "check_can_list", "check_job_allowed"]
 
@@ -39,7 +39,7 @@ _JSON_FIELD_OVERHEAD_BYTES = 10
 """The JSON overhead of one field: quotes, colon, comma and base64 padding."""
 
 
-async def check_job_allowed(router: Router, intent: Intent, info: Mapping[str, str]) -> None:
+async def check_job_allowed(router: Router, intent: JobIntent, info: Mapping[str, str]) -> None:
     """Raise ``NotSupportedError`` if the job cannot work on this server, and warn about doubtful setups.
 
     ``info`` has the fields of the server's ``INFO``.
@@ -62,7 +62,7 @@ async def check_job_allowed(router: Router, intent: Intent, info: Mapping[str, s
             )
 
 
-async def _check_records(router: Router, intent: Intent) -> None:
+async def _check_records(router: Router, intent: JobIntent) -> None:
     keyprefix = intent.config.text("keyprefix")
     await _check_size(router, intent)
     for command in _needed_commands(intent):
@@ -102,7 +102,7 @@ async def check_can_list(router: Router) -> None:
     )
 
 
-def _needed_commands(intent: Intent) -> list[str]:
+def _needed_commands(intent: JobIntent) -> list[str]:
     config, operations = intent.config, intent.operations
     is_hash = config.text("redis.datatype") == "hash"
     commands = []
@@ -136,7 +136,7 @@ async def _check_allowed(router: Router, command: str, table: str, keyprefix: st
         raise NotSupportedError(f"{address} is a replica, and accepts no writes; {advice}")
 
 
-async def _check_size(router: Router, intent: Intent) -> None:
+async def _check_size(router: Router, intent: JobIntent) -> None:
     """Raise ``NotSupportedError`` if values exceed the server's size limits, which would close the connection."""
     config, record = intent.config, intent.max_record_bytes
     count = config.integer("fieldcount")

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.databases.redis.layouts import RecordWrite
-    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.capabilities import JobIntent
     from ycsbpy.ops import Operation
 
 __all__ = ["RedisDriver"]
@@ -184,14 +184,14 @@ class RedisDriver(Driver):
     def _address(self) -> str:
         return ",".join(master.connector.server_label.removeprefix("redis at ") for master in self._router.masters())
 
-    def _check_job(self, intent: Intent) -> None:
+    def _check_job(self, intent: JobIntent) -> None:
         self._runs_scenario = intent.is_scenario
         if intent.transactions:
             raise NotSupportedError(NO_TRANSACTIONS)
         for warning in settings_without_effect(self._config):
             intent.warn(warning)
 
-    async def _check_server(self, intent: Intent) -> None:
+    async def _check_server(self, intent: JobIntent) -> None:
         await check_job_allowed(self._catalog_router, intent, self._info)
 
     def _watcher(self) -> RedisWatcher:
@@ -209,7 +209,7 @@ class RedisDriver(Driver):
         batches=True,
         data_limits=DataLimits(scans=False),
         address=_address,
-        reports_waits_to=lambda driver, notify: driver.catalog().report_waits_to(notify),
+        set_wait_notifier=lambda driver, notify: driver.catalog().report_waits_to(notify),
         check_job=_check_job,
         check_server=_check_server,
         scenario_calls=frozenset({"command"}),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.database_url import without_empty
-from ycsbpy.drivers.server_entry import ServerEntry, UrlForm
+from ycsbpy.drivers.server_entry import ServerEntry, UrlSyntax
 
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
@@ -26,7 +26,7 @@ REDIS = ServerEntry(
     driver="ycsbpy.databases.redis.driver:RedisDriver",
     libraries=("hiredis",),
     extra=("hiredis>=3.0",),
-    url=UrlForm(schemes=("redis", "rediss"), example="redis://HOST:PORT", read=_read_url),
+    url=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", read=_read_url),
     other_names=("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),
     other_properties={
         "host": "write redis.addr=HOST:PORT",

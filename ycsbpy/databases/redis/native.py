@@ -14,7 +14,7 @@ from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_es
 from ycsbpy.databases.redis.connection import RedisConnector, check_login
 from ycsbpy.databases.redis.layouts import record_key
 from ycsbpy.databases.redis.router import classify_error, parse_node_address
-from ycsbpy.drivers.native_path import RecordForm
+from ycsbpy.drivers.native_path import RecordConstraints
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import OpKind
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.redis.properties import Address, RedisSettings
     from ycsbpy.databases.redis.router import Router
-    from ycsbpy.drivers.native_path import NativeWork
+    from ycsbpy.drivers.native_path import EngineRequirements
     from ycsbpy.ops import Operation, Result
 
 __all__ = ["RedisAdapter", "log_in"]
@@ -52,15 +52,15 @@ class RedisAdapter(ServerAdapter):
         self._ranges: list[int] = []
         self._update_slot_ranges()
 
-    def unsupported_reason(self, work: NativeWork) -> str:
+    def unsupported_reason(self, work: EngineRequirements) -> str:
         if self._settings.is_cluster and work.batch > 1:
             return "a batch is divided among the nodes of the cluster"
         if not self._is_hash and (reason := json_unsupported_reason(self._config)):
             return reason
         return super().unsupported_reason(work)
 
-    def record_form(self) -> RecordForm:
-        return RecordForm(
+    def record_constraints(self) -> RecordConstraints:
+        return RecordConstraints(
             fields=field_names(self._config),
             is_plain_name=lambda name: self._is_hash or needs_no_escapes(name),
             unsupported_batch_reason=self._unsupported_batch_reason,

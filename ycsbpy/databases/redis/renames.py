@@ -10,7 +10,7 @@ from ycsbpy.drivers.own_tables import ScriptRefusedError
 
 if TYPE_CHECKING:
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
-    from ycsbpy.drivers.own_tables import Rights
+    from ycsbpy.drivers.own_tables import HookPermissions
 
 __all__ = ["RenameCheck"]
 
@@ -21,7 +21,7 @@ class RenameCheck:
     One instance checks one scenario function. The function may rename keys that it has written itself.
     """
 
-    def __init__(self, rights: Rights) -> None:
+    def __init__(self, rights: HookPermissions) -> None:
         self._prefixes = tuple(name.encode(errors="surrogateescape") for name in rights.names)
         self._written: set[bytes | None] = set()
 

@@ -194,7 +194,7 @@ class Router:
         target = self._server(address)
         if redirect["kind"] == "MOVED" and self._slot_owners[slot] is not target:
             self._slot_owners[slot] = target
-            connection_log().disturbed()
+            connection_log().notify_failover()
             self.refresh_soon()
         return Redirect(target, needs_asking=redirect["kind"] == "ASK")
 
@@ -242,7 +242,7 @@ class Router:
                 owners = list(self._slot_owners)
                 await self._read_slots()
                 if self._slot_owners != owners:
-                    connection_log().disturbed()
+                    connection_log().notify_failover()
                 on_refreshed()
             await asyncio.sleep(_REFRESH_PAUSE_S)
 

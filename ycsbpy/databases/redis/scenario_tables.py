@@ -50,7 +50,12 @@ class RedisPrefixes(ScenarioTableManager):
         return True
 
     async def drop(
-        self, names: Sequence[str], objects: Sequence[DatabaseObject], notify: Callable[[str], None], *, at_once: bool
+        self,
+        names: Sequence[str],
+        objects: Sequence[DatabaseObject],
+        notify: Callable[[str], None],
+        *,
+        all_or_nothing: bool,
     ) -> None:
         deleted, notified_s = 0, monotonic()
         for name in names:
@@ -65,7 +70,7 @@ class RedisPrefixes(ScenarioTableManager):
         patterns = (json.dumps(re.sub(r"([][*?\\])", r"\\\1", name) + "*", ensure_ascii=False) for name in names)
         return f'(on each master) EVAL "{_UNLINK_ALL_SCRIPT}" 0 {" ".join(patterns)}'
 
-    async def is_spread(self) -> bool:
+    async def is_sharded(self) -> bool:
         return self._catalog.is_cluster
 
     async def idempotency_predicate(self) -> Callable[[Any], bool]:

@@ -21,9 +21,16 @@ from ycsbpy.databases.redis.channels import ConnectionSet, to_statement_error
 from ycsbpy.databases.redis.renames import RenameCheck
 from ycsbpy.databases.redis.router import classify_error, slot_of
 from ycsbpy.databases.redis.scenario_commands import ATOMIC_ADVICE, CommandTable, check_command_args, check_multi
-from ycsbpy.drivers.own_tables import GUARD
-from ycsbpy.drivers.places import PLACED_CALLS
-from ycsbpy.drivers.sessions import CANNOT_WRITE, UNMEASURED_S, Session, Sessions, StatementError, StatementTally
+from ycsbpy.drivers.own_tables import CURRENT_GUARD
+from ycsbpy.drivers.places import MAX_CALL_SITE_SAMPLES
+from ycsbpy.drivers.sessions import (
+    READ_ONLY_HOOK_MESSAGE,
+    UNMEASURED_S,
+    Session,
+    SessionFactory,
+    StatementError,
+    StatementTally,
+)
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.ops import Outcome
 
@@ -82,7 +89,7 @@ class _PipelinePart:
     """The key by which this part of a pipeline is routed in a cluster."""
 
 
-class RedisSessions(Sessions):
+class RedisSessions(SessionFactory):
     """Creates the sessions of a scenario on Redis, and holds their shared connections and command cache."""
 
     def __init__(self, settings: RedisSettings, router: Router) -> None:
@@ -122,8 +129,8 @@ class RedisSessions(Sessions):
         other = self.counted_as(0)
         other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
         other.connection_sets, other.idle_connection_sets = [self._unmeasured_connections], []
-        if (guard := GUARD.get()) is not None and not guard.rights.is_trusted:
-            other.rename_check = RenameCheck(guard.rights)
+        if (guard := CURRENT_GUARD.get()) is not None and not guard.permissions.is_trusted:
+            other.rename_check = RenameCheck(guard.permissions)
         return other
 
     async def connect(self, clients: int) -> None:
@@ -143,7 +150,7 @@ class RedisSessions(Sessions):
         info = self.command_table.find(args)
         if self.only_reads and not info.only_reads:
             advice = f"write {info.name}_RO" if info.is_script else f"{info.name} is not known to be read-only"
-            raise UsageError(f"{CANNOT_WRITE}; {advice}")
+            raise UsageError(f"{READ_ONLY_HOOK_MESSAGE}; {advice}")
         reads_key = info.only_reads and info.key_index > 0 and not info.is_script
         command = _CommandType(info, self.statements.counts_of(info.name), int(not info.only_reads), reads_key)
         if info.name in ("MULTI", "EXEC"):
@@ -152,7 +159,7 @@ class RedisSessions(Sessions):
             self.rename_check.check(info, args)
         elif (
             len(self.command_cache) < _MAX_CACHED_COMMANDS
-            and command.counts.count >= PLACED_CALLS  # other source lines may send it too
+            and command.counts.count >= MAX_CALL_SITE_SAMPLES  # other source lines may send it too
             and info.is_identified_by_name
             and not (self.is_cluster and info.name in _BROADCAST_COMMANDS)
         ):
@@ -309,7 +316,7 @@ class RedisSession(Session):
         _record_stats(parts, replies, monotonic_ns() - began_ns, has_failed=bool(failures))
         if failures:
             first, *others = failures
-            first.others = [other for other in others if other.result.error != "execabort"]
+            first.other_errors = [other for other in others if other.result.error != "execabort"]
             raise first
         return replies
 

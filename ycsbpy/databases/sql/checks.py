@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.layout import TableLayout
     from ycsbpy.databases.sql.record_statements import RecordStatements
-    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.capabilities import JobIntent
 
 __all__ = ["SqlJobChecks"]
 
@@ -39,7 +39,7 @@ class SqlJobChecks:
     dialect: Dialect
     catalog: SqlCatalog
     statements: RecordStatements
-    intent: Intent
+    intent: JobIntent
     is_open: bool
     """Whether the driver has connected and fetched the server's limits."""
 

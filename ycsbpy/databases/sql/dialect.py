@@ -227,7 +227,7 @@ class Dialect(Connector[SqlConnection]):
         except (Exception, asyncio.CancelledError) as error:
             if len(self.addresses) > 1:
                 reason = self.explain_connect_error(error) if isinstance(error, Exception) else "no response"
-                connection_log().left_out(self.server_label_at(host, port), reason)
+                connection_log().record_excluded_server(self.server_label_at(host, port), reason)
             raise
 
     async def _connect_securely(self, host: str, port: int) -> SqlConnection:

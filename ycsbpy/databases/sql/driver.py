@@ -29,7 +29,7 @@ from ycsbpy.databases.sql.settings import KEY_LENGTH, NOTES, check_names, value_
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities, engine_adapter_of
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_facts import Setup
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.record_statements import FieldNames
     from ycsbpy.databases.sql.schema.scenario_tables import SqlTables
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
-    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.capabilities import JobIntent
     from ycsbpy.ops import Operation, Row
 
 __all__ = ["SqlDriver"]
@@ -110,7 +110,7 @@ class SqlDriver(Driver):
         await self._catalog.refresh_layout(self._table)
 
     async def _identify(self) -> str:
-        with reading_the_leader():
+        with force_leader_reads():
             return await self._calls.run_admin(self._admin_pool, self.dialect.identify)
 
     async def expect_clients(self, count: int) -> None:
@@ -198,7 +198,7 @@ class SqlDriver(Driver):
         tables: SqlTables = pkgutil.resolve_name(self.scenario_tables_class)(self.dialect, catalog)
         return tables
 
-    def checks(self, intent: Intent) -> SqlJobChecks:
+    def checks(self, intent: JobIntent) -> SqlJobChecks:
         self.dialect.is_run = intent.command == "run" and not intent.verifies
         self._scenario_table_names = intent.scenario_tables
         self._total_clients = max(1, intent.config.integer("threadcount"))
@@ -209,7 +209,7 @@ class SqlDriver(Driver):
         """Read the server's settings and counters. Raises ``ClusterError``."""
 
     async def ping(self) -> None:
-        with reading_the_leader():
+        with force_leader_reads():
             await self._calls.run_admin(self._admin_pool, lambda connection: connection.command("SELECT 1"))
 
     async def read_stats_with_layout(self) -> ServerReading:
@@ -244,7 +244,7 @@ class SqlDriver(Driver):
         """Run a query, and return no rows if the server rejects it. Raises ``ClusterError`` if the server does not
         respond."""
         try:
-            with reading_the_leader():
+            with force_leader_reads():
                 return await self._calls.run_admin(pool, query)
         except ClusterError as error:
             if isinstance(error.__cause__, Exception) and self.dialect.classify_error(error.__cause__):

@@ -100,7 +100,7 @@ class SqlKeyValueApi(AutoCommit):
 
     async def _retry_on_conflict(self, call: Callable[[], Awaitable[ResultT]]) -> ResultT:
         """Retry a call after conflicts until the timeout. Even a single statement can be a deadlock victim."""
-        deadline = time.monotonic() + self._seconds
+        deadline = time.monotonic() + self._retry_timeout_s
         while True:
             try:
                 return await call()
@@ -180,7 +180,7 @@ class _PessimisticTransaction(_SnapshotTransaction):
         await table.put(
             transaction, {key: value for key, value in writes if value is not None or key not in self._locked}
         )
-        await table.delete(transaction, sorted(key for key, value in self._known.values.items() if value is None))
+        await table.delete(transaction, sorted(key for key, value in self._overlay.values.items() if value is None))
         await transaction.commit()
         await self._end_snapshot()
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.sql.dialect import NO_TABLE, STATEMENT_CACHE_SIZE
-from ycsbpy.drivers.native_path import RecordForm
+from ycsbpy.drivers.native_path import RecordConstraints
 from ycsbpy.measure.store_facts import is_on_this_machine
 from ycsbpy.ops import Outcome
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.common.native_path import CodecArgs
     from ycsbpy.databases.sql.driver import SqlDriver
-    from ycsbpy.drivers.native_path import SingleStatements
+    from ycsbpy.drivers.native_path import SingleStatementOperation
     from ycsbpy.ops import Result
 
 __all__ = ["SqlAdapter"]
@@ -36,8 +36,8 @@ class SqlAdapter(ServerAdapter):
         if "," not in self._dialect.address and is_on_this_machine(self._dialect.address):
             self.dedicated_threads_per_core = _DEDICATED_THREADS_PER_CORE[self.codec]
 
-    def record_form(self) -> RecordForm:
-        return RecordForm(fields=self._driver.statements.fields, text_values=True)
+    def record_constraints(self) -> RecordConstraints:
+        return RecordConstraints(fields=self._driver.statements.fields, text_values=True)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return {0: self._dialect.connections_for(clients)}
@@ -45,7 +45,7 @@ class SqlAdapter(ServerAdapter):
     async def prepare(self) -> None:
         await self._driver.release_connections()
 
-    def for_statements(self, work: SingleStatements) -> ServerAdapter:
+    def for_statements(self, work: SingleStatementOperation) -> ServerAdapter:
         from ycsbpy.databases.sql.native_statements import StatementAdapter
 
         pool = self._driver.access("").pool

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.sql.statements.parsing import parse
-from ycsbpy.drivers.access import CONFLICTS, MAX_BACKOFFS_MS
-from ycsbpy.drivers.native_path import RecordForm
+from ycsbpy.drivers.access import CONFLICT_ERRORS, MAX_BACKOFFS_MS
+from ycsbpy.drivers.native_path import RecordConstraints
 from ycsbpy.drivers.sessions import MAX_RESULT_BYTES
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.statement_words import name_of
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.statements.parsing import Syntax
-    from ycsbpy.drivers.native_path import NativeEngine, SingleStatements
+    from ycsbpy.drivers.native_path import NativeEngine, SingleStatementOperation
 
 __all__ = ["StatementAdapter"]
 
@@ -42,7 +42,7 @@ class StatementAdapter(ServerAdapter):
     ready_timeout_s = 60.0
 
     def __init__(
-        self, work: SingleStatements, records: ServerAdapter, channels: SqlChannelConnector, syntax: Syntax
+        self, work: SingleStatementOperation, records: ServerAdapter, channels: SqlChannelConnector, syntax: Syntax
     ) -> None:
         self._operation, self._record_adapter, self._channels, self._syntax = work, records, channels, syntax
         self.codec = f"{records.codec} statements"
@@ -56,8 +56,8 @@ class StatementAdapter(ServerAdapter):
         self._script_errors = {self._failure_without_rows.error}
         self._logged_evictions = 0
 
-    def record_form(self) -> RecordForm:
-        return RecordForm(fields=("unused",), are_statements=True)
+    def record_constraints(self) -> RecordConstraints:
+        return RecordConstraints(fields=("unused",), are_statements=True)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return self._record_adapter.pool_sizes(clients, threads)
@@ -73,11 +73,11 @@ class StatementAdapter(ServerAdapter):
         self._connected.add(number)
         return *login, prepares_ahead
 
-    def phase_engine(
+    def create_phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
         plan["recorded_as"] = [self._operation.kind for _ in plan["recorded_as"]]
-        return super().phase_engine(source, table, threads, **plan)
+        return super().create_phase_engine(source, table, threads, **plan)
 
     def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
         if topic == "settings":
@@ -85,7 +85,7 @@ class StatementAdapter(ServerAdapter):
             retry_limits = self._operation.max_retries, round(self.call_timeout_s * NS_PER_SECOND)
             return self._channels.statement_cache_size(), MAX_RESULT_BYTES, failure.error, failure.detail, *retry_limits
         if topic == "conflicts":
-            return list(CONFLICTS)
+            return list(CONFLICT_ERRORS)
         if topic == "max_backoffs_ns":
             return [ms * 1_000_000 for ms in MAX_BACKOFFS_MS]
         if topic == "to_prepare":
@@ -141,7 +141,7 @@ class StatementAdapter(ServerAdapter):
         }
 
 
-def _find_statements(work: SingleStatements) -> list[str]:
+def _find_statements(work: SingleStatementOperation) -> list[str]:
     """Return the distinct SQL texts, by sampling operations until a new text is unlikely."""
     texts: dict[str, None] = {}
     number = 0

@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED
-from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 
@@ -58,7 +58,7 @@ class OptionalQueries:
             return rejection
 
         try:
-            with reading_the_leader():
+            with force_leader_reads():
                 return await self._calls.run_admin(self._pool, attempt)
         except ClusterError as error:
             if not was_sent or not await self._is_alive():

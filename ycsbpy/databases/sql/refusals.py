@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
 from ycsbpy.databases.sql.statements.parsing import POSTGRES, StatementEffect, parse
-from ycsbpy.drivers.access import ended_by, unsupported_call_error
+from ycsbpy.drivers.access import aborted_transaction_error, unsupported_call_error
 from ycsbpy.drivers.sessions import StatementError
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ class RecoverableTransaction(SqlTransaction):
 
     def sql(self, text: str, values: Sequence[object] = ()) -> Any:
         if self._last_expected_error is not None and self._last_expected_error.ends_transaction:
-            raise ended_by(self._last_expected_error)
+            raise aborted_transaction_error(self._last_expected_error)
         self._ensure_begun()
         if text not in self.sessions.known:  # now, while the user's line is on the stack
             self.sessions.statement(text)

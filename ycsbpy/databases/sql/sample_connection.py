@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.connections import Pool
-from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -39,7 +39,7 @@ class SamplerConnection:
                 pool = self._fallback_pool
             else:
                 pool.give_back(idle)
-        with reading_the_leader():
+        with force_leader_reads():
             rows: Sequence[Sequence[Any]] = await self._calls.run_admin(
                 pool, lambda connection: connection.rows(sql, ()), seconds=_NO_TIMEOUT_S
             )

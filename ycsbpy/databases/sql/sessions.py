@@ -22,11 +22,11 @@ from ycsbpy.databases.sql.statements.session_changes import changes_session, res
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import (
-    CANNOT_WRITE,
-    NO_KEYS_BESIDE_TABLES,
+    NO_KEY_VALUE_API_MESSAGE,
+    READ_ONLY_HOOK_MESSAGE,
     UNMEASURED_S,
     Session,
-    Sessions,
+    SessionFactory,
     StatementError,
     StatementTally,
 )
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.statements.insert_targets import InsertTarget
     from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
     from ycsbpy.drivers.access import Access, Transaction
-    from ycsbpy.drivers.sessions import Example
+    from ycsbpy.drivers.sessions import ExampleStatement
 
 __all__ = ["OnConnectHook", "SqlSession", "SqlSessionFactory", "SqlTransaction"]
 
@@ -75,7 +75,7 @@ class _SingleUsePool(Pool["SqlChannel"]):
         self.discard(connection, is_lost=False)
 
 
-class SqlSessionFactory(Sessions):
+class SqlSessionFactory(SessionFactory):
     merges_inserts = continues_after_errors = True
 
     def __init__(
@@ -139,7 +139,7 @@ class SqlSessionFactory(Sessions):
     def _channels(self) -> SqlChannelConnector:
         return cast("SqlChannelConnector", self.pool.connector)
 
-    def set_up_with(self, function: Callable[[Session], Awaitable[None]] | None) -> None:
+    def set_on_connect(self, function: Callable[[Session], Awaitable[None]] | None) -> None:
         set_up = None if function is None else OnConnectHook(function, self.counted_as(0))
         if set_up != self._channels.on_connect:
             self._channels.on_connect = set_up
@@ -163,7 +163,7 @@ class SqlSessionFactory(Sessions):
     def _sends_literals(self) -> bool:
         return self.dialect.syntax.is_mysql and not self.dialect.prepares_statements
 
-    async def prepare(self, find_examples: Callable[[], Awaitable[list[Example]]]) -> None:
+    async def prepare(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:
         with self._idle_sessions() as sessions:
             channels = [each._channel for each in sessions if each._channel and not each._channel.has_prepared]
             if not channels:
@@ -209,7 +209,7 @@ class SqlSessionFactory(Sessions):
         syntax = self.dialect.syntax
         parsed = parse(text, syntax)
         if self.only_reads and parsed.effect in (StatementEffect.WRITES, StatementEffect.UNKNOWN):
-            raise UsageError(CANNOT_WRITE)
+            raise UsageError(READ_ONLY_HOOK_MESSAGE)
         if self._sends_literals and parsed.order:
             check_quotes(text)
         if len(self.known) >= cache_size_for(text):
@@ -245,9 +245,9 @@ class SqlSession(SqlSender, Session):
         """Parse and cache a key-value API statement that this session is about to submit."""
         return self.sessions.statement(text, report_label=report_label, is_key_value=True)
 
-    def _key_calls(self) -> Access:
+    def _key_value_api(self) -> Access:
         if self.sessions.has_scenario_tables:
-            raise NotSupportedError(NO_KEYS_BESIDE_TABLES)
+            raise NotSupportedError(NO_KEY_VALUE_API_MESSAGE)
         self.uses_keys = True
         return self.sessions.make_key_value_api(self)
 
@@ -255,7 +255,7 @@ class SqlSession(SqlSender, Session):
     def has_committed(self) -> bool:
         return self._has_committed or (self._channel is not None and self._channel.has_committed)
 
-    def give_up(self) -> None:
+    def abandon_call(self) -> None:
         """Cancel the statement in flight by closing its connection. A later statement gets another connection."""
         if self._channel is not None and self._channel.is_busy:
             self._let_go()
@@ -313,11 +313,11 @@ class SqlTransaction(TransactionSender, SqlSession):
             self._ensure_begun()  # so that results list BEGIN first
         return super().key_value_statement(text, report_label=report_label)
 
-    def _key_calls(self) -> Access:
+    def _key_value_api(self) -> Access:
         if self.has_ended:
             raise unsupported_call_error("ended")
         if self._on_keys is None:
-            single_calls = self._outer._key_calls()
+            single_calls = self._outer._key_value_api()
             if self._has_begun:
                 raise NotSupportedError(_MIXED_APIS_MESSAGE)
             if self.isolation in ISOLATION_LEVELS:

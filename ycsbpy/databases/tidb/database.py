@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.mysql.driver import MysqlDriver
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.drivers.capabilities import Intent, Watcher
+    from ycsbpy.drivers.capabilities import JobIntent, Watcher
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
 
@@ -34,7 +34,7 @@ class TidbDatabase(Database):
             check_pre_split(job)
 
     @asynccontextmanager
-    async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: Intent) -> AsyncIterator[None]:
+    async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent) -> AsyncIterator[None]:
         if running.job.splits:
             check_server_can_split(_as_mysql_driver(driver))
         if (cluster := _explicit_cluster_settings(running.job)) is not None:

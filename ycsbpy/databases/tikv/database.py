@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
-    from ycsbpy.drivers.capabilities import Intent
+    from ycsbpy.drivers.capabilities import JobIntent
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Observer
@@ -124,7 +124,7 @@ class TikvDatabase(Database):
         return ClusterGuard(self._cluster(), lambda problem: notify(f"warning: {problem}"), notify=notify)
 
     @asynccontextmanager
-    async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: Intent) -> AsyncIterator[None]:
+    async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent) -> AsyncIterator[None]:
         job, guard = running.job, ClusterGuard(self._cluster(), running.report, driver, running.notify)
         if job.writes:
             guard.check_writes(intent.table)

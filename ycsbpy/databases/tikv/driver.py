@@ -33,7 +33,7 @@ from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, snake_case
 from ycsbpy.databases.tikv.keyspace import DEFAULT_KEYSPACE, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.storage_api import check_api_version
-from ycsbpy.drivers.access import Access, AccessError, Calls
+from ycsbpy.drivers.access import Access, AccessError, KeyValueCalls
 from ycsbpy.drivers.base import Driver, modified
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.rowcodec import RowCodec, field_names, record_key, table_prefix
@@ -90,7 +90,7 @@ _OPEN_ERROR_MESSAGES = {
     "timeout": "the cluster of PD {pd} did not respond in time",
 }
 
-OperationBody = Callable[[Calls], Awaitable[list[Result]]]
+OperationBody = Callable[[KeyValueCalls], Awaitable[list[Result]]]
 
 
 def _expiring_insert(driver: TikvDriver) -> Callable[..., Awaitable[Result]] | None:
@@ -103,7 +103,7 @@ class TikvDriver(Driver):
     _ycsbpy_capabilities = Capabilities(
         needs_tikv=True,
         address=lambda driver: ",".join(driver.settings.pd),
-        reports_waits_to=lambda driver, say: driver.reports_waits_to(say),
+        set_wait_notifier=lambda driver, say: driver.reports_waits_to(say),
         expiring_insert=_expiring_insert,
     )
     reads_from_followers: ClassVar[bool] = False
@@ -292,7 +292,7 @@ class TikvDriver(Driver):
         return _DONE
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        async def update(calls: Calls) -> Result:
+        async def update(calls: KeyValueCalls) -> Result:
             old = await calls.get(key, to_write=True)
             return _MISSING if old is None else await self._merge(calls, key, old, values)
 
@@ -307,7 +307,7 @@ class TikvDriver(Driver):
         if self.modifies_in_two_calls:
             return await super().read_modify_write(table, key, fields, values)
 
-        async def modify(calls: Calls) -> Result:
+        async def modify(calls: KeyValueCalls) -> Result:
             old = await calls.get(key, to_write=True)
             read = self._decode_read(old, fields)
             if old is None or read.outcome is not _OK:
@@ -319,7 +319,7 @@ class TikvDriver(Driver):
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
     ) -> Result:
-        async def work(calls: Calls) -> Result:
+        async def work(calls: KeyValueCalls) -> Result:
             stored = await calls.get_many(keys, to_write=True)
             if any(key not in stored for key in keys):
                 return _MISSING
@@ -341,7 +341,7 @@ class TikvDriver(Driver):
         return [self._decode_read(stored.get(row.key), row.fields) for row in rows]
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> list[Result]:
-        async def insert(calls: Calls) -> Result:
+        async def insert(calls: KeyValueCalls) -> Result:
             await calls.put_many({row.key: self._codec.encode(row.values or {}) for row in rows})
             return _DONE
 
@@ -350,7 +350,7 @@ class TikvDriver(Driver):
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         """Update several records. Changes to the same key are applied in order."""
 
-        async def update(calls: Calls) -> list[Result]:
+        async def update(calls: KeyValueCalls) -> list[Result]:
             return await self._update_all(calls, rows, await calls.get_many([row.key for row in rows], to_write=True))
 
         return await self._run_operation(table, OpKind.BATCH_UPDATE, update, len(rows))
@@ -365,7 +365,7 @@ class TikvDriver(Driver):
         if self.modifies_in_two_calls:
             return await super().batch_read_modify_write(table, rows)
 
-        async def modify(calls: Calls) -> list[Result]:
+        async def modify(calls: KeyValueCalls) -> list[Result]:
             stored = await calls.get_many([row.key for row in rows], to_write=True)
             reads = [self._decode_read(stored.get(row.key), row.fields) for row in rows]
             existing = [row for row, read in zip(rows, reads, strict=True) if read.outcome is _OK]
@@ -373,7 +373,7 @@ class TikvDriver(Driver):
 
         return await self._run_operation(table, OpKind.BATCH_READ_MODIFY_WRITE, modify, len(rows))
 
-    async def _merge(self, calls: Calls, key: bytes, old: bytes, values: Mapping[str, bytes]) -> Result:
+    async def _merge(self, calls: KeyValueCalls, key: bytes, old: bytes, values: Mapping[str, bytes]) -> Result:
         try:
             new = self._codec.merge(old, values)
         except ValueError as error:
@@ -381,7 +381,9 @@ class TikvDriver(Driver):
         await calls.put(key, new)
         return _DONE
 
-    async def _update_all(self, calls: Calls, rows: Sequence[Operation], stored: dict[bytes, bytes]) -> list[Result]:
+    async def _update_all(
+        self, calls: KeyValueCalls, rows: Sequence[Operation], stored: dict[bytes, bytes]
+    ) -> list[Result]:
         changed: dict[bytes, bytes] = {}
         results: list[Result] = []
         for row in rows:
@@ -404,14 +406,14 @@ class TikvDriver(Driver):
 
     # -- operations
 
-    async def _run_single(self, table: str, kind: OpKind, work: Callable[[Calls], Awaitable[Result]]) -> Result:
+    async def _run_single(self, table: str, kind: OpKind, work: Callable[[KeyValueCalls], Awaitable[Result]]) -> Result:
         if not self._is_txn:
             try:
                 return await work(self._access(table, kind))
             except _OPERATION_ERRORS as error:
                 return _result_of_error(error)
 
-        async def work_with_list(calls: Calls) -> list[Result]:
+        async def work_with_list(calls: KeyValueCalls) -> list[Result]:
             return [await work(calls)]
 
         return (await self._run_operation(table, kind, work_with_list, 1))[0]
@@ -453,7 +455,7 @@ def _result_of_error(error: Exception) -> Result:
     return Result(Outcome.FAILED, error=snake_case(type(error).__name__), detail=str(error))
 
 
-def _put(key: bytes, value: bytes, ttl: int | None, calls: Calls) -> Awaitable[Result]:
+def _put(key: bytes, value: bytes, ttl: int | None, calls: KeyValueCalls) -> Awaitable[Result]:
     return _result_of_write(calls.put(key, value, ttl=ttl))
 
 

@@ -12,7 +12,15 @@ from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, result_from_failures
 from ycsbpy.databases.tikv.region_calls import CallFailed
-from ycsbpy.drivers.access import CONFLICTS, Access, AccessError, AutoCommit, Pair, Transaction, unsupported_call_error
+from ycsbpy.drivers.access import (
+    CONFLICT_ERRORS,
+    Access,
+    AccessError,
+    AutoCommit,
+    Pair,
+    Transaction,
+    unsupported_call_error,
+)
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.ops import Outcome
 
@@ -149,7 +157,7 @@ class TxnAccess(AutoCommit):
         seconds: float,
         *,
         read_timestamps: bool,
-        conflicts: Container[str] = CONFLICTS,
+        conflicts: Container[str] = CONFLICT_ERRORS,
     ) -> None:
         """``conflicts`` names the errors after which a transaction can be retried."""
         super().__init__(seconds)
@@ -161,11 +169,11 @@ class TxnAccess(AutoCommit):
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         return _Transaction(self, is_pessimistic=pessimistic)
 
-    def _reader(self) -> Transaction:
+    def _begin_read(self) -> Transaction:
         return _Transaction(self, is_latest=not self._read_timestamps)
 
     async def begin_in_library(self, *, is_pessimistic: bool, is_latest: bool) -> LibraryTransaction:
-        deadline = asyncio.get_running_loop().time() + self._seconds
+        deadline = asyncio.get_running_loop().time() + self._retry_timeout_s
         return await self._library.begin(deadline, is_pessimistic=is_pessimistic, is_latest=is_latest)
 
 

@@ -1,6 +1,6 @@
 """The native TiKV driver, which runs whole phases in ``ext/tikv/worker``, without the GIL.
 
-For scenarios and other workloads that need each result, an engine thread serves single calls (``call_engine``). This
+For scenarios and other workloads that need each result, an engine thread serves single calls (``create_call_engine``). This
 driver extends the pure Python driver, but uses it only to open the cluster and to resolve the occasional lock.
 """
 
@@ -16,7 +16,7 @@ from ycsbpy.databases.tikv.engine_helpers import CallEngine, TikvEngine
 from ycsbpy.databases.tikv.pd_client import read_pem
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers import access as contract
-from ycsbpy.drivers.native_path import EngineAdapter, NativeEngine, NativeWork, RecordForm
+from ycsbpy.drivers.native_path import EngineAdapter, EngineRequirements, NativeEngine, RecordConstraints
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.errors import DriverError
 from ycsbpy.processes.shared_limits import max_engine_threads
@@ -41,15 +41,15 @@ class _TikvEngineAdapter(EngineAdapter):
     def __init__(self, driver: TikvNativeDriver) -> None:
         self._driver = driver
 
-    def unsupported_reason(self, work: NativeWork) -> str:
+    def unsupported_reason(self, work: EngineRequirements) -> str:
         if self._driver.settings.pessimistic:
             return "the engine leaves the steps of pessimistic transactions to Python"
         return ""
 
-    def record_form(self) -> RecordForm:
-        return RecordForm(fields=self._driver.field_names, names_in_values=True)
+    def record_constraints(self) -> RecordConstraints:
+        return RecordConstraints(fields=self._driver.field_names, names_in_values=True)
 
-    def phase_engine(
+    def create_phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
     ) -> NativeEngine:
         driver = self._driver
@@ -64,7 +64,7 @@ class _TikvEngineAdapter(EngineAdapter):
         )
         return TikvEngine(engine, driver, table)
 
-    def call_engine(self, table: str, clients: int) -> NativeEngine:
+    def create_call_engine(self, table: str, clients: int) -> NativeEngine:
         return TikvEngine(self._driver.new_engine(self._driver.caller, clients=clients), self._driver, table)
 
     async def serve(self, engine: NativeEngine) -> None:

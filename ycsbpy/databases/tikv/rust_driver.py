@@ -64,7 +64,7 @@ from ycsbpy.databases.tikv.library_access import RawAccess, TxnAccess
 from ycsbpy.databases.tikv.python_driver import check_table, new_calls
 from ycsbpy.databases.tikv.raw_calls import CallFailed, RawKvClient
 from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS
-from ycsbpy.drivers.access import CONFLICTS, Access, Pair, WriteOverlay
+from ycsbpy.drivers.access import CONFLICT_ERRORS, Access, Pair, WriteOverlay
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.wording import counted
@@ -184,7 +184,7 @@ class TikvClientDriver(TikvDriver):
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Access:
         seconds = self.settings.timeout_seconds
         if self.settings.type == "txn":
-            return TxnAccess(self, table, seconds, read_timestamps=True, conflicts={*CONFLICTS, "locked"})
+            return TxnAccess(self, table, seconds, read_timestamps=True, conflicts={*CONFLICT_ERRORS, "locked"})
         if atomic:
             raise _unsupported_error("compare-and-swap")
         return RawAccess(_RawClientAdapter(self), table, seconds, atomic=False)
@@ -344,7 +344,7 @@ class _Transaction:
     async def scan(self, start: bytes, end: bytes, count: int, *, reverse: bool, keys_only: bool) -> list[Pair]:
         if reverse:
             raise _unsupported_error("reverse scans")
-        end = self._write_buffer.end_for(start, end, count)
+        end = self._write_buffer.tighten_scan_end(start, end, count)
         pairs: list[Pair] = []
         while len(pairs) < count and start < end:
             limit = min(count - len(pairs), MAX_SCAN_ROWS)

@@ -14,7 +14,7 @@ from servers import MariaDB, PostgreSQL, RedisCluster
 from shared_servers import FIVE_DATABASES, on
 
 from ycsbpy.databases.sql.settings import NOTES
-from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
+from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.ops import Outcome
 from ycsbpy.report.document import read_document
 
@@ -203,7 +203,7 @@ def test_a_restart_between_two_calls_is_counted(server, table):
             pass
 
     async def read_around_restart(driver):
-        with logging_to(ConnectionLog()) as log:
+        with use_connection_log(ConnectionLog()) as log:
             await driver.read(table, b"key", None)
             await asyncio.to_thread(restart)
             async with asyncio.timeout(60):

@@ -14,7 +14,7 @@ from servers import Etcd, MariaDB, PostgreSQL
 from shared_servers import on
 
 from ycsbpy.drivers.access import AccessError
-from ycsbpy.drivers.sessions import Sessions
+from ycsbpy.drivers.sessions import SessionFactory
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome
 
@@ -33,7 +33,7 @@ def with_access(server, table):
             await driver.open()
             stack.push_async_callback(driver.close)
             access = driver.access(table, **options)
-            if isinstance(access, Sessions):
+            if isinstance(access, SessionFactory):
                 await access.connect(8)
                 access = access.session()
                 stack.callback(access.release)

@@ -60,7 +60,7 @@ def has_failed(summary):
 
 
 def lose_connection():
-    connection_log().lost("the server")
+    connection_log().record_loss("the server")
 
 
 def fail():

@@ -10,7 +10,7 @@ from shared_servers import on
 
 from ycsbpy import make_config
 from ycsbpy.databases.common import cancellations
-from ycsbpy.drivers.connection_log import ConnectionLog, logging_to
+from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.errors import ClusterError
 
 
@@ -92,8 +92,8 @@ def test_pymongo_without_its_topology(server, monkeypatch):
         await connector.client.close()
 
     hide_in_pymongo(monkeypatch, "_topology")
-    with logging_to(ConnectionLog()) as log:
-        log.renewed("mongodb", "not primary")
+    with use_connection_log(ConnectionLog()) as log:
+        log.record_reconnect_round("mongodb", "not primary")
         asyncio.run(connect_after_failover())
     [problem] = log.problems()
     assert "keeps its old sockets" in problem.text

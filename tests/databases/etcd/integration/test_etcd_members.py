@@ -12,7 +12,7 @@ from servers import PASSWORD, UP_S, Etcd
 from slow_proxy import Proxy
 
 import ycsbpy
-from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.proto.etcdpb_pb2 import RangeRequest
 from ycsbpy.report.document import read_document
 
@@ -107,7 +107,7 @@ def test_our_own_reads_ask_the_leader_whatever_the_workload_does(members, table,
         return sum(sent.count(request) for sent in proxy.requests.values())
 
     assert stale_reads() >= 5
-    with reading_the_leader():
+    with force_leader_reads():
         assert stale_reads() == 0
 
 

@@ -14,7 +14,7 @@ from servers import UP_S, MongoDB
 from slow_proxy import Proxy
 
 import ycsbpy
-from ycsbpy.drivers.own_reads import reading_the_leader
+from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Operation, OpKind, Outcome
 
@@ -135,7 +135,7 @@ def test_our_own_reads_see_writes_that_the_secondaries_lack(members, table, opti
             return {result.outcome for result in results}
 
         async def own_outcomes():
-            with reading_the_leader():
+            with force_leader_reads():
                 return await outcomes()
 
         with first.lagging(), second.lagging():

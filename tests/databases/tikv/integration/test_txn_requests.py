@@ -69,7 +69,7 @@ def test_a_transaction_without_locks_and_writes_commits_nothing(name):
 
 
 def test_locks_last_twenty_seconds_and_are_renewed_until_the_end(name, monkeypatch):
-    monkeypatch.setattr(access, "RENEWAL_S", 0.02)
+    monkeypatch.setattr(access, "LOCK_HEARTBEAT_INTERVAL_S", 0.02)
 
     async def hold(cluster, transaction, key):
         await transaction.get(key, to_write=True)

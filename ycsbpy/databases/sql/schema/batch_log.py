@@ -51,7 +51,7 @@ class BatchLog(NamedTuple):
         update = f"UPDATE {self.metadata_table} SET note = $3 WHERE about = $1 AND name = $2"
         return LoadLog(
             _merge_ranges(entries),
-            is_torn=not all(entries),
+            has_partial_batch=not all(entries),
             begin_entry=lambda first: (insert, (self.key, str(first), str(first))),
             finish_entry=lambda batch: (update, (self.key, str(batch.start), str(batch.stop))),
             reload=self.read,

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.sql.schema.actions import ActionKind, object_family
 from ycsbpy.databases.sql.schema.script_reader import CREATING_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
-from ycsbpy.drivers.own_tables import COMPUTED, Definitions
+from ycsbpy.drivers.own_tables import RUNTIME_PLACEHOLDER, DefinedObjects
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -30,14 +30,14 @@ _FORMAT_FIELD = re.compile(r"\{\w*\}|%[sd]")
 def parse_source_strings(texts: Sequence[str], syntax: Syntax, state: SessionState) -> Iterator[AnalyzedStatement]:
     """Parse strings from source code as SQL. A string that is not SQL becomes a statement without actions."""
     for template in texts:
-        text = _FORMAT_FIELD.sub(COMPUTED, template)
+        text = _FORMAT_FIELD.sub(RUNTIME_PLACEHOLDER, template)
         with suppress(UsageError):  # such as a quote without an end
             yield from map(
                 ScriptAnalyzer(syntax, state, {}).read, split_script(text, syntax) or [ScriptStatement(text, 1)]
             )
 
 
-async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> Definitions:
+async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> DefinedObjects:
     """Find the existing objects that the SQL in ``texts`` creates or renames. A name computed at run time is matched
     against all strings in ``texts``."""
     state = await objects.session_state()
@@ -47,10 +47,10 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
     creations = [each for each in actions if each.verb in CREATING_ACTIONS]
     new_names = _rename_targets(actions)
     if not (named := [*creations, *new_names]):
-        return Definitions()
+        return DefinedObjects()
 
     def is_named(found: DatabaseObject, action: ObjectAction) -> bool:
-        is_all_computed = COMPUTED in action.name and not action.name.replace(COMPUTED, "")
+        is_all_computed = RUNTIME_PLACEHOLDER in action.name and not action.name.replace(RUNTIME_PLACEHOLDER, "")
         if is_all_computed and action.verb is not ActionKind.RENAMES_TO and found.name not in texts:
             return False
         if object_family(found.kind) != action.family or (
@@ -61,7 +61,7 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
 
     all_schemas = schemas | {each.name if each.family == "schema" else each.schema for each in named}
     existing = await objects.find({each.family for each in named}, [""], all_schemas - {""})
-    return Definitions(
+    return DefinedObjects(
         created=[found for found in existing if any(is_named(found, each) for each in creations)],
         renamed=[found for found in existing if any(is_named(found, each) for each in new_names)],
     )
@@ -72,7 +72,7 @@ def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
     themselves."""
     created = set()
     for action, following in pairwise(actions):
-        if action.verb in (ActionKind.CREATES, ActionKind.RENAMES_TO) and COMPUTED not in action.name:
+        if action.verb in (ActionKind.CREATES, ActionKind.RENAMES_TO) and RUNTIME_PLACEHOLDER not in action.name:
             created.add((action.schema, action.name))
         if following.verb is ActionKind.RENAMES_TO and (action.schema, action.name) not in created:
             return [each for each in actions if each.verb is ActionKind.RENAMES_TO]
@@ -80,4 +80,7 @@ def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
 
 
 def _matches(written: str, name: str) -> bool:
-    return not written or re.fullmatch(re.escape(written).replace(COMPUTED, ".*"), name, re.IGNORECASE) is not None
+    return (
+        not written
+        or re.fullmatch(re.escape(written).replace(RUNTIME_PLACEHOLDER, ".*"), name, re.IGNORECASE) is not None
+    )

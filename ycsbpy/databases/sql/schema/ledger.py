@@ -32,7 +32,7 @@ class Owner(IntEnum):
 
     USER = auto()
     USER_REPLACEABLE = auto()
-    """The object is the user's, but the scenario's statements may replace it (``Rights.replaceable``)."""
+    """The object is the user's, but the scenario's statements may replace it (``HookPermissions.replaceable``)."""
     CURRENT_HOOK = auto()
     """The running hook has created the object."""
     SCENARIO = auto()
@@ -74,7 +74,7 @@ class OwnershipTracker:
             self._remember_table_id(each, owner)
 
     def _remember_table_id(self, found: DatabaseObject, owner: Owner) -> None:
-        if serial := self._objects.serial_of(found.identity):
+        if serial := self._objects.table_id_of(found.identity):
             self._owner_by_table_id[serial] = owner
 
     async def look_up(self, references: Sequence[ObjectReference]) -> list[DatabaseObject]:
@@ -92,7 +92,7 @@ class OwnershipTracker:
 
     def owner_of(self, found: DatabaseObject) -> Owner | None:
         """Return an object's owner, or ``None`` if its origin is unknown."""
-        if owner := self._owner_by_table_id.get(self._objects.serial_of(found.identity)):
+        if owner := self._owner_by_table_id.get(self._objects.table_id_of(found.identity)):
             return owner
         _, owner = self._known_objects.get(object_key(found), (None, None))
         if owner is Owner.USER:

@@ -112,11 +112,11 @@ class SchemaObjects(ABC):
         return any(is_same("schema", schema, found.schema) for schema in path)
 
     @abstractmethod
-    async def serials(self) -> set[str]:
+    async def table_ids(self) -> set[str]:
         """Return the server's internal ids of all tables, if it exposes them."""
 
     @abstractmethod
-    def serial_of(self, identity: str) -> str:
+    def table_id_of(self, identity: str) -> str:
         """Extract the server's internal id from an identity string; empty if unknown."""
 
     def stable_identity(self, identity: str) -> str:
@@ -154,11 +154,11 @@ class SchemaObjects(ABC):
         """Return the other objects that block dropping ``objects``, as far as the user's privileges reveal them."""
 
     @abstractmethod
-    async def drop(self, objects: Sequence[DatabaseObject], *, at_once: bool) -> None:
+    async def drop(self, objects: Sequence[DatabaseObject], *, all_or_nothing: bool) -> None:
         """Drop the objects in dependency order, without CASCADE.
 
         Raises ``ClusterError`` if an object cannot be dropped, unless its kind is in ``SHARED_OBJECT_KINDS``. With
-        ``at_once``, the drop is atomic if the server supports that.
+        ``all_or_nothing``, the drop is atomic if the server supports that.
         """
 
     async def rows(self, sql: str, *values: object) -> list[list[str]]:

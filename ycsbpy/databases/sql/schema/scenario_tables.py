@@ -27,8 +27,8 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.schema.objects import SchemaObjects
     from ycsbpy.databases.sql.sessions import SqlSession
-    from ycsbpy.drivers.own_tables import DatabaseObject, Definitions, Guard, LoadLog, Rights
-    from ycsbpy.drivers.sessions import Sessions
+    from ycsbpy.drivers.own_tables import DatabaseObject, DefinedObjects, HookPermissions, LoadLog, SchemaGuard
+    from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = ["SqlTables", "query_as_client"]
 
@@ -52,17 +52,17 @@ class SqlTables(ScenarioTableManager):
     async def identities(self, names: Sequence[str]) -> dict[str, str]:
         return {name: table.identity for name, table in (await self._objects.tables(names)).items()}
 
-    async def proven(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
+    async def verified_tables(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
         return await self._objects.matching_identities(recorded, present)
 
     def stable_identity(self, identity: str) -> str:
         return self._objects.stable_identity(identity)
 
-    async def serials(self) -> set[str]:
-        return await self._objects.serials()
+    async def table_ids(self) -> set[str]:
+        return await self._objects.table_ids()
 
-    def serial_of(self, identity: str) -> str:
-        return self._objects.serial_of(identity)
+    def table_id_of(self, identity: str) -> str:
+        return self._objects.table_id_of(identity)
 
     async def database_name(self) -> str:
         return (await self._objects.session_state()).database
@@ -71,10 +71,10 @@ class SqlTables(ScenarioTableManager):
         await self._objects.add_ownership_markers((await self._objects.tables(names)).values())
         return await self.identities(names)
 
-    def guard(self, rights: Rights) -> Guard:
-        return ScriptGuard(rights, self._objects)
+    def guard(self, permissions: HookPermissions) -> SchemaGuard:
+        return ScriptGuard(permissions, self._objects)
 
-    async def proven_objects(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
+    async def verified_objects(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:
         return await self._objects.verified_objects(recorded)
 
     async def objects_named_like(self, objects: Sequence[DatabaseObject]) -> list[DatabaseObject]:
@@ -102,7 +102,7 @@ class SqlTables(ScenarioTableManager):
                 return [view, *await self.dependent_views(others, (), [*to_drop, view])]
         return []
 
-    async def definitions_in(self, texts: Sequence[str]) -> Definitions:
+    async def find_defined_objects(self, texts: Sequence[str]) -> DefinedObjects:
         return await find_defined_objects(texts, self._objects)
 
     async def metadata_of_other_tables(self, table: str, name: str) -> dict[str, str]:
@@ -129,18 +129,23 @@ class SqlTables(ScenarioTableManager):
         return True
 
     async def drop(
-        self, names: Sequence[str], objects: Sequence[DatabaseObject], notify: Callable[[str], None], *, at_once: bool
+        self,
+        names: Sequence[str],
+        objects: Sequence[DatabaseObject],
+        notify: Callable[[str], None],
+        *,
+        all_or_nothing: bool,
     ) -> None:
         if not (to_drop := [*objects, *(await self._objects.tables(names)).values()]):
             return
         unshared = [each for each in to_drop if each.kind not in SHARED_OBJECT_KINDS]
-        if at_once and (dependents := await self._objects.dependents(unshared)):
+        if all_or_nothing and (dependents := await self._objects.dependents(unshared)):
             texts = printable(", ".join(each.text for each in dependents), 400)
             raise UsageError(
                 f"nothing is dropped, because others need what this scenario has created: {texts}; drop or detach "
                 "that first, by hand or in a function with before_drop"
             )
-        await self._objects.drop(to_drop, at_once=at_once)
+        await self._objects.drop(to_drop, all_or_nothing=all_or_nothing)
 
     async def drop_statement(self, names: Sequence[str]) -> str:
         return "; ".join(map(build_drop_sql, group_for_drop((await self._objects.tables(names)).values())))
@@ -172,7 +177,7 @@ class SqlTables(ScenarioTableManager):
         await (await BatchLog.for_table(self._dialect, self._catalog, table)).clear()
 
 
-async def query_as_client(clients: Sessions, sql: str, *values: object) -> Rows:
+async def query_as_client(clients: SessionFactory, sql: str, *values: object) -> Rows:
     """Run a query on a client connection, without counting it in the report."""
     session = cast("SqlSession", clients.counted_as(0).session())
     try:

@@ -19,7 +19,7 @@ from ycsbpy.databases.sql.schema.ledger import ObjectReference, Owner, Ownership
 from ycsbpy.databases.sql.schema.objects import name_parts, object_key
 from ycsbpy.databases.sql.schema.script_reader import CREATING_ACTIONS, DESTRUCTIVE_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.statements.scripts import tokens_of
-from ycsbpy.drivers.own_tables import COMPUTED, Guard, Holdings, Purpose, ScriptRefusedError
+from ycsbpy.drivers.own_tables import RUNTIME_PLACEHOLDER, OwnedObjects, SchemaGuard, SchemaHook, ScriptRefusedError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -27,8 +27,8 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.schema.objects import SchemaObjects, SessionState
     from ycsbpy.databases.sql.schema.script_reader import AnalyzedStatement
     from ycsbpy.databases.sql.statements.scripts import ScriptStatement
-    from ycsbpy.drivers.own_tables import DatabaseObject, Rights
-    from ycsbpy.drivers.sessions import Sessions
+    from ycsbpy.drivers.own_tables import DatabaseObject, HookPermissions
+    from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = ["ScriptGuard"]
 
@@ -39,17 +39,17 @@ _TABLE_CONTAINER_FAMILIES = frozenset({"database", "schema", "owned"})
 _NOT_OWNED_MESSAGE = "which exists and is not proven to be this scenario's"
 
 
-class ScriptGuard(Guard):
+class ScriptGuard(SchemaGuard):
     """Protects the user's objects from the SQL of one schema hook. ``ScriptSession`` passes each text through it."""
 
-    may_be_at_work = False
+    may_still_be_running = False
     is_retryable = True
     _state: SessionState
     _ownership: OwnershipTracker
 
-    def __init__(self, rights: Rights, objects: SchemaObjects) -> None:
-        super().__init__(rights)
-        self.send_locks: defaultdict[Sessions, asyncio.Lock] = defaultdict(asyncio.Lock)
+    def __init__(self, permissions: HookPermissions, objects: SchemaObjects) -> None:
+        super().__init__(permissions)
+        self.send_locks: defaultdict[SessionFactory, asyncio.Lock] = defaultdict(asyncio.Lock)
         """One lock per ``db``, which keeps SQL texts in call order while one is being validated."""
         self._lock = asyncio.Lock()
         """Protects the ledger and the metadata, because ``after_load`` may run for several tables at once."""
@@ -62,7 +62,7 @@ class ScriptGuard(Guard):
         self._failed_creates: list[ObjectReference] = []
         self._skipped_settings: set[str] = set()
         self._has_run_code = False
-        qualified = (parts for parts in map(name_parts, rights.names) if len(parts) > 1)
+        qualified = (parts for parts in map(name_parts, permissions.names) if len(parts) > 1)
         self._named_databases = {self._fold_case(parts[0].strip('"`')) for parts in qualified}
 
     # -- before a text is sent
@@ -74,13 +74,13 @@ class ScriptGuard(Guard):
             return await self._validate_locked(steps, is_script=is_script)
 
     async def _validate_locked(self, steps: Sequence[ScriptStatement], *, is_script: bool) -> list[AnalyzedStatement]:
-        syntax, hook = self._objects.dialect.syntax, self.rights.hook
+        syntax, hook = self._objects.dialect.syntax, self.permissions.hook
         if self._single_statement_parser is None:
             await self._load_ownership()
             self._single_statement_parser = ScriptAnalyzer(syntax, self._state, self._routines)
         reader = ScriptAnalyzer(syntax, self._state, self._routines) if is_script else self._single_statement_parser
         statements = [each for each in map(reader.read, steps) if not (is_script and each.targets_metadata_table)]
-        is_strict = is_script and hook is not Purpose.BEFORE_DROP
+        is_strict = is_script and hook is not SchemaHook.BEFORE_DROP
         for statement in statements:
             if reason := (is_script and statement.rejection_reason) or self._find_database_escape(
                 statement, is_strict=is_strict
@@ -90,29 +90,29 @@ class ScriptGuard(Guard):
         found = await self._ownership.look_up(
             [each for each in object_refs if self._needs_lookup(each, is_script=is_script)]
         )
-        if hook is Purpose.BEFORE_DROP:
+        if hook is SchemaHook.BEFORE_DROP:
             return [each for each in statements if await self._is_needed_before_drop(each, found)]
         for statement in statements:
             if reason := await self._find_unsafe_partition_move(statement) or await self._find_hidden_rename(statement):
-                raise _rejection_error(statement, reason + self.rights.advice, is_script=is_script)
-        may_remove_any = hook is Purpose.BEFORE_RUN and not is_script
+                raise _rejection_error(statement, reason + self.permissions.advice, is_script=is_script)
+        may_remove_any = hook is SchemaHook.BEFORE_RUN and not is_script
         await self._record_colliding_tables(object_refs, found)
         for statement in statements:
             if reason := "" if may_remove_any else await self._find_data_loss(statement, found, is_strict=is_strict):
                 reason += "; take that statement out, or drop the object yourself if nobody needs it"
             if reason := reason or await self._describe_colliding_write(self._written_tables(statement)):
-                raise _rejection_error(statement, reason + self.rights.advice, is_script=is_script)
+                raise _rejection_error(statement, reason + self.permissions.advice, is_script=is_script)
         await self._record_planned_objects(object_refs)
         return [each for each in statements if may_remove_any or not self._skip_replication(each)]
 
-    async def find_mistaken_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
+    async def find_colliding_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
         if self._single_statement_parser is None:
             await self._load_ownership()
         statements = parse_source_strings(texts, self._objects.dialect.syntax, self._state)
         writes = [reference for each in statements for reference in self._written_tables(each)]
         if only_removals:
             writes = [each for each in writes if each.action.verb in DESTRUCTIVE_ACTIONS]
-        if any(each.action.name == COMPUTED for each in writes):
+        if any(each.action.name == RUNTIME_PLACEHOLDER for each in writes):
             writes += [
                 ObjectReference(ObjectAction(ActionKind.WRITES, "table", text), self._state.search_path)
                 for text in texts
@@ -121,12 +121,12 @@ class ScriptGuard(Guard):
         return await self._describe_colliding_write(writes)
 
     async def _load_ownership(self) -> None:
-        rights, objects = self.rights, self._objects
+        permissions, objects = self.permissions, self._objects
         self._state = await objects.session_state()
-        tables = await objects.tables(rights.tables)
-        self._owned_before = [*await objects.verified_objects(rights.objects), *tables.values()]
-        self._ownership = OwnershipTracker(objects, self._state.database, rights.unowned_table_ids)
-        self._ownership.assign(await objects.verified_objects(rights.replaceable), Owner.USER_REPLACEABLE)
+        tables = await objects.tables(permissions.tables)
+        self._owned_before = [*await objects.verified_objects(permissions.objects), *tables.values()]
+        self._ownership = OwnershipTracker(objects, self._state.database, permissions.unowned_table_ids)
+        self._ownership.assign(await objects.verified_objects(permissions.replaceable), Owner.USER_REPLACEABLE)
         self._ownership.assign(self._owned_before, Owner.SCENARIO)
 
     def _needs_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
@@ -140,7 +140,7 @@ class ScriptGuard(Guard):
             return False
         if is_script or action.verb is not ActionKind.CREATES:
             return True
-        if action.family == "table" and self.rights.hook is Purpose.AFTER_LOAD:
+        if action.family == "table" and self.permissions.hook is SchemaHook.AFTER_LOAD:
             return True
         return action.family == "function" or not action.name or not reference.as_stub_object().schema
 
@@ -152,14 +152,14 @@ class ScriptGuard(Guard):
             return False
         if setting not in self._skipped_settings:
             self._skipped_settings.add(setting)
-            self.rights.notify(f"skipped the setting {setting.upper()}, which would disturb replication")
+            self.permissions.notify(f"skipped the setting {setting.upper()}, which would disturb replication")
         return True
 
     async def _find_unsafe_partition_move(self, statement: AnalyzedStatement) -> str:
         """Return a rejection reason if ``ATTACH`` or ``EXCHANGE PARTITION`` moves the user's rows into a scenario
         table; otherwise an empty string."""
         tables = object_references(statement, (ActionKind.WRITES, ActionKind.ALTERS))
-        if self.rights.is_trusted or statement.verb != "alter" or len({each.action for each in tables}) < 2:
+        if self.permissions.is_trusted or statement.verb != "alter" or len({each.action for each in tables}) < 2:
             return ""
         found = await self._ownership.look_up(tables)
         owners = {
@@ -175,9 +175,9 @@ class ScriptGuard(Guard):
 
         Without internal table ids, a table that a procedure has renamed looks like a new scenario table.
         """
-        rights, objects = self.rights, self._objects
-        may_claim = rights.hook.is_of_load or not set(rights.names) <= set(rights.tables)
-        if statement.verb != "call" or rights.unowned_table_ids or rights.is_trusted or not may_claim:
+        permissions, objects = self.permissions, self._objects
+        may_claim = permissions.hook.runs_during_load or not set(permissions.names) <= set(permissions.tables)
+        if statement.verb != "call" or permissions.unowned_table_ids or permissions.is_trusted or not may_claim:
             return ""
         names, seen = {unquoted(each) for each in tokens_of(statement.source.text, objects.dialect.syntax)}, {""}
         while new_names := names - seen:  # a procedure can call others
@@ -202,9 +202,11 @@ class ScriptGuard(Guard):
             for table in ownership.targets(
                 reference._replace(search_path=reference.search_path and reference.search_path[:1]), found
             ):
-                if not ownership.may_change(table) and table.reference not in self.rights.mistaken:
-                    self.rights.mistaken.add(table.reference)
-                    self.rights.notify(f"warning: {printable(str(table))} exists already, and is not this scenario's")
+                if not ownership.may_change(table) and table.reference not in self.permissions.colliding_tables:
+                    self.permissions.colliding_tables.add(table.reference)
+                    self.permissions.notify(
+                        f"warning: {printable(str(table))} exists already, and is not this scenario's"
+                    )
 
     def _written_tables(self, statement: AnalyzedStatement) -> list[ObjectReference]:
         """Return references to the tables whose rows a statement may change."""
@@ -222,12 +224,12 @@ class ScriptGuard(Guard):
     async def _describe_colliding_write(self, writes: Sequence[ObjectReference]) -> str:
         """Return a rejection reason if a write targets a user's table that the scenario tried to create; otherwise an
         empty string."""
-        if self.rights.is_trusted:
+        if self.permissions.is_trusted:
             return ""
-        references = " ".join(self.rights.mistaken).lower()
+        references = " ".join(self.permissions.colliding_tables).lower()
         writes = [each for each in writes if each.action.name.lower() in references]  # this saves most queries
         for table in await self._ownership.look_up(writes):
-            if table.reference in self.rights.mistaken and any(
+            if table.reference in self.permissions.colliding_tables and any(
                 self._ownership.may_refer_to(each, table) for each in writes
             ):
                 return (
@@ -241,11 +243,11 @@ class ScriptGuard(Guard):
             each.as_stub_object()
             for each in object_refs
             if each.action.verb in (*CREATING_ACTIONS, ActionKind.RENAMES_TO) and each.action.name
-            if (each.action.table or each.action.name) not in self.rights.names
+            if (each.action.table or each.action.name) not in self.permissions.names
             if not self._ownership.refers_to_user_object(each)
         ]
-        if planned and self.rights.save_planned_objects is not None:
-            await self.rights.save_planned_objects(planned)
+        if planned and self.permissions.save_planned_objects is not None:
+            await self.permissions.save_planned_objects(planned)
 
     def _find_database_escape(self, statement: AnalyzedStatement, *, is_strict: bool) -> str:
         """Return a rejection reason if a statement drops or leaves the URL's database; otherwise an empty string.
@@ -277,7 +279,7 @@ class ScriptGuard(Guard):
         Without ``is_strict``, it may delete some rows of a table, and drop objects that ycsbpy cannot list, such as
         roles.
         """
-        is_trusted = self.rights.is_trusted
+        is_trusted = self.permissions.is_trusted
         if statement.has_destructive_dynamic_sql and not is_trusted:
             return "builds a statement that removes something, and ycsbpy cannot tell what"
         for action in statement.actions:
@@ -329,19 +331,22 @@ class ScriptGuard(Guard):
         A plain ``DROP`` of the scenario's objects is skipped, because ycsbpy's own drop removes all of them or none.
         Other statements, such as a rename, may preserve rows.
         """
-        rights = self.rights
+        permissions = self.permissions
         removals = object_references(statement, DESTRUCTIVE_ACTIONS)
         targets = [target for each in removals for target in self._ownership.targets(each, found)]
-        if rights.is_trusted:
+        if permissions.is_trusted:
             return True
         if targets and all(map(self._is_dropped_with_scenario, targets)) and statement.verb in ("drop", "truncate"):
             return False
         mistaken_write = await self._describe_colliding_write(self._written_tables(statement))
-        if rights.is_ready:  # the hook may undo the schema's changes to a user's table
+        if permissions.is_schema_done:  # the hook may undo the schema's changes to a user's table
             statement = statement._replace(actions=[each for each in statement.actions if each.verb in _WIPING_ACTIONS])
             statement = statement._replace(has_destructive_dynamic_sql=False)
-        if reason := await self._find_data_loss(statement, found, is_strict=not rights.is_ready) or mistaken_write:
-            rights.notify(f"skipped in before_drop: a statement that {printable(reason, 300)}")
+        if (
+            reason := await self._find_data_loss(statement, found, is_strict=not permissions.is_schema_done)
+            or mistaken_write
+        ):
+            permissions.notify(f"skipped in before_drop: a statement that {printable(reason, 300)}")
         return not reason
 
     def _is_dropped_with_scenario(self, found: DatabaseObject) -> bool:
@@ -354,13 +359,13 @@ class ScriptGuard(Guard):
     async def before_send(self, statement: AnalyzedStatement) -> None:
         """Record a statement before it is sent, because the server may complete it even if ycsbpy is killed."""
         self._has_run_code |= statement.runs_code
-        if self.rights.save_ddl_checksums is None or statement.verb not in ("create", "alter"):
+        if self.permissions.save_ddl_checksums is None or statement.verb not in ("create", "alter"):
             return
         tables = [each for each in object_references(statement, CREATING_ACTIONS) if each.action.family == "table"]
         if not any(map(self._ownership.refers_to_user_object, tables)):  # or a resumed load would claim the table
-            self.rights.sent.add(_checksum(statement))
+            self.permissions.ddl_checksums.add(_checksum(statement))
             async with self._lock:
-                await self.rights.save_ddl_checksums()
+                await self.permissions.save_ddl_checksums()
 
     def record_success(self, statement: AnalyzedStatement) -> None:
         self._ownership.record(object_references(statement), is_certain=not statement.runs_code)
@@ -372,24 +377,29 @@ class ScriptGuard(Guard):
         were known to be absent before.
         """
         if is_certain and not statement.runs_code:
-            self.rights.sent.discard(_checksum(statement))
+            self.permissions.ddl_checksums.discard(_checksum(statement))
             self._failed_creates += object_references(statement, CREATING_ACTIONS)
         else:
             looked_up = [each for each in object_references(statement) if self._needs_lookup(each, is_script=is_script)]
             self._ownership.record(looked_up, is_certain=False)
             self._has_run_code = True
-        self.may_be_at_work |= not is_certain
+        self.may_still_be_running |= not is_certain
 
     def may_have_run_before(self, statement: AnalyzedStatement) -> bool:
         """Return whether an earlier ``after_load`` call may already have executed this statement."""
-        return self.rights.sent_before is None or _checksum(statement) in self.rights.sent_before
+        return (
+            self.permissions.earlier_ddl_checksums is None
+            or _checksum(statement) in self.permissions.earlier_ddl_checksums
+        )
 
     async def was_created_by_earlier_attempt(self, statement: AnalyzedStatement) -> bool:
         """Return whether an "already exists" error refers to the object that this statement created in an earlier
         ``after_load`` call."""
         ownership, creations = self._ownership, object_references(statement, CREATING_ACTIONS)
         found = await ownership.look_up(creations)
-        if self.rights.sent_before is None:  # then at least an index must be on the table that the statement names
+        if (
+            self.permissions.earlier_ddl_checksums is None
+        ):  # then at least an index must be on the table that the statement names
             return all(ownership.targets(each, found) for each in creations if each.action.family == "index")
         if len(targets := [target for each in creations for target in ownership.targets(each, found)]) == 1:
             ownership.assign(targets, Owner.CURRENT_HOOK)  # that call may have been killed before recording it
@@ -397,10 +407,10 @@ class ScriptGuard(Guard):
 
     # -- after the function
 
-    async def holdings(self, *, has_failed: bool) -> Holdings:
+    async def owned_objects(self, *, has_failed: bool) -> OwnedObjects:
         if self._single_statement_parser is None:
-            return await super().holdings(has_failed=has_failed)
-        named = await self._objects.tables(self.rights.names)
+            return await super().owned_objects(has_failed=has_failed)
+        named = await self._objects.tables(self.permissions.names)
         tables = {name: each for name, each in named.items() if self._is_claimable(each, has_failed=has_failed)}
         present = await self._ownership.fetch_changeable_objects()
         parents = {each.reference for each in (*present, *tables.values())}
@@ -411,11 +421,11 @@ class ScriptGuard(Guard):
             if object_key(each) not in named_keys and not goes_with_parent and not self._may_be_swapped(each):
                 by_owner[owner].append(each)
         owned, kept, new = by_owner[Owner.SCENARIO], by_owner[Owner.USER_REPLACEABLE], by_owner[Owner.CURRENT_HOOK]
-        if not self.rights.hook.is_of_load:
-            return Holdings(list(tables), owned, kept, of_before_run=new)
+        if not self.permissions.hook.runs_during_load:
+            return OwnedObjects(list(tables), owned, kept, created_by_before_run=new)
         if await self._objects.add_ownership_markers(new):
             new = list((await self._objects.refetch(new)).values())
-        return Holdings(list(tables), [*owned, *new], kept)
+        return OwnedObjects(list(tables), [*owned, *new], kept)
 
     def _is_claimable(self, table: DatabaseObject, *, has_failed: bool) -> bool:
         """Return whether a table in ``tables=`` belongs to the scenario.
@@ -437,7 +447,7 @@ class ScriptGuard(Guard):
     def _may_be_swapped(self, found: DatabaseObject) -> bool:
         """Return whether a stored routine may have replaced the scenario's table with another one, and no internal id
         can verify it."""
-        if not self._has_run_code or found.kind != "table" or self._objects.serial_of(found.identity):
+        if not self._has_run_code or found.kind != "table" or self._objects.table_id_of(found.identity):
             return False
         if self._ownership.owner_of(found) is Owner.CURRENT_HOOK:
             return False

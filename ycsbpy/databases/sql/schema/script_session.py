@@ -15,7 +15,7 @@ from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
 from ycsbpy.databases.sql.statements.parsing import StatementEffect, reject_unsupported_sql
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
 from ycsbpy.databases.sql.statements.session_changes import changes_session
-from ycsbpy.drivers.own_tables import GUARD
+from ycsbpy.drivers.own_tables import CURRENT_GUARD
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Outcome
@@ -125,7 +125,7 @@ class ScriptSession(SqlSession):
 
 
 def _current_guard() -> ScriptGuard:
-    guard = GUARD.get()
+    guard = CURRENT_GUARD.get()
     assert guard is not None, "a function that may change the schema runs only under a guard"
     return cast("ScriptGuard", guard)
 
@@ -185,7 +185,7 @@ async def _send(
     A resumed ``after_load`` ignores "already exists" for objects that it created earlier. This does not apply in a
     transaction, which any error aborts on PostgreSQL.
     """
-    text, notify = statement.source.text, guard.rights.notify
+    text, notify = statement.source.text, guard.permissions.notify
     may_be_repeated = guard.may_have_run_before(statement)
     await guard.before_send(statement)
     guard.is_retryable &= _is_idempotent(statement)

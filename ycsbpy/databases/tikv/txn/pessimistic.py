@@ -80,8 +80,8 @@ class PessimisticLocks:
             self._renewal.cancel()
 
     def _renew_later(self) -> None:
-        if self._loop.time() + access.RENEWAL_S < self._deadline:
-            self._renewal = self._loop.call_later(access.RENEWAL_S, self._renew)
+        if self._loop.time() + access.LOCK_HEARTBEAT_INTERVAL_S < self._deadline:
+            self._renewal = self._loop.call_later(access.LOCK_HEARTBEAT_INTERVAL_S, self._renew)
 
     def _renew(self) -> None:
         """Send a heartbeat that extends the primary lock's TTL, which governs all of the transaction's locks."""
