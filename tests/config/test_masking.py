@@ -18,7 +18,7 @@ from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, printable
 from ycsbpy.errors import PropertyError, UsageError
-from ycsbpy.experiment.plan import Options, Plan
+from ycsbpy.experiment.plan import SweepOptions, SweepPlan
 from ycsbpy.scenario.config import configured
 from ycsbpy.tables.description import Manifest, completed, manifest_properties
 from ycsbpy.tables.load_parts import Part
@@ -334,8 +334,8 @@ def test_variants_can_differ_only_in_a_secret(scenario):
 
 @pytest.mark.parametrize(("name", "reload"), [("api_token", "always"), ("tokens", "changed")])
 def test_variants_with_other_records_share_no_table(scenario, name, reload):
-    plan = Plan.of(
-        ["s.py"], [(name, [1, 2])], lambda _, files, flags: configured(files, flags=flags), Options("memory")
+    plan = SweepPlan.build(
+        ["s.py"], [(name, [1, 2])], lambda _, files, flags: configured(files, flags=flags), SweepOptions("memory")
     )
     assert plan.options.reload == reload
 

@@ -10,9 +10,9 @@ from ycsbpy.cli.app import app
 from ycsbpy.cli.cmd_sweep import sweep as command
 from ycsbpy.config.config import load_config
 from ycsbpy.errors import UsageError
-from ycsbpy.experiment.folder import locked
+from ycsbpy.experiment.folder import lock_folder
 from ycsbpy.experiment.library import sweep
-from ycsbpy.experiment.plan import Options, Plan
+from ycsbpy.experiment.plan import SweepOptions, SweepPlan
 
 SMALL = {"database": "memory", "recordcount": 20, "operationcount": 50, "quiet": True}
 
@@ -34,7 +34,7 @@ def test_variants_take_turns_and_only_missing_runs_are_repeated(tmp_path) -> Non
     assert (seen[4:], second.exit_code, len(second.points)) == (["2"], 0, 4)
     with pytest.raises(UsageError, match=r"other settings \(readproportion was 1 and is 0.5 now; updateprop"):
         sweep("workloada", **arguments)
-    with locked(tmp_path), pytest.raises(UsageError, match="another sweep"):
+    with lock_folder(tmp_path), pytest.raises(UsageError, match="another sweep"):
         sweep("workloadc", **arguments)
 
 
@@ -122,7 +122,9 @@ def test_the_databases_take_turns_before_other_values_change() -> None:
     def configure(_database, files, flags):
         return load_config(files, flags=flags)
 
-    plan = Plan.of(["workloadc"], [("database", ["memory", "tikv"]), ("threads", [1, 2])], configure, Options("memory"))
+    plan = SweepPlan.build(
+        ["workloadc"], [("database", ["memory", "tikv"]), ("threads", [1, 2])], configure, SweepOptions("memory")
+    )
     assert [" ".join(run.case.values.values()) for run in plan.runs] == ["memory 1", "tikv 1", "memory 2", "tikv 2"]
 
 

@@ -16,8 +16,8 @@ from ycsbpy.cli.signals import exit_immediately
 from ycsbpy.cli.time_flags import DurationRange
 from ycsbpy.config.masking import safe_text
 from ycsbpy.experiment.data_plan import DataPlan
-from ycsbpy.experiment.folder import Folder
-from ycsbpy.experiment.plan import RELOADS, Options, Plan, parse_vary
+from ycsbpy.experiment.folder import SweepFolder
+from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_vary
 from ycsbpy.experiment.released_sweeps import default_folder
 from ycsbpy.experiment.sweeping import run_sweep
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stopped_by_signals
@@ -90,8 +90,8 @@ class _SweepProgressPrinter(NullObserver):
 )
 @click.option(
     "--reload",
-    type=click.Choice(RELOADS),
-    default=RELOADS[0],
+    type=click.Choice(RELOAD_MODES),
+    default=RELOAD_MODES[0],
     metavar="WHEN",
     help="Load a new table after inserts or deletes (changed), always, or never. [default: changed]",
 )
@@ -128,12 +128,19 @@ def sweep(
         flags = {**arguments.flags, **flags}
         return replace(arguments, database=database, property_files=tuple(files), flags=flags).config()
 
-    shared = Options(arguments.database, **options)
-    plan = Plan.of(arguments.property_files, map(parse_vary, vary), configure, shared, suite=suite)
+    shared = SweepOptions(arguments.database, **options)
+    plan = SweepPlan.build(arguments.property_files, map(parse_vary, vary), configure, shared, suite=suite)
     folder = Path(out) if out else default_folder(plan)
     if dry_run:
-        found = Folder(folder, plan)
-        echo.print_result("\n".join([*plan.lines(found.left), *DataPlan(plan, found.state).lines(found.left)]))
+        found = SweepFolder(folder, plan)
+        echo.print_result(
+            "\n".join(
+                [
+                    *plan.describe(found.remaining_runs),
+                    *DataPlan(plan, found.state).describe_loads(found.remaining_runs),
+                ]
+            )
+        )
         return
     printer, stop, loop = _SweepProgressPrinter(), StopSignal(last_resort=exit_immediately), JobLoop()
     with printer.line or nullcontext(), stopped_by_signals(loop, stop, printer.notify):

@@ -16,15 +16,15 @@ from ycsbpy.processes.child import ProcessSupervisor
 from ycsbpy.wording import seconds
 
 if TYPE_CHECKING:
-    from ycsbpy.experiment.plan import Before, Run
+    from ycsbpy.experiment.plan import Before, SweepRun
 
-__all__ = ["run_before"]
+__all__ = ["run_before_hook"]
 
 _STDERR = 2
 _SHELL = "/bin/sh"
 
 
-async def run_before(command: Before, run: Run, pd: str, limit_s: float) -> None:
+async def run_before_hook(command: Before, run: SweepRun, pd: str, timeout_s: float) -> None:
     """Run the ``--before`` hook, a function or a shell command. Raises ``RunError`` if it fails.
 
     A shell command receives the varied values only as environment variables, so a value is never executed.
@@ -36,20 +36,22 @@ async def run_before(command: Before, run: Run, pd: str, limit_s: float) -> None
             raise RunError(f"before raised {type(error).__name__}: {error}") from error
         return
     values = {"pd": pd, "repetition": str(run.repetition), **run.case.values}
-    variables = {_variable(name): value for name, value in values.items()}
+    variables = {_env_var_name(name): value for name, value in values.items()}
     with ProcessSupervisor(reaper_grace_s=0) as supervisor:
-        process = _start(command, variables, supervisor)
+        process = _start_shell_command(command, variables, supervisor)
         try:
-            code = await asyncio.to_thread(process.wait, limit_s)
+            code = await asyncio.to_thread(process.wait, timeout_s)
         except subprocess.TimeoutExpired:
-            raise RunError(f"--before did not end within {seconds(limit_s)} (--before-timeout)") from None
+            raise RunError(f"--before did not end within {seconds(timeout_s)} (--before-timeout)") from None
         finally:
             _kill_if_running(process)
     if code:
         raise RunError(f"--before ended with exit code {code}")
 
 
-def _start(line: str, variables: dict[str, str], supervisor: ProcessSupervisor) -> subprocess.Popen[bytes]:
+def _start_shell_command(
+    line: str, variables: dict[str, str], supervisor: ProcessSupervisor
+) -> subprocess.Popen[bytes]:
     """Start a shell command. It waits until the supervisor is watching its process, because the sweep can be killed at
     any moment."""
     try:
@@ -83,5 +85,5 @@ def _kill_if_running(process: subprocess.Popen[bytes]) -> None:
         process.wait()
 
 
-def _variable(name: str) -> str:
+def _env_var_name(name: str) -> str:
     return "SWEEP_" + re.sub(r"[^A-Z0-9]", "_", name.removeprefix("env.").upper())

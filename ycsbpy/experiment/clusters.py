@@ -16,13 +16,13 @@ if TYPE_CHECKING:
     from contextlib import AsyncExitStack
 
     from ycsbpy.config import Config
-    from ycsbpy.experiment.plan import Case
+    from ycsbpy.experiment.plan import SweepCase
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["Clusters"]
+__all__ = ["SweepClusters"]
 
 
-class Clusters:
+class SweepClusters:
     """The clusters and servers that a sweep runs against.
 
     Raw and transactional variants get separate embedded clusters, which stop when ``stack`` closes.
@@ -30,10 +30,10 @@ class Clusters:
 
     def __init__(self, stack: AsyncExitStack, notify: Notify) -> None:
         self._stack, self._notify = stack, notify
-        self._found: dict[tuple[object, ...], Database] = {}
+        self._databases: dict[tuple[object, ...], Database] = {}
         self._has_tikv = False
 
-    async def check(self, cases: Sequence[Case], *, may_be_down: bool) -> None:
+    async def check(self, cases: Sequence[SweepCase], *, may_be_down: bool) -> None:
         """Locate and check each variant's cluster.
 
         Raises ``UsageError`` if a variant would harm its cluster, and ``ClusterError`` if no cluster responds.
@@ -55,26 +55,26 @@ class Clusters:
             await database.check_calls(lambda _: None)
             if case.job.settings.pre_split != 1:
                 await database.check_splits(lambda _: None)
-            database.check_beside(self._found.values())
-            self._found[key] = database
+            database.check_beside(self._databases.values())
+            self._databases[key] = database
         if len(errors) == len(case_by_cluster) and not may_be_down:
             raise errors[0]
         for reason in errors:
             self._notify(f"warning: {reason}")
 
-    def config(self, case: Case) -> Config:
+    def config(self, case: SweepCase) -> Config:
         """Return a variant's configuration, with its cluster's address filled in."""
-        database = self._found.get(_cluster_key(case))
+        database = self._databases.get(_cluster_key(case))
         config = case.config if database is None else database.placed(case.config)
         if case.server and self._has_tikv and config.rank("tikv.pd") > Rank.FILE:
             as_in_file = replace(config.settings["tikv.pd"], rank=Rank.FILE)  # avoids a warning: TiKV variants use it
             return replace(config, settings={**config.settings, "tikv.pd": as_in_file})
         return config
 
-    def ends_with_sweep(self, case: Case) -> bool:
+    def ends_with_sweep(self, case: SweepCase) -> bool:
         """Whether the cluster of a variant was started for this sweep."""
-        return _cluster_key(case) in self._found and self._found[_cluster_key(case)].is_fresh
+        return _cluster_key(case) in self._databases and self._databases[_cluster_key(case)].is_fresh
 
 
-def _cluster_key(case: Case) -> tuple[object, ...]:
+def _cluster_key(case: SweepCase) -> tuple[object, ...]:
     return (*case.server, *map(case.config.value, ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.cf")))

@@ -15,7 +15,7 @@ from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.experiment.plan import checksum
-from ycsbpy.experiment.users_data import UsersData, check_names_are_free, find_users_data
+from ycsbpy.experiment.users_data import ExistingData, check_table_names_unused, find_existing_data
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
 from ycsbpy.report.comparable import DATA_SIZE
@@ -30,16 +30,16 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.experiment.plan import Case, Plan, Run
+    from ycsbpy.experiment.plan import SweepCase, SweepPlan, SweepRun
     from ycsbpy.report.sweep_state import SweepState
 
-__all__ = ["USERS_TABLES", "DataPlan", "for_load", "writable"]
+__all__ = ["USER_TABLES_ORIGIN", "DataPlan", "config_for_load", "without_read_only"]
 
-USERS_TABLES = "your tables"
+USER_TABLES_ORIGIN = "your tables"
 """The origin shown for properties that are derived from the user's existing tables."""
-_TIKV_LOCATION = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
-_ALSO_FOR_LOADS = ("presplit", "giveupafter", "core_workload_insertion")
-_LOADERS = "64"
+_TIKV_LOCATION_PROPERTIES = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
+_LOAD_PROPERTY_PREFIXES = ("presplit", "giveupafter", "core_workload_insertion")
+_LOAD_THREAD_COUNT = "64"
 _MYSQL_READ_ONLY = {"mysql.session.tx_read_only", "mysql.session.transaction_read_only"}
 _PG_READ_ONLY = re.compile(r"(?<=default.transaction.read.only=)\S+", re.IGNORECASE)
 
@@ -47,24 +47,26 @@ _PG_READ_ONLY = re.compile(r"(?<=default.transaction.read.only=)\S+", re.IGNOREC
 class DataPlan:
     """Decides whether each variant uses the user's tables or tables that the sweep loads, and their size."""
 
-    def __init__(self, plan: Plan, state: SweepState) -> None:
+    def __init__(self, plan: SweepPlan, state: SweepState) -> None:
         self._plan, self._reload, self._state = plan, plan.options.reload, state
-        records = {case: _records(case.config) for case in plan.cases}
+        records = {case: _record_settings(case.config) for case in plan.cases}
         self._has_one_size = all(each == records[plan.cases[0]] for each in records.values())
-        self.key = {case: checksum(records[case], _location(case)) for case in plan.cases}
+        self.table_key = {case: checksum(records[case], _table_location(case)) for case in plan.cases}
         """Each variant's table key. Variants with the same key share a table that the sweep loads."""
         self.group = {
             case: checksum(records[case], records[case][0].given, case.config.text("table")) for case in records
         }
-        first: dict[object, Case] = {}
-        self._server = {case: first.setdefault((self.group[case], self.key[case], *case.env), case) for case in records}
+        first: dict[object, SweepCase] = {}
+        self._server = {
+            case: first.setdefault((self.group[case], self.table_key[case], *case.env), case) for case in records
+        }
         """Maps each variant to the first variant with the same group and server, which represents that server."""
-        self._found: defaultdict[str, dict[Case, UsersData]] = defaultdict(dict)
+        self._existing: defaultdict[str, dict[SweepCase, ExistingData]] = defaultdict(dict)
         """The user's existing tables, by variant group and server."""
         self._sizes: dict[str, dict[str, str]] = {}
         """For each variant group, the table properties to use on servers that have no data yet."""
 
-    def survey(self, config_of: Callable[[Case], Config]) -> None:
+    def inspect_servers(self, config_of: Callable[[SweepCase], Config]) -> None:
         """Find the user's data on all servers. Raises ``UsageError`` if the variants would do different work."""
         servers = [case for case in dict.fromkeys(self._server.values()) if case.has_tables]
         has_before = bool(self._plan.options.before)
@@ -72,136 +74,136 @@ class DataPlan:
             if case.has_external_tables:
                 self._check_deletes(case)
             with suppress(YcsbpyError if has_before else ClusterError):  # retried before each run
-                self._find(case, config_of(case))
+                self._find_existing_data(case, config_of(case))
         if has_before:  # the --before command may replace the data
-            self._found.clear()
-        for case in (case for found in self._found.values() for case in found):
+            self._existing.clear()
+        for case in (case for found in self._existing.values() for case in found):
             self._check_sizes(case)
             self._check_reloads(case)
-            self._check_load(case, self.sized(case, config_of(case)))
+            self._check_load(case, self.with_table_size(case, config_of(case)))
 
-    def refresh(self, case: Case, config: Config) -> None:
-        """Look up the user's tables before a run, unless ``survey`` has a valid result. Raises ``YcsbpyError``."""
-        if self._plan.options.before or self._server[case] not in self._found[self.group[case]]:
-            self._find(case, config)
+    def refresh(self, case: SweepCase, config: Config) -> None:
+        """Look up the user's tables before a run, unless ``inspect_servers`` has a valid result. Raises ``YcsbpyError``."""
+        if self._plan.options.before or self._server[case] not in self._existing[self.group[case]]:
+            self._find_existing_data(case, config)
             self._check_reloads(case)
 
-    def sized(self, case: Case, config: Config) -> Config:
+    def with_table_size(self, case: SweepCase, config: Config) -> Config:
         """Fill in unset properties from the user's existing tables, on this variant's server or else on another one."""
-        values = self._users_data(case).properties
+        values = self._existing_data(case).properties
         for name, text in (self._sizes.get(self.group[case], {}) if values is None else values).items():
-            config = config.with_value(name, text, USERS_TABLES)
+            config = config.with_value(name, text, USER_TABLES_ORIGIN)
         return config
 
-    def uses_users_tables(self, case: Case) -> bool:
+    def uses_existing_tables(self, case: SweepCase) -> bool:
         """Whether a variant runs on the user's existing tables.
 
         Comparing an aged table with fresh ones is unfair, so the user's tables are used on all servers or on none.
         Tables with fixed names are the exception, because the sweep cannot load a second copy.
         """
-        found = self._users_data(case)
+        found = self._existing_data(case)
         if case.has_external_tables or (found.fits and found.has_fixed_names):
             return True
-        all_fit = found.fits and all(each.fits for each in self._found[self.group[case]].values())
+        all_fit = found.fits and all(each.fits for each in self._existing[self.group[case]].values())
         return all_fit and not (case.may_change_size or self._reload == "always")
 
-    def lines(self, runs: Sequence[Run]) -> Iterator[str]:
+    def describe_loads(self, runs: Sequence[SweepRun]) -> Iterator[str]:
         """Yield lines of text that describe the loads these runs need."""
         cases = [run.case for run in runs if run.case.has_tables and run.case.job.workload.operation_names(Phase.LOAD)]
-        cases = [case for case in cases if not self.uses_users_tables(case)]
-        if not (loads := self._loads(cases, self._reload)):
+        cases = [case for case in cases if not self.uses_existing_tables(case)]
+        if not (loads := self._count_loads(cases, self._reload)):
             return
         sizes: Counter[int] = Counter()
         for case, count in loads.items():
-            sizes[_records_of_load(self.sized(case, case.config))] += count
+            sizes[_count_load_records(self.with_table_size(case, case.config))] += count
         texts = (
             f"{counted(count, 'load')} of {size:,} records" if size else counted(count, "load")
             for size, count in sizes.items()
         )
         text = ", ".join(texts)
-        if (fewer := self._loads(cases, "never").total()) < loads.total():
+        if (fewer := self._count_loads(cases, "never").total()) < loads.total():
             text += f"; --reload never needs only {fewer}"
         yield text
-        if not any(self._found.values()):
+        if not any(self._existing.values()):
             yield "  tables that you have loaded may replace these loads, or set their size"
 
-    def _loads(self, cases: Sequence[Case], reload: str) -> Counter[Case]:
+    def _count_loads(self, cases: Sequence[SweepCase], reload: str) -> Counter[SweepCase]:
         """Count the loads that each variant needs if the variants run in this order."""
-        loads: Counter[Case] = Counter()
+        loads: Counter[SweepCase] = Counter()
         tables = self._state.tables
-        ready = {key: case for case, key in self.key.items() if key in tables and tables[key].state == "ready"}
+        ready = {key: case for case, key in self.table_key.items() if key in tables and tables[key].state == "ready"}
         for case in cases:
-            if self.key[case] not in ready:
+            if self.table_key[case] not in ready:
                 loads[case] += 1
                 ready = {
                     key: other
                     for key, other in ready.items()
-                    if not (case.may_share_names(other) and other.address == case.address)
+                    if not (case.may_share_table_names(other) and other.address == case.address)
                 }
-                ready[self.key[case]] = case
-            if case.spoils_table(reload):
-                del ready[self.key[case]]
+                ready[self.table_key[case]] = case
+            if case.needs_reload_after(reload):
+                del ready[self.table_key[case]]
         return loads
 
-    def _find(self, case: Case, config: Config) -> None:
-        found = find_users_data(case, config, self._state)
-        self._found[self.group[case]][self._server[case]] = found._replace(fits=found.fits and self._has_one_size)
+    def _find_existing_data(self, case: SweepCase, config: Config) -> None:
+        found = find_existing_data(case, config, self._state)
+        self._existing[self.group[case]][self._server[case]] = found._replace(fits=found.fits and self._has_one_size)
         if found.properties is not None:
             self._sizes.setdefault(self.group[case], found.properties)
 
-    def _users_data(self, case: Case) -> UsersData:
-        return self._found[self.group[case]].get(self._server[case], UsersData())
+    def _existing_data(self, case: SweepCase) -> ExistingData:
+        return self._existing[self.group[case]].get(self._server[case], ExistingData())
 
-    def _check_sizes(self, case: Case) -> None:
+    def _check_sizes(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if the user's tables on this server differ in size from those on the first server."""
-        found = self._found[self.group[case]]
+        found = self._existing[self.group[case]]
         pair = next(each for each in (*found, case) if found[each].properties is not None or each is case), case
-        settings = [self.sized(each, each.config).everything() for each in pair]
+        settings = [self.with_table_size(each, each.config).everything() for each in pair]
         taken = {name for each in pair for name in found[each].properties or ()}
         taken -= PROPERTY_TABLE.keys() - DATA_SIZE
         if isinstance(case.config, ScenarioConfig):  # for loads by earlier releases, the result has a warning instead
             taken -= case.config.added_table_properties().keys()
         if names := [name for name in differing(settings) if name in taken]:
             sizes = [name_of({name: values[name] for name in names}) for values in settings]
-            first, second = _names(*pair)
+            first, second = _distinguishing_names(*pair)
             remedy = "load them alike, or run ycsbpy drop on one of them"
             if case.has_external_tables or not found[case].has_fixed_names:
                 remedy = f"load them alike, or set {' and '.join(names)} with -p"
             raise UsageError(f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}; {remedy}")
 
-    def _check_reloads(self, case: Case) -> None:
+    def _check_reloads(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if the user's growing tables on one server would be compared with fresh ones on
         another."""
-        found = self._found[self.group[case]]
+        found = self._existing[self.group[case]]
         kept = [server for server, data in found.items() if data.fits and data.has_fixed_names]
         fresh = [server for server in found if server not in kept]
         group = (each for each in self.group if self.group[each] == self.group[case])
         if kept and fresh and (self._reload == "always" or any(each.may_change_size for each in group)):
-            first, second = _names(kept[0], fresh[0])
+            first, second = _distinguishing_names(kept[0], fresh[0])
             raise UsageError(
                 f"your tables on {first} would keep the changes of all runs, but {second} would get fresh ones; run "
                 "ycsbpy drop with this scenario on the former, or load all servers anew"
             )
 
-    def _check_load(self, case: Case, config: Config) -> None:
+    def _check_load(self, case: SweepCase, config: Config) -> None:
         """Raise ``UsageError`` if a load's size is unknown, its tables already exist, or a needed reload is
         impossible."""
-        if self._users_data(case).fits or case.has_external_tables:
-            if self._users_data(case).has_fixed_names:
+        if self._existing_data(case).fits or case.has_external_tables:
+            if self._existing_data(case).has_fixed_names:
                 self._check_deletes(case)
             return
         if not self._state.tables:
-            check_names_are_free(case, config)
+            check_table_names_unused(case, config)
         if not config.integer("recordcount") and case.job.workload.operation_names(Phase.LOAD):
-            Job.of("load", case.database, for_load(config))
+            Job.of("load", case.database, config_for_load(config))
 
-    def _check_deletes(self, case: Case) -> None:
+    def _check_deletes(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if a run deletes rows from the user's tables and other runs follow it.
 
         The missing rows would make the later runs faster.
         """
         cases = [run.case for run in self._plan.runs if run.case.address == case.address]
-        earlier = [each for each in cases if case.may_share_names(each)][:-1]
+        earlier = [each for each in cases if case.may_share_table_names(each)][:-1]
         names = [name for each in earlier for name in each.shrinking_operations]
         if names and self._reload != "never" and not self._plan.options.before:
             raise UsageError(
@@ -210,14 +212,14 @@ class DataPlan:
             )
 
 
-def _records_of_load(config: Config) -> int:
+def _count_load_records(config: Config) -> int:
     """Return the number of records that a load writes."""
     if isinstance(config, ScenarioConfig):
         return sum(len(step.numbers) for step in config.numbered_steps())
     return config.optional_integer("insertcount") or config.integer("recordcount") - config.integer("insertstart")
 
 
-def writable(config: Config) -> Config:
+def without_read_only(config: Config) -> Config:
     """Turn off read-only session settings, so that the sweep can load and drop its tables."""
     for name in _MYSQL_READ_ONLY & config.settings.keys():
         config = config.with_value(name, "0", "the sweep")
@@ -226,23 +228,29 @@ def writable(config: Config) -> Config:
     return config
 
 
-def for_load(config: Config) -> Config:
+def config_for_load(config: Config) -> Config:
     """Derive a load's configuration from a run's, without the run's limits and measurement settings."""
-    of_runs = (name for name, entry in config.properties.items() if entry.section in (Section.RUN, Section.MEASUREMENT))
-    config = writable(config).without(*(name for name in of_runs if not name.startswith(_ALSO_FOR_LOADS)))
-    return config.with_value("threadcount", _LOADERS, "the sweep").with_value("diagnosis", "false", "the sweep")
+    run_properties = (
+        name for name, entry in config.properties.items() if entry.section in (Section.RUN, Section.MEASUREMENT)
+    )
+    config = without_read_only(config).without(
+        *(name for name in run_properties if not name.startswith(_LOAD_PROPERTY_PREFIXES))
+    )
+    return config.with_value("threadcount", _LOAD_THREAD_COUNT, "the sweep").with_value(
+        "diagnosis", "false", "the sweep"
+    )
 
 
-def _names(*cases: Case) -> list[str]:
+def _distinguishing_names(*cases: SweepCase) -> list[str]:
     """Name variants by the values in which they differ."""
-    names = differing([case.shown for case in cases])
-    return [name_of({name: case.shown[name] for name in names}) for case in cases]
+    names = differing([case.masked_values for case in cases])
+    return [name_of({name: case.masked_values[name] for name in names}) for case in cases]
 
 
-def _location(case: Case) -> list[object]:
-    return [*map(case.config.value, (*_TIKV_LOCATION, "table")), *case.table_settings]
+def _table_location(case: SweepCase) -> list[object]:
+    return [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.table_settings]
 
 
-def _records(config: Config) -> tuple[Manifest, object, object]:
+def _record_settings(config: Config) -> tuple[Manifest, object, object]:
     """Return all settings that determine which records a load writes."""
     return Manifest.of(config), config.value("presplit"), config.everything().get(CHECKSUM)

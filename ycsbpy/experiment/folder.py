@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.experiment.other_settings import other_settings
-from ycsbpy.experiment.plan import Run
-from ycsbpy.experiment.released_sweeps import released_checksums
+from ycsbpy.experiment.other_settings import describe_changed_settings
+from ycsbpy.experiment.plan import SweepRun
+from ycsbpy.experiment.released_sweeps import legacy_checksums
 from ycsbpy.jobs.job_files import inputs_of, measurement_files
 from ycsbpy.report.distinct_files import SWEEP_STATE, check_distinct, named
 from ycsbpy.report.files import check_writable
@@ -23,32 +23,34 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from ycsbpy.experiment.plan import Plan
+    from ycsbpy.experiment.plan import SweepPlan
 
-__all__ = ["Folder", "locked"]
+__all__ = ["SweepFolder", "lock_folder"]
 
 
-class Folder:
+class SweepFolder:
     """A sweep's output folder, with its saved state and remaining runs. Nothing is written before ``save``."""
 
-    def __init__(self, path: Path, plan: Plan) -> None:
+    def __init__(self, path: Path, plan: SweepPlan) -> None:
         """Read the folder. Raises ``UsageError`` if it has results of other settings, or if file names collide."""
         self.path = path
         _check_files(path, plan)
-        with _usable(path):
+        with _translate_os_errors(path):
             files = {file.name for file in path.iterdir()} if path.exists() else set()
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
-        of_case = {case: plan.checksum(case) for case in plan.cases}
-        checksums = {run.file: of_case[run.case] for run in plan.runs}
-        released = {case: released_checksums(plan, case) for case in plan.cases}
+        case_checksums = {case: plan.checksum(case) for case in plan.cases}
+        checksums = {run.file: case_checksums[run.case] for run in plan.runs}
+        legacy = {case: legacy_checksums(plan, case) for case in plan.cases}
         for run in plan.runs:
-            if state.checksums.get(run.file) in released[run.case]:
+            if state.checksums.get(run.file) in legacy[run.case]:
                 state.checksums[run.file] = checksums[run.file]
         self.has_same_variants = state.checksums.items() <= checksums.items()
         """Whether the current plan includes every run that was ever planned in this folder."""
-        advice = _advice(state, plan)
+        advice = _restart_advice(state, plan)
         if found := sorted(files.intersection(state.checksums)):
-            before, now = (", ".join(each) or "nothing" for each in (state.variants[0].values, plan.cases[0].shown))
+            before, now = (
+                ", ".join(each) or "nothing" for each in (state.variants[0].values, plan.cases[0].masked_values)
+            )
             if before != now:
                 raise _settings_changed_error(
                     path / found[0], f"--vary was {printable(before)} and is {printable(now)} now", advice
@@ -56,24 +58,24 @@ class Folder:
         for run in plan.runs:
             if run.file in files and (stored := state.checksums.get(run.file, "")) != checksums[run.file]:
                 raise _settings_changed_error(
-                    path / run.file, other_settings(path / run.file, stored, run.case, plan), advice
+                    path / run.file, describe_changed_settings(path / run.file, stored, run.case, plan), advice
                 )
         if STATE_FILE not in files and (found := sorted(files & {CSV_FILE, PAGE_FILE})):
             raise _settings_changed_error(path / found[0], f"the folder has no {STATE_FILE}", advice)
         numbers = range(1, plan.options.repeat + 1)
         state.variants = tuple(
-            PlannedVariant(case.shown, tuple(Run(case, n).file for n in numbers)) for case in plan.cases
+            PlannedVariant(case.masked_values, tuple(SweepRun(case, n).file for n in numbers)) for case in plan.cases
         )
         state.checksums |= checksums
         state.failures = {}
-        self.left = [run for run in plan.runs if run.file not in files]
+        self.remaining_runs = [run for run in plan.runs if run.file not in files]
 
     def save(self) -> None:
         """Write the sweep's state file. Raises ``RunError``."""
         self.state.write(self.path)
 
 
-def _advice(state: SweepState, plan: Plan) -> str:
+def _restart_advice(state: SweepState, plan: SweepPlan) -> str:
     """Return advice on how to restart the sweep from scratch.
 
     A scenario's tables have fixed names, so those of an unfinished sweep must be dropped first.
@@ -89,7 +91,7 @@ def _settings_changed_error(file: Path, difference: str, advice: str) -> UsageEr
     return UsageError(f"{printable(str(file))}: is a result of other settings{which}; {advice}")
 
 
-def _check_files(path: Path, plan: Plan) -> None:
+def _check_files(path: Path, plan: SweepPlan) -> None:
     inputs = list(dict.fromkeys(file for case in plan.cases for file in inputs_of(case.config)))
     names = (CSV_FILE, PAGE_FILE, *(run.file for run in plan.runs))
     outputs = [
@@ -101,9 +103,9 @@ def _check_files(path: Path, plan: Plan) -> None:
 
 
 @contextmanager
-def locked(path: Path) -> Iterator[None]:
+def lock_folder(path: Path) -> Iterator[None]:
     """Create the folder and lock it against other sweeps. Raises ``UsageError``."""
-    with _usable(path):
+    with _translate_os_errors(path):
         is_new = not path.exists()
         path.mkdir(parents=True, exist_ok=True)
         check_writable(str(path / STATE_FILE))
@@ -123,7 +125,7 @@ def locked(path: Path) -> Iterator[None]:
 
 
 @contextmanager
-def _usable(path: Path) -> Iterator[None]:
+def _translate_os_errors(path: Path) -> Iterator[None]:
     try:
         yield
     except OSError as error:

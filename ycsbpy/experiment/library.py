@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config import Placed
 from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
-from ycsbpy.experiment.plan import Options, Plan, parse_vary
+from ycsbpy.experiment.plan import SweepOptions, SweepPlan, parse_vary
 from ycsbpy.experiment.sweeping import run_sweep
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.runner.stop import StopSignal
@@ -73,11 +73,11 @@ def sweep(
 
     given = [files] if isinstance(files, str | Path | Scenario) else files
     fleet = None if workers is None else str(workers)
-    plan = Plan.of(
+    plan = SweepPlan.build(
         [file if isinstance(file, Scenario) else str(file) for file in given],
-        [(str(name), _listed(name, each)) for name, each in (vary or {}).items()],
+        [(str(name), _as_value_list(name, each)) for name, each in (vary or {}).items()],
         configure,
-        Options(database, repeat, capacity, minutes, max_rate, before, before_timeout, reload, fleet),
+        SweepOptions(database, repeat, capacity, minutes, max_rate, before, before_timeout, reload, fleet),
         suite=suite,
     )
     stop = StopSignal()
@@ -86,7 +86,7 @@ def sweep(
         return run_blocking(work, stop.request)
 
 
-def _listed(name: str, values: object) -> Sequence[object]:
+def _as_value_list(name: str, values: object) -> Sequence[object]:
     if isinstance(values, str):
         return parse_vary(f"{name}={values}")[1]
     return list(values) if isinstance(values, Iterable) else [values]

@@ -20,16 +20,16 @@ from ycsbpy.tables.description import Manifest, is_explicit
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from ycsbpy.experiment.plan import Case, Plan
+    from ycsbpy.experiment.plan import SweepCase, SweepPlan
     from ycsbpy.report.document import Document
 
-__all__ = ["other_settings"]
+__all__ = ["describe_changed_settings"]
 
 _MAX_VALUES_SHOWN = 3
 _MAX_VALUE_CHARS = 40
 
 
-def other_settings(report: Path, checksum: str, case: Case, plan: Plan) -> str:
+def describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan: SweepPlan) -> str:
     """Describe the settings that changed since a report was written: ``fieldlength was 100 and is 10 now``.
 
     ``checksum`` is the report's entry in the state file. Returns an empty string if the report is unreadable or shows
@@ -41,23 +41,23 @@ def other_settings(report: Path, checksum: str, case: Case, plan: Plan) -> str:
         return ""
     before, now = settings_as_today(document.everything), case.config.everything()
     if document.database != case.database:
-        return _change("the database", document.database, case.database)
+        return _format_change("the database", document.database, case.database)
     if plan.options.capacity != (document.command == "capacity"):
         return f"it was made {'without' if plan.options.capacity else 'with'} --capacity"
     if before.get("workload") != now["workload"]:
-        return _change("workload", before.get("workload", ""), now["workload"])
+        return _format_change("workload", before.get("workload", ""), now["workload"])
     if before.get(CHECKSUM) != now.get(CHECKSUM):
         return "the scenario's file has changed"
-    return _other_properties(document, checksum, case, plan)
+    return _describe_changed_properties(document, checksum, case, plan)
 
 
-def _other_properties(document: Document, checksum: str, case: Case, plan: Plan) -> str:
+def _describe_changed_properties(document: Document, checksum: str, case: SweepCase, plan: SweepPlan) -> str:
     before, now = settings_as_today(document.everything), case.config.everything()
     names = dict.fromkeys([*case.settings, *document.config, "operationcount"])
     differing = [name for name in names if before.get(name, "") != now.get(name, "")]
     if before.get("label") == case.name and not now["label"]:
         differing = [name for name in differing if name != "label"]
-    doubtful = [name for name in differing if _may_be_filled_in(name, document, case)]
+    doubtful = [name for name in differing if _may_be_set_by_sweep(name, document, case)]
     certain = [name for name in differing if name not in doubtful]
     for name in doubtful:
         with suppress(UsageError):
@@ -65,18 +65,18 @@ def _other_properties(document: Document, checksum: str, case: Case, plan: Plan)
             if plan.checksum(earlier) == checksum:
                 certain = [name]
     if certain:
-        texts = [_change(name, before.get(name, ""), now.get(name, "")) for name in certain[:_MAX_VALUES_SHOWN]]
+        texts = [_format_change(name, before.get(name, ""), now.get(name, "")) for name in certain[:_MAX_VALUES_SHOWN]]
         if rest := certain[_MAX_VALUES_SHOWN:]:
             texts.append(f"also {printable(', '.join(rest))}")
         return "; ".join(texts)
-    if case.hidden:  # reports do not record secrets or these flags
+    if case.secret_fingerprints:  # reports do not record secrets or these flags
         doubtful.append("a varied secret")
     if plan.options.capacity:
         doubtful += ["--minutes", "--max-rate"]
     return f"{' or '.join(doubtful)} has changed" if doubtful else ""
 
 
-def _may_be_filled_in(name: str, document: Document, case: Case) -> bool:
+def _may_be_set_by_sweep(name: str, document: Document, case: SweepCase) -> bool:
     if name == "table":
         return document.everything.get(name, "").startswith("sweep_")
     if name == "tikv.pd":
@@ -85,6 +85,6 @@ def _may_be_filled_in(name: str, document: Document, case: Case) -> bool:
     return name in {*manifest.properties, *manifest.of_load} and not is_explicit(case.config, name)
 
 
-def _change(name: str, before: str, now: str) -> str:
+def _format_change(name: str, before: str, now: str) -> str:
     before, now = (printable(text, _MAX_VALUE_CHARS) or "unset" for text in (before, now))
     return f"{printable(name)} was {before} and is {now} now"

@@ -41,30 +41,30 @@ from ycsbpy.wording import counted, seconds
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator
 
-__all__ = ["RELOADS", "Before", "Case", "Options", "Plan", "Run", "checksum", "parse_vary"]
+__all__ = ["RELOAD_MODES", "Before", "SweepCase", "SweepOptions", "SweepPlan", "SweepRun", "checksum", "parse_vary"]
 
 Before = str | Callable[[dict[str, str]], object]
-Configure = Callable[[str, Sequence[Any], Mapping[str, str]], Config]
+ConfigFactory = Callable[[str, Sequence[Any], Mapping[str, str]], Config]
 """A function that builds a configuration from a database name, workload files and overriding values."""
 
-RELOADS = ("changed", "always", "never")
-_SUITE = ("a", "b", "c", "f", "d", "e")
+RELOAD_MODES = ("changed", "always", "never")
+_SUITE_WORKLOADS = ("a", "b", "c", "f", "d", "e")
 """The order of the YCSB workloads in ``--suite``. Those that insert come last, so that the others share a table."""
-_DATABASE, _FILE, _ENV = "database", "file", "env."
-_ADDRESS = (".host", ".hostaddr", ".port", ".socket", ".url", ".db", ".addr", ".instances", ".endpoints")
-_SESSION = "mysql.session."
-_OF_CONNECTIONS = re.compile(
+_DATABASE_VARIABLE, _FILE_VARIABLE, _ENV_PREFIX = "database", "file", "env."
+_ADDRESS_SUFFIXES = (".host", ".hostaddr", ".port", ".socket", ".url", ".db", ".addr", ".instances", ".endpoints")
+_MYSQL_SESSION_PREFIX = "mysql.session."
+_CONNECTION_SETTING = re.compile(
     r"(mysql|pg|redis|etcd|mongodb)\.(session\.|options|prepare|force_index|pool_size|serializable_reads|ssl|\w*timeout)"
 )
-"""Matches connection settings. Variants that differ only in these share a table, unless ``_OF_LAYOUT`` matches too."""
-_OF_LAYOUT = re.compile(
+"""Matches connection settings. Variants that differ only in these share a table, unless ``_LAYOUT_SETTING`` matches too."""
+_LAYOUT_SETTING = re.compile(
     r"storage_engine|cluster(ed)?_index|row_id_bits|row_format|pre_split|scatter|compression|collation|primary_key"
     r"|search_path|role|tablespace|access_method|datatype|^mysql\.db=.*\?"
 )
 """Settings that may decide where or how a load stores its rows."""
-_KEEP_THE_SIZE = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
+_SIZE_PRESERVING_OPERATIONS = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
 _ALIASES = {
-    "db": _DATABASE,
+    "db": _DATABASE_VARIABLE,
     "threads": "threadcount",
     "pd": "tikv.pd",
     "cluster": "tikv.pd",
@@ -74,7 +74,7 @@ _MAX_VARIANTS, _MAX_RUNS = 1000, 10_000
 
 
 @dataclass(frozen=True, slots=True)
-class Options:
+class SweepOptions:
     """The arguments of ``ycsbpy.sweep`` that all variants share. ``database`` applies unless it is varied."""
 
     database: str
@@ -90,41 +90,41 @@ class Options:
     def __post_init__(self) -> None:
         if not isinstance(self.repeat, int) or self.repeat < 1:
             raise UsageError(f"repeat: {self.repeat!r} is not a whole number from 1")
-        if self.reload not in RELOADS:
-            raise UsageError(f"reload: {self.reload!r} is not one of {', '.join(RELOADS)}")
+        if self.reload not in RELOAD_MODES:
+            raise UsageError(f"reload: {self.reload!r} is not one of {', '.join(RELOAD_MODES)}")
         if self.max_rate is not None and not self.capacity:
             raise UsageError("--max-rate needs --capacity; --target limits the rate of a run")
         capacity_search(self.minutes, max_rate=self.max_rate)  # checks the rate
 
-    def job(self, database: str, config: Config) -> Job:
+    def make_job(self, database: str, config: Config) -> Job:
         """Build the job for one run. Raises ``UsageError``."""
         return build_search_job(database, config, self.minutes) if self.capacity else Job.of("run", database, config)
 
 
 @dataclass(frozen=True, eq=False)
-class Case:
+class SweepCase:
     """One variant of a sweep: a combination of the varied ``values``, with its configuration and job.
 
-    ``shown`` has the values with secrets masked. The table of ``job`` is not chosen yet.
+    ``masked_values`` has the values with secrets masked. The table of ``job`` is not chosen yet.
     """
 
     values: dict[str, str]
-    shown: dict[str, str]
+    masked_values: dict[str, str]
     config: Config
     job: Job
-    hidden: tuple[str, ...] = ()
+    secret_fingerprints: tuple[str, ...] = ()
     """Fingerprints of the varied secrets that look identical when masked."""
 
     @property
     def name(self) -> str:
-        return name_of(self.shown)
+        return name_of(self.masked_values)
 
     @property
     def database(self) -> str:
         return self.job.database
 
     @property
-    def identity(self) -> Identity | None:
+    def scenario_identity(self) -> Identity | None:
         """The identity of the variant's built-in scenario, or ``None`` for other workloads."""
         return identity_of(self.config.source) if isinstance(self.config, ScenarioConfig) else None
 
@@ -134,7 +134,7 @@ class Case:
 
         A built-in scenario's preset ``batch.size`` is excluded, because it only affects the unmeasured load.
         """
-        is_tuned = self.identity is not None and self.config.is_example("batch.size")
+        is_tuned = self.scenario_identity is not None and self.config.is_example("batch.size")
         return (self.config.without("batch.size") if is_tuned else self.config).non_default()
 
     @cached_property
@@ -147,8 +147,12 @@ class Case:
         if database.capabilities.needs_tikv:
             return ()
         values = self.config.everything()
-        names = (entry.name for entry in database.choice.driver_class.properties if entry.name != f"{_SESSION}*")
-        variables = (f"{name}={value}" for name, value in self.settings.items() if name.startswith(_SESSION))
+        names = (
+            entry.name for entry in database.choice.driver_class.properties if entry.name != f"{_MYSQL_SESSION_PREFIX}*"
+        )
+        variables = (
+            f"{name}={value}" for name, value in self.settings.items() if name.startswith(_MYSQL_SESSION_PREFIX)
+        )
         return (self.database, *(values.get(name, "") for name in names), *variables)
 
     @cached_property
@@ -156,7 +160,11 @@ class Case:
         """The address of the variant's database. Unlike ``server``, this excludes connection options."""
         properties = database_of(self.database, self.job.config).choice.driver_class.properties
         values = self.config.everything()
-        return [values.get(entry.name, "").partition("?")[0] for entry in properties if entry.name.endswith(_ADDRESS)]
+        return [
+            values.get(entry.name, "").partition("?")[0]
+            for entry in properties
+            if entry.name.endswith(_ADDRESS_SUFFIXES)
+        ]
 
     @cached_property
     def table_settings(self) -> list[str]:
@@ -167,17 +175,17 @@ class Case:
         settings = [f"{name}={value}" for name, value in self.settings.items() if name.startswith(names)]
         return [
             self.database,
-            *(each for each in settings if not _OF_CONNECTIONS.match(each) or _OF_LAYOUT.search(each)),
+            *(each for each in settings if not _CONNECTION_SETTING.match(each) or _LAYOUT_SETTING.search(each)),
         ]
 
     @property
-    def layout(self) -> list[str]:
-        return list(filter(_OF_LAYOUT.search, self.table_settings))
+    def layout_settings(self) -> list[str]:
+        return list(filter(_LAYOUT_SETTING.search, self.table_settings))
 
     @property
     def env(self) -> list[str]:
         """The varied ``env.*`` values, which only the ``--before`` command receives."""
-        return [text for name, text in self.values.items() if name.startswith(_ENV)]
+        return [text for name, text in self.values.items() if name.startswith(_ENV_PREFIX)]
 
     @cached_property
     def has_tables(self) -> bool:
@@ -195,15 +203,17 @@ class Case:
         return bool(self.table_names) and not self.job.workload.needs_load
 
     @cached_property
-    def has_unnamed_tables(self) -> bool:
+    def has_undeclared_tables(self) -> bool:
         """Whether a scenario's schema may create tables without declaring them in ``tables=``."""
         if self.table_names or not lifecycle_for(self.config).has_schema:
             return False
         return database_of(self.database, self.config).capabilities.scenario_tables is not None
 
-    def may_share_names(self, other: Case) -> bool:
+    def may_share_table_names(self, other: SweepCase) -> bool:
         """Whether two variants' table names may collide, so that one database cannot hold both loads."""
-        return bool(self.table_names & other.table_names) or (self.has_unnamed_tables and other.has_unnamed_tables)
+        return bool(self.table_names & other.table_names) or (
+            self.has_undeclared_tables and other.has_undeclared_tables
+        )
 
     @property
     def shrinking_operations(self) -> list[str]:
@@ -216,11 +226,11 @@ class Case:
         """Whether a run may add or remove records. Scenarios are assumed to, unless they declare otherwise."""
         operations = set(self.job.workload.operation_names(Phase.RUN))
         if not isinstance(self.config, ScenarioConfig):
-            return not operations <= _KEEP_THE_SIZE
+            return not operations <= _SIZE_PRESERVING_OPERATIONS
         growing = self.config.scenario._traits.growing  # noqa: SLF001  hidden from users
         return growing is None or bool(operations.intersection(growing) or self.shrinking_operations)
 
-    def spoils_table(self, reload: str) -> bool:
+    def needs_reload_after(self, reload: str) -> bool:
         """Whether the next run after this variant needs a fresh table."""
         return reload == "always" or (reload == "changed" and self.may_change_size)
 
@@ -232,98 +242,100 @@ class Case:
         return min(filter(None, times)) + self.job.settings.warmup_seconds if any(times) else None
 
 
-class Run(NamedTuple):
+class SweepRun(NamedTuple):
     """One run of a sweep: a variant and its repetition number, counted from 1."""
 
-    case: Case
+    case: SweepCase
     repetition: int
 
     @property
     def file(self) -> str:
         """The file name of the run's report. A checksum keeps it unique if unsafe characters had to be replaced."""
-        name = ",".join(f"{name}={value}" for name, value in self.case.shown.items()) or "run"
+        name = ",".join(f"{name}={value}" for name, value in self.case.masked_values.items()) or "run"
         safe = re.sub(r"[^a-z0-9=,._-]+", "_", name.lower())[:120]
         return f"{safe}{f'-{checksum(name)}' * (safe != name)}.{self.repetition}.json"
 
 
 @dataclass(frozen=True, slots=True)
-class Plan:
+class SweepPlan:
     """The variants of a sweep."""
 
-    cases: tuple[Case, ...]
-    options: Options
+    cases: tuple[SweepCase, ...]
+    options: SweepOptions
 
     @classmethod
-    def of(
+    def build(
         cls,
         files: Sequence[Any],
         vary: Iterable[tuple[str, Sequence[Any]]],
-        configure: Configure,
-        options: Options,
+        configure: ConfigFactory,
+        options: SweepOptions,
         *,
         suite: bool = False,
-    ) -> Plan:
+    ) -> SweepPlan:
         """Build the plan from all combinations of the varied values. Raises ``UsageError`` for an invalid variant."""
-        variables = _variables([*[(WORKLOAD, _SUITE)] * suite, *vary], options)
+        variables = _resolve_variables([*[(WORKLOAD, _SUITE_WORKLOADS)] * suite, *vary], options)
         if WORKLOAD in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
         combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
-        databases = [split_database(_text(value))[0] for value in variables.get(_DATABASE, ())]
-        of_drivers = {entry.name for name in databases for entry in driver_properties(name)}
+        databases = [split_database(_format_value(value))[0] for value in variables.get(_DATABASE_VARIABLE, ())]
+        driver_property_names = {entry.name for name in databases for entry in driver_properties(name)}
         cases = _number_masked_duplicates(
-            [_case(values, files, configure, options, of_drivers) for values in combinations]
+            [_build_case(values, files, configure, options, driver_property_names) for values in combinations]
         )
-        by_settings: dict[str, Case] = {}
+        by_settings: dict[str, SweepCase] = {}
         for case in cases:
-            if (same := by_settings.setdefault(_settings(case), case)) is not case:
+            if (same := by_settings.setdefault(_unmasked_settings(case), case)) is not case:
                 raise UsageError(f"{same.name} and {case.name} would have the same settings in their reports")
-        if len({_undescribed(case.config) for case in cases} - {()}) > 1:
+        if len({_load_secrets(case.config) for case in cases} - {()}) > 1:
             options = replace(options, reload="always")  # their manifests would be identical
         return cls(tuple(cases), options)
 
     @property
-    def runs(self) -> list[Run]:
+    def runs(self) -> list[SweepRun]:
         """All runs in execution order.
 
         The variants take turns, so that performance drift affects all of them. Variants that differ only in the
         database are compared with each other, so they run consecutively.
         """
-        rivals: dict[str, list[Case]] = {}
+        rivals: dict[str, list[SweepCase]] = {}
         for case in self.cases:
-            rivals.setdefault(name_of({**case.shown, _DATABASE: ""}), []).append(case)
+            rivals.setdefault(name_of({**case.masked_values, _DATABASE_VARIABLE: ""}), []).append(case)
         cases = [case for group in rivals.values() for case in group]
-        return [Run(case, number) for number in range(1, self.options.repeat + 1) for case in cases]
+        return [SweepRun(case, number) for number in range(1, self.options.repeat + 1) for case in cases]
 
     @property
     def folder_name(self) -> str:
         """The default name of the output folder. The same command always gives the same name."""
         return f"sweep-{checksum(*map(self.checksum, self.cases))}"
 
-    def checksum(self, case: Case) -> str:
+    def checksum(self, case: SweepCase) -> str:
         """Return the checksum of a variant's settings."""
         return self.checksum_with(case, case.settings, case.config.everything().get(CHECKSUM))
 
-    def checksum_with(self, case: Case, settings: Mapping[str, str], of_scenario: str | None) -> str:
+    def checksum_with(self, case: SweepCase, settings: Mapping[str, str], scenario_checksum: str | None) -> str:
         """Compute a variant's checksum from the given settings and scenario checksum."""
         search = (float(self.options.minutes), float(self.options.max_rate or 0)) if self.options.capacity else ()
-        return checksum(settings, of_scenario, case.shown, case.database, search, *case.hidden)
+        return checksum(
+            settings, scenario_checksum, case.masked_values, case.database, search, *case.secret_fingerprints
+        )
 
-    def lines(self, left: Sequence[Run]) -> Iterator[str]:
+    def describe(self, remaining: Sequence[SweepRun]) -> Iterator[str]:
         """Yield lines that describe the plan and its remaining runs to the user."""
         total, kind = len(self.runs), " of capacity" * self.options.capacity
         yield f"{counted(len(self.cases), 'variant')}, {counted(self.options.repeat, 'run')}{kind} for each, in turns"
-        for name in self.cases[0].shown:
-            yield f"  {name}: {', '.join(dict.fromkeys(case.shown[name] for case in self.cases))}"
+        for name in self.cases[0].masked_values:
+            yield f"  {name}: {', '.join(dict.fromkeys(case.masked_values[name] for case in self.cases))}"
         writers = Counter(file for case in self.cases for file in measurement_files(case.job))
         if shared := dict.fromkeys(file.role for file, count in writers.items() if count * self.options.repeat > 1):
             yield f"warning: each run replaces {' and '.join(shared)} of the one before; see each run's JSON report"
-        if len(left) < total:
-            yield f"{total - len(left)} of {counted(total, 'run')} are in the folder already; another --out starts anew"
-        times = [run.case.seconds for run in left]
+        if len(remaining) < total:
+            yield f"{total - len(remaining)} of {counted(total, 'run')} are in the folder already; another --out starts anew"
+        times = [run.case.seconds for run in remaining]
         if None in times:
-            yield f"{counted(len(left), 'run')} to do, which end after their operations (--duration 1m sets a time)"
-        elif left:
-            yield f"{counted(len(left), 'run')} to do: about {seconds(sum(filter(None, times)))}, without loads"
+            yield f"{counted(len(remaining), 'run')} to do, which end after their operations (--duration 1m sets a time)"
+        elif remaining:
+            yield f"{counted(len(remaining), 'run')} to do: about {seconds(sum(filter(None, times)))}, without loads"
 
 
 def parse_vary(text: str) -> tuple[str, list[str]]:
@@ -344,17 +356,17 @@ def checksum(*parts: object) -> str:
     return hashlib.sha256(ascii(parts).encode()).hexdigest()[:8]
 
 
-def _variables(vary: Iterable[tuple[str, Sequence[Any]]], options: Options) -> dict[str, Sequence[Any]]:
+def _resolve_variables(vary: Iterable[tuple[str, Sequence[Any]]], options: SweepOptions) -> dict[str, Sequence[Any]]:
     variables: dict[str, Sequence[Any]] = {}
     for written, values in vary:
         name = WORKLOAD if written == "script" else _ALIASES.get(written.lower(), written.lower())
         if name in variables or not values:
             raise UsageError(f"--vary {printable(name)}: {'is varied twice' if values else 'has no values'}")
-        if name.startswith(_ENV) and not options.before:
+        if name.startswith(_ENV_PREFIX) and not options.before:
             raise UsageError(f"--vary {printable(name)}: only the command of --before gets this value; name one")
         variables[name] = values
         for value in values:
-            register_secrets(name, _text(value))
+            register_secrets(name, _format_value(value))
     count = math.prod(map(len, variables.values()))
     if not variables and options.repeat == 1:
         raise UsageError("a sweep needs --vary NAME=VALUE,VALUE, --suite or --repeat N")
@@ -364,58 +376,64 @@ def _variables(vary: Iterable[tuple[str, Sequence[Any]]], options: Options) -> d
     return variables
 
 
-def _case(
-    values: Mapping[str, Any], files: Sequence[Any], configure: Configure, options: Options, of_drivers: Collection[str]
-) -> Case:
-    """Build and validate one variant. ``of_drivers`` names the driver properties of all varied databases."""
-    texts = {name: _text(value) for name, value in values.items()}
+def _build_case(
+    values: Mapping[str, Any],
+    files: Sequence[Any],
+    configure: ConfigFactory,
+    options: SweepOptions,
+    driver_property_names: Collection[str],
+) -> SweepCase:
+    """Build and validate one variant. ``driver_property_names`` names the driver properties of all varied databases."""
+    texts = {name: _format_value(value) for name, value in values.items()}
     flags: dict[str, str] = {
         name: Placed(text, "--vary")
         for name, text in texts.items()
-        if name not in (_DATABASE, _FILE) and not name.startswith(_ENV)
+        if name not in (_DATABASE_VARIABLE, _FILE_VARIABLE) and not name.startswith(_ENV_PREFIX)
     }
     if WORKLOAD in values and (file := _workload_file(values[WORKLOAD])) is not None:
         files = [file, *files]
         del flags[WORKLOAD]
-    database, in_url = split_database(texts.get(_DATABASE, options.database))
+    database, in_url = split_database(texts.get(_DATABASE_VARIABLE, options.database))
     flags = {**in_url, **flags}
-    config = configure(database, [*files, Placed(texts[_FILE], "--vary file")] if _FILE in texts else files, flags)
-    for_others = [f": {name}: " for name in config.unknown if name in of_drivers]
+    config = configure(
+        database, [*files, Placed(texts[_FILE_VARIABLE], "--vary file")] if _FILE_VARIABLE in texts else files, flags
+    )
+    for_others = [f": {name}: " for name in config.unknown if name in driver_property_names]
     config = replace(config, warnings=tuple(text for text in config.warnings if not any(map(text.count, for_others))))
     secret = config.secret_names()
     shown = {name: MASK if name in secret else printable(masked(name, text)) for name, text in texts.items()}
     try:
-        return Case(texts, shown, config, _checked(database, config, options))
+        return SweepCase(texts, shown, config, _build_validated_job(database, config, options))
     except UsageError as error:
         raise UsageError(f"{name_of(shown)}: {error}") from error
 
 
-def _number_masked_duplicates(cases: Sequence[Case]) -> list[Case]:
+def _number_masked_duplicates(cases: Sequence[SweepCase]) -> list[SweepCase]:
     """Number the values of a variable that look the same when they are masked: ``*** (1)``, ``*** (2)``."""
     alike: dict[tuple[str, str], dict[str, int]] = {}
     for case in cases:
         for name, text in case.values.items():
-            numbers = alike.setdefault((name, case.shown[name]), {})
+            numbers = alike.setdefault((name, case.masked_values[name]), {})
             numbers.setdefault(text, len(numbers) + 1)
     numbered = []
     for case in cases:
-        shown, hidden = dict(case.shown), []
+        shown, hidden = dict(case.masked_values), []
         for name, text in case.values.items():
             if len(numbers := alike[name, shown[name]]) > 1:
                 shown[name] += f" ({numbers[text]})"
                 hidden.append(secret_fingerprint(text))
-        numbered.append(replace(case, shown=shown, hidden=tuple(hidden)))
+        numbered.append(replace(case, masked_values=shown, secret_fingerprints=tuple(hidden)))
     return numbered
 
 
-def _settings(case: Case) -> str:
+def _unmasked_settings(case: SweepCase) -> str:
     """Serialise a variant's settings, to detect duplicates. The result has secrets: never show or store it."""
     config = case.config
     values = {name: config.value(name) for name, entry in config.properties.items() if not entry.ignored}
     return ascii((case.database, values, case.env))
 
 
-def _undescribed(config: Config) -> tuple[object, ...]:
+def _load_secrets(config: Config) -> tuple[object, ...]:
     """Return the secret parameters that a scenario's load uses, which the table's manifest omits."""
     if not isinstance(config, ScenarioConfig):
         return ()
@@ -423,7 +441,7 @@ def _undescribed(config: Config) -> tuple[object, ...]:
     return tuple(config.value(name) for name in config.table_properties() if name not in manifest)
 
 
-def _checked(database: str, config: Config, options: Options) -> Job:
+def _build_validated_job(database: str, config: Config, options: SweepOptions) -> Job:
     for name in ("shard", "startat", *(("target", "stages") if options.capacity else ())):
         if not config.is_default(name):
             raise config.error(name, f"cannot be set for a sweep{' with --capacity' * options.capacity}")
@@ -431,7 +449,7 @@ def _checked(database: str, config: Config, options: Options) -> Job:
         raise config.error(WORKERS, "--workers would replace each of its values; leave that flag out")
     if not config.integer("recordcount"):  # the table's manifest may supply it
         config = config.with_value("recordcount", "1000", "the sweep")
-    job = options.job(database, config)
+    job = options.make_job(database, config)
     is_local = not workers_for(job, options.workers).are_remote
     checked = check_job(job, lambda _: None, is_local=is_local)  # each run prints these warnings
     if checked.capabilities.has_catalog and job.settings.pre_split != 1:
@@ -450,11 +468,11 @@ def _workload_file(value: object) -> Scenario | str | None:
     if not os.path.isfile(text):  # noqa: PTH113  it raises nothing
         if text == "core" or ":" in text:
             return None
-        text = f"workload{text.lower()}" if text.lower() in _SUITE else text
+        text = f"workload{text.lower()}" if text.lower() in _SUITE_WORKLOADS else text
     return Placed(text, "--vary workload")
 
 
-def _text(value: object) -> str:
+def _format_value(value: object) -> str:
     if isinstance(value, list | tuple):
         return ",".join(map(str, value))
     return value.name if isinstance(value, Scenario) else str(value).lower() if isinstance(value, bool) else str(value)

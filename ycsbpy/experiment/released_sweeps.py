@@ -13,58 +13,63 @@ from ycsbpy.scenario.script import Script
 from ycsbpy.tables.description import is_explicit
 
 if TYPE_CHECKING:
-    from ycsbpy.experiment.plan import Case, Plan
+    from ycsbpy.experiment.plan import SweepCase, SweepPlan
 
-__all__ = ["default_folder", "released_checksums"]
+__all__ = ["default_folder", "legacy_checksums"]
 
 _BATCH_SIZES_IN_0_5 = {"scenario tpcb": "10000"}
 
 
-def released_checksums(plan: Plan, case: Case) -> list[str]:
+def legacy_checksums(plan: SweepPlan, case: SweepCase) -> list[str]:
     """Return a variant's checksums as earlier releases computed them, the latest release first."""
-    return [_as_in_0_6(plan, case), _as_in_0_5(plan, case), _as_in_0_4(plan, case), _as_in_b6362a7(plan, case)]
+    return [
+        _checksum_v0_6(plan, case),
+        _checksum_v0_5(plan, case),
+        _checksum_v0_4(plan, case),
+        _checksum_release_b6362a7(plan, case),
+    ]
 
 
-def default_folder(plan: Plan) -> Path:
+def default_folder(plan: SweepPlan) -> Path:
     """Return the folder for a sweep without ``--out``, reusing one that an earlier release created."""
     current = Path(plan.folder_name)
-    of_releases = zip(*(released_checksums(plan, case) for case in plan.cases), strict=True)
-    released = (Path(f"sweep-{checksum(*checksums)}") for checksums in of_releases)
+    by_release = zip(*(legacy_checksums(plan, case) for case in plan.cases), strict=True)
+    released = (Path(f"sweep-{checksum(*checksums)}") for checksums in by_release)
     return current if current.exists() else next((folder for folder in released if folder.is_dir()), current)
 
 
-def _as_in_0_6(plan: Plan, case: Case) -> str:
+def _checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
     """Return the checksum of version 0.6, where some built-in scenarios had different statements.
 
     Such a sweep is resumed, and its result has a warning.
     """
-    if case.identity is None or not case.identity.checksum_in_0_6:
+    if case.scenario_identity is None or not case.scenario_identity.checksum_in_0_6:
         return plan.checksum(case)
-    return plan.checksum_with(case, case.settings, case.identity.checksum_in_0_6)
+    return plan.checksum_with(case, case.settings, case.scenario_identity.checksum_in_0_6)
 
 
-def _as_in_0_5(plan: Plan, case: Case) -> str:
+def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
     """Return the checksum of version 0.5, which included a built-in scenario's preset ``batch.size``."""
     config, size = case.config, _BATCH_SIZES_IN_0_5.get(case.config.text("workload"))
-    if case.identity is None or size is None or is_explicit(config, "batch.size"):
+    if case.scenario_identity is None or size is None or is_explicit(config, "batch.size"):
         return plan.checksum(case)
     settings = config.with_value("batch.size", size, "version 0.5.0").non_default()
-    return plan.checksum_with(case, settings, case.identity.checksum)
+    return plan.checksum_with(case, settings, case.scenario_identity.checksum)
 
 
-def _as_in_0_4(plan: Plan, case: Case) -> str:
+def _checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     """Return the checksum of version 0.4, where some built-in scenarios had different files."""
-    if case.identity is None or not case.identity.checksum_in_0_4:
+    if case.scenario_identity is None or not case.scenario_identity.checksum_in_0_4:
         return plan.checksum(case)
-    return plan.checksum_with(case, case.settings, case.identity.checksum_in_0_4)
+    return plan.checksum_with(case, case.settings, case.scenario_identity.checksum_in_0_4)
 
 
-def _as_in_b6362a7(plan: Plan, case: Case) -> str:
+def _checksum_release_b6362a7(plan: SweepPlan, case: SweepCase) -> str:
     """Return the checksum of release b6362a7, which masked more values and ignored a scenario's imports."""
-    config, of_scenario = case.config, None
-    if case.identity is not None:
-        of_scenario = case.identity.checksum
+    config, scenario_checksum = case.config, None
+    if case.scenario_identity is not None:
+        scenario_checksum = case.scenario_identity.checksum
     elif isinstance(config, ScenarioConfig) and isinstance(config.source, Script):
-        of_scenario = replace(config.source, modules="").checksum
+        scenario_checksum = replace(config.source, modules="").checksum
     settings = {name: legacy_masked(name, text) for name, text in case.settings.items()}
-    return plan.checksum_with(replace(case, hidden=()), settings, of_scenario)
+    return plan.checksum_with(replace(case, secret_fingerprints=()), settings, scenario_checksum)

@@ -15,10 +15,10 @@ from ycsbpy.commands.make_page import write_sweep_reports
 from ycsbpy.config.masking import masked_arguments
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
-from ycsbpy.experiment.before import run_before
-from ycsbpy.experiment.clusters import Clusters
-from ycsbpy.experiment.folder import Folder, locked
-from ycsbpy.experiment.tables import Tables
+from ycsbpy.experiment.before import run_before_hook
+from ycsbpy.experiment.clusters import SweepClusters
+from ycsbpy.experiment.folder import SweepFolder, lock_folder
+from ycsbpy.experiment.tables import SweepTables
 from ycsbpy.fleet.workers import check_scheduler, on_workers
 from ycsbpy.jobs.database import database_of
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
@@ -34,7 +34,7 @@ from ycsbpy.wording import seconds
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from ycsbpy.experiment.plan import Case, Plan, Run
+    from ycsbpy.experiment.plan import SweepCase, SweepPlan, SweepRun
     from ycsbpy.jobs.job import Job, JobExecutor, Notify
     from ycsbpy.measure.progress import Observer
     from ycsbpy.report.document import Document
@@ -43,7 +43,7 @@ __all__ = ["run_sweep"]
 
 
 async def run_sweep(
-    plan: Plan,
+    plan: SweepPlan,
     path: Path,
     *,
     stop: StopSignal,
@@ -56,15 +56,15 @@ async def run_sweep(
     A stopped sweep keeps its tables, unless ``is_temporary`` is set. The sweep ends early if script errors leave
     nothing to measure. Raises ``YcsbpyError`` if it cannot start or cannot save.
     """
-    with locked(path):
-        folder = Folder(path, plan)
-        for line in plan.lines(folder.left):
+    with lock_folder(path):
+        folder = SweepFolder(path, plan)
+        for line in plan.describe(folder.remaining_runs):
             notify(line)
-        for warning in dict.fromkeys(warning for run in folder.left for warning in run.case.job.warnings):
+        for warning in dict.fromkeys(warning for run in folder.remaining_runs for warning in run.case.job.warnings):
             notify(f"warning: {warning}")
-        if folder.left or folder.state.tables:
+        if folder.remaining_runs or folder.state.tables:
             async with AsyncExitStack() as stack:
-                await _Sweep(plan, folder, stack, stop, notify, observer).run_all(is_temporary=is_temporary)
+                await _SweepRunner(plan, folder, stack, stop, notify, observer).run_all(is_temporary=is_temporary)
         folder.save()
         for table in map(folder.state.table_name, folder.state.tables.values()):
             notify(f"the table {table} stays until the sweep is continued, or until you delete it with ycsbpy drop")
@@ -73,11 +73,11 @@ async def run_sweep(
     return result
 
 
-class _Sweep:
+class _SweepRunner:
     def __init__(
         self,
-        plan: Plan,
-        folder: Folder,
+        plan: SweepPlan,
+        folder: SweepFolder,
         stack: AsyncExitStack,
         stop: StopSignal,
         notify: Notify,
@@ -85,18 +85,18 @@ class _Sweep:
     ) -> None:
         self._plan, self._options, self._folder = plan, plan.options, folder
         self._stop, self._notify, self._observer = stop, notify, observer
-        self._clusters = Clusters(stack, notify)
-        self._tables = Tables(plan, folder, self._load, self._detail)
-        self._may_work = {_source_of(case) for case in plan.cases}
+        self._clusters = SweepClusters(stack, notify)
+        self._tables = SweepTables(plan, folder, self._load, self._notify_indented)
+        self._viable_groups = {_script_error_group(case) for case in plan.cases}
         """The groups of variants whose scenario has had no script error so far."""
-        self._has_report = len(folder.left) < len(plan.runs)
+        self._has_report = len(folder.remaining_runs) < len(plan.runs)
 
     async def run_all(self, *, is_temporary: bool) -> None:
         await self._stop.unless_requested(self._begin())
-        left, total, began = self._folder.left, len(self._plan.runs), time.monotonic()
-        last_use, key = {run.case: index for index, run in enumerate(left)}, self._tables.key
+        left, total, began = self._folder.remaining_runs, len(self._plan.runs), time.monotonic()
+        last_use, key = {run.case: index for index, run in enumerate(left)}, self._tables.table_key
         for done, run in enumerate(left):
-            if self._stop.reason or not (self._may_work or self._has_report):
+            if self._stop.reason or not (self._viable_groups or self._has_report):
                 break
             rest = f" (about {seconds((time.monotonic() - began) / done * (len(left) - done))} left)" if done else ""
             self._notify(f"[{total - len(left) + done + 1}/{total}] {run.case.name}{rest}")
@@ -104,31 +104,31 @@ class _Sweep:
             is_needed = any(index > done and key[case] == key[run.case] for case, index in last_use.items())
             if not is_needed and not self._stop.reason:
                 await self._drop(run.case)
-        for case in self._tables.users.values():
+        for case in self._tables.case_by_table.values():
             if is_temporary or not self._stop.reason or self._clusters.ends_with_sweep(case):
                 await self._drop(case)
 
     async def _begin(self) -> None:
         await check_scheduler(self._options.workers)
         await self._clusters.check(self._plan.cases, may_be_down=bool(self._options.before))
-        await asyncio.to_thread(self._tables.data.survey, self._clusters.config)
-        for line in self._tables.data.lines(self._folder.left):
+        await asyncio.to_thread(self._tables.data.inspect_servers, self._clusters.config)
+        for line in self._tables.data.describe_loads(self._folder.remaining_runs):
             self._notify(line)
         with suppress(ClusterError):  # remaining tables are listed at the end of the sweep
-            await self._tables.drop_earlier(self._clusters.config)
+            await self._tables.drop_legacy_tables(self._clusters.config)
         self._folder.save()
 
-    async def _run(self, run: Run) -> None:
+    async def _run(self, run: SweepRun) -> None:
         """Execute one run, and save its report or its failure. An interrupted run saves nothing, so it runs again
         later."""
         try:
-            document = await self._measured(run)
+            document = await self._prepare_and_run(run)
         except YcsbpyError as error:
             if not self._stop.reason:
                 self._record_failure(run, error)
             document = None
         if document is not None and not self._stop.reason:
-            environment = {**document.environment, "arguments": _command(self._plan)}
+            environment = {**document.environment, "arguments": _masked_command_line(self._plan)}
             if "label" in run.case.values and not self._options.before:
                 environment["unused_settings"] = {
                     **environment.get("unused_settings", {}),
@@ -137,49 +137,49 @@ class _Sweep:
             document = replace(document, environment=environment)
             write_somewhere(str(self._folder.path / run.file), lambda path: write_document(document, path))
             self._has_report = True
-            self._detail(_outcome(document))
+            self._notify_indented(_format_outcome(document))
 
-    def _record_failure(self, run: Run, error: YcsbpyError) -> None:
+    def _record_failure(self, run: SweepRun, error: YcsbpyError) -> None:
         exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
         failure = make_problem(Kind.FAILED, str(error), exit_code)
         if isinstance(error, ScriptError):
             failure = make_problem(Kind.FAILED, error.problems[0].text, exit_code, cause=Cause.MISTAKE)
-            self._may_work.discard(_source_of(run.case))
+            self._viable_groups.discard(_script_error_group(run.case))
         self._folder.state.failures[run.file] = failure
         self._folder.save()
-        if self._may_work or self._has_report:  # otherwise the sweep ends with this failure
-            self._detail(f"✗ {failure}")
+        if self._viable_groups or self._has_report:  # otherwise the sweep ends with this failure
+            self._notify_indented(f"✗ {failure}")
 
-    async def _measured(self, run: Run) -> Document | None:
+    async def _prepare_and_run(self, run: SweepRun) -> Document | None:
         options, case, config = self._options, run.case, self._clusters.config(run.case)
         if options.before:
             pd = ",".join(config.items("tikv.pd"))
-            await self._stop.unless_requested(run_before(options.before, run, pd, options.before_timeout))
+            await self._stop.unless_requested(run_before_hook(options.before, run, pd, options.before_timeout))
         if not self._stop.reason and case.has_tables:
-            config = await self._tables.prepared(case, config)
+            config = await self._tables.prepare(case, config)
         elif not database_of(case.database, config).capabilities.keeps_data:  # each run loads its own data
-            config = self._tables.data.sized(case, config)
+            config = self._tables.data.with_table_size(case, config)
         if self._stop.reason:
             return None
-        if case.shown and not config.was_set("label"):
+        if case.masked_values and not config.was_set("label"):
             config = config.with_value("label", case.name, "the sweep")
         executor = on_workers(options.workers)
         executor = capacity_search(options.minutes, executor, options.max_rate) if options.capacity else executor
-        document = await self._job(options.job(case.database, config), executor)
+        document = await self._run_job(options.make_job(case.database, config), executor)
         if script_errors := filter_script_errors(document.headlines):
             raise ScriptError(script_errors)
         return document
 
     async def _load(self, job: Job) -> Document:
         """Run a load on this machine. ``--workers`` is ignored, because the number of workers may not suit a load."""
-        return await self._job(job, on_workers(None if self._options.workers is None else "1"))
+        return await self._run_job(job, on_workers(None if self._options.workers is None else "1"))
 
-    async def _job(self, job: Job, executor: JobExecutor) -> Document:
+    async def _run_job(self, job: Job, executor: JobExecutor) -> Document:
         stop = StopSignal()  # a job also stops itself, which must not end the sweep
         with self._stop.listening(stop.request):
-            return await executor(job, observer=self._observer, notify=self._detail, stop=stop)
+            return await executor(job, observer=self._observer, notify=self._notify_indented, stop=stop)
 
-    async def _drop(self, case: Case) -> None:
+    async def _drop(self, case: SweepCase) -> None:
         if self._clusters.ends_with_sweep(case):
             self._tables.forget(case)
         try:
@@ -187,17 +187,17 @@ class _Sweep:
         except YcsbpyError as error:
             self._notify(f"warning: {error}")
 
-    def _detail(self, line: str) -> None:
+    def _notify_indented(self, line: str) -> None:
         self._notify(f"  {line}")
 
 
-def _source_of(case: Case) -> tuple[str, ...]:
+def _script_error_group(case: SweepCase) -> tuple[str, ...]:
     """Return a key for the variants that would hit the same script error: all values except clients, rate and time."""
-    of_runs = {name for name, entry in case.config.properties.items() if entry.section is Section.RUN}
-    return tuple(value for name, value in case.values.items() if name not in of_runs)
+    run_properties = {name for name, entry in case.config.properties.items() if entry.section is Section.RUN}
+    return tuple(value for name, value in case.values.items() if name not in run_properties)
 
 
-def _command(plan: Plan) -> list[str]:
+def _masked_command_line(plan: SweepPlan) -> list[str]:
     """Return the command line to store in reports; empty for a sweep started from Python.
 
     The ``--before`` command is omitted, because secrets in it cannot be recognised.
@@ -215,7 +215,7 @@ def _command(plan: Plan) -> list[str]:
     return masked_arguments(shown, secret)
 
 
-def _outcome(document: Document) -> str:
+def _format_outcome(document: Document) -> str:
     if document.exit_code:
         return f"✗ {document.headlines[0]}"
     return describe_capacity(document.capacity)[0] if document.capacity else document.phases[-1].glance().text()

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.commands.drop import drop
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.experiment.data_plan import USERS_TABLES, DataPlan, for_load, writable
-from ycsbpy.experiment.users_data import check_names_are_free, has_table
+from ycsbpy.experiment.data_plan import USER_TABLES_ORIGIN, DataPlan, config_for_load, without_read_only
+from ycsbpy.experiment.users_data import check_table_names_unused, has_table
 from ycsbpy.jobs.bench import verdict
 from ycsbpy.jobs.described_job import LoadComplete, resumed_job
 from ycsbpy.jobs.existing_table import fetch_manifest, is_empty
@@ -29,77 +29,82 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from ycsbpy.config import Config
-    from ycsbpy.experiment.folder import Folder
-    from ycsbpy.experiment.plan import Case, Plan
+    from ycsbpy.experiment.folder import SweepFolder
+    from ycsbpy.experiment.plan import SweepCase, SweepPlan
     from ycsbpy.jobs.job import Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["Tables"]
+__all__ = ["SweepTables"]
 
-_SWEEP = "the sweep"
+_SWEEP_ORIGIN = "the sweep"
 
 
-class Tables:
-    """Loads, reuses and drops the tables of a sweep. Variants with the same ``key`` share a table."""
+class SweepTables:
+    """Loads, reuses and drops the tables of a sweep. Variants with the same ``table_key`` share a table."""
 
     def __init__(
-        self, plan: Plan, folder: Folder, run_job: Callable[[Job], Awaitable[Document]], notify: Notify
+        self, plan: SweepPlan, folder: SweepFolder, run_job: Callable[[Job], Awaitable[Document]], notify: Notify
     ) -> None:
         self._options = plan.options
         self._folder, self._state = folder, folder.state
         self._run_job, self._notify = run_job, notify
         self.data = DataPlan(plan, folder.state)
-        self.key = dict(self.data.key)
-        self.users = {key: case for case, key in self.key.items()}
+        self.table_key = dict(self.data.table_key)
+        self.case_by_table = {key: case for case, key in self.table_key.items()}
         """For each table key, one variant that uses the table."""
         self._announced: set[str] = set()
 
-    async def drop_earlier(self, config_of: Callable[[Case], Config]) -> None:
+    async def drop_legacy_tables(self, config_of: Callable[[SweepCase], Config]) -> None:
         """Drop the tables that an earlier release has loaded for these variants. No variant has their keys, because
         releases compute keys differently."""
         if not self._folder.has_same_variants:
             return
-        for key in sorted(self._state.tables.keys() - self.users.keys()):
-            for case in self.users.values():
-                config = self._at(config_of(case), self._state.tables[key])
+        for key in sorted(self._state.tables.keys() - self.case_by_table.keys()):
+            for case in self.case_by_table.values():
+                config = self._config_with_table(config_of(case), self._state.tables[key])
                 if case.has_tables and await asyncio.to_thread(fetch_manifest, case.database, config) is not None:
                     await self._drop(case, config)
             del self._state.tables[key]
 
-    async def prepared(self, case: Case, config: Config) -> Config:
+    async def prepare(self, case: SweepCase, config: Config) -> Config:
         """Load a run's table if necessary, and return the configuration that selects it. Raises ``YcsbpyError``."""
         await asyncio.to_thread(self.data.refresh, case, config)
-        config = self.data.sized(case, config)
-        if self.data.uses_users_tables(case):
-            self._announce_users_tables(case, config)
+        config = self.data.with_table_size(case, config)
+        if self.data.uses_existing_tables(case):
+            self._announce_existing_tables(case, config)
             if case.table_names and not case.has_external_tables:  # the user may have replaced the sweep's tables
                 self.forget(case)
             return config
-        if self._keeps_its_table(config):
-            await self._load_class_table(case, config)
+        if self._has_fixed_table(config):
+            await self._load_fixed_table(case, config)
             return config
-        if case.table_names or case.has_unnamed_tables:  # only their metadata prove that the sweep may drop them
+        if case.table_names or case.has_undeclared_tables:  # only their metadata prove that the sweep may drop them
             config = config.without("ignoremanifest")
         await self._resolve_name_collisions(case, config)
-        database, key = case.database, self.key[case]
+        database, key = case.database, self.table_key[case]
         table = self._state.tables.get(key)
-        if table and (table.state == "changed" or await asyncio.to_thread(is_empty, database, self._at(config, table))):
+        if table and (
+            table.state == "changed"
+            or await asyncio.to_thread(is_empty, database, self._config_with_table(config, table))
+        ):
             await self.drop(case, config)
         if key not in self._state.tables:
-            await asyncio.to_thread(check_names_are_free, case, config)
+            await asyncio.to_thread(check_table_names_unused, case, config)
         if key not in self._state.tables or self._state.tables[key].state == "loading":
             await self._load(case, config)
-        return self._at(
-            config, self._save_table_state(key, "changed" if case.spoils_table(self._options.reload) else "ready")
+        return self._config_with_table(
+            config, self._save_table_state(key, "changed" if case.needs_reload_after(self._options.reload) else "ready")
         )
 
-    def _announce_users_tables(self, case: Case, config: Config) -> None:
-        if self.key[case] in self._announced:
+    def _announce_existing_tables(self, case: SweepCase, config: Config) -> None:
+        if self.table_key[case] in self._announced:
             return
-        self._announced.add(self.key[case])
+        self._announced.add(self.table_key[case])
         names = sorted(lifecycle_for(config).tables)
         line = f"using your {printable(', '.join(names), 400) or _tables_text(case, config.text('table'))}"
-        if size := {name: text for name, text in config.everything().items() if config.origin(name) == USERS_TABLES}:
+        if size := {
+            name: text for name, text in config.everything().items() if config.origin(name) == USER_TABLES_ORIGIN
+        }:
             line += f" with {printable(name_of(size), 400)}"
         self._notify(
             f"{line}; each run finds the changes of those before it" if names or case.may_change_size else line
@@ -107,55 +112,59 @@ class Tables:
         if self._options.reload == "always":
             self._notify("warning: --reload always has no effect on tables that the sweep has not loaded")
 
-    async def _resolve_name_collisions(self, case: Case, config: Config) -> None:
+    async def _resolve_name_collisions(self, case: SweepCase, config: Config) -> None:
         """Share or drop tables with the same names that another variant has loaded into this variant's database.
 
         This queries the server, because one database may have several addresses, as with a proxy.
         """
-        own = self._state.tables.get(self.key[case])
+        own = self._state.tables.get(self.table_key[case])
         if own is not None and own.state == "ready":
             return
         for key, table in list(self._state.tables.items()):
-            other = self.users.get(key)
-            if key == self.key[case] or other is None or not case.may_share_names(other):
+            other = self.case_by_table.get(key)
+            if key == self.table_key[case] or other is None or not case.may_share_table_names(other):
                 continue
             if not await asyncio.to_thread(has_table, case, config, self._state.table_name(table)):
                 continue
-            if own is None and self.data.group[other] == self.data.group[case] and other.layout == case.layout:
+            if (
+                own is None
+                and self.data.group[other] == self.data.group[case]
+                and other.layout_settings == case.layout_settings
+            ):
                 self._notify("another address of this database has the scenario's tables already, so both share them")
-                self.key |= {each: key for each in self.key if self.key[each] == self.key[case]}
+                self.table_key |= {each: key for each in self.table_key if self.table_key[each] == self.table_key[case]}
             else:
                 await self.drop(other, other.config)
 
-    async def drop(self, case: Case, config: Config) -> None:
+    async def drop(self, case: SweepCase, config: Config) -> None:
         """Drop the table that the sweep made for a variant, if there is one. Raises ``YcsbpyError``."""
-        if (key := self.key[case]) in self._state.tables:
-            await self._drop(case, self._at(config, self._save_table_state(key, "changed")))
+        if (key := self.table_key[case]) in self._state.tables:
+            await self._drop(case, self._config_with_table(config, self._save_table_state(key, "changed")))
             self.forget(case)
 
-    async def _drop(self, case: Case, config: Config) -> None:
-        if self._keeps_its_table(config):  # an earlier release recorded a table that it never created
+    async def _drop(self, case: SweepCase, config: Config) -> None:
+        if self._has_fixed_table(config):  # an earlier release recorded a table that it never created
             return
         table = make_workload(config, 0).table  # a class may add a suffix to the name
-        config = with_default_table(writable(config), table, _SWEEP)
+        config = with_default_table(without_read_only(config), table, _SWEEP_ORIGIN)
         self._notify(f"dropping the {_tables_text(case, table)}")
         has_any_keys = not isinstance(case.job.workload, CoreWorkload)
         dropped = await asyncio.to_thread(drop, case.database, config, all_keys=has_any_keys, notify=self._notify)
         lines = str(dropped).splitlines()
-        for remark in lines if case.table_names or case.has_unnamed_tables else lines[1:]:
+        for remark in lines if case.table_names or case.has_undeclared_tables else lines[1:]:
             self._notify(remark)
 
-    def forget(self, case: Case) -> None:
+    def forget(self, case: SweepCase) -> None:
         """Remove a variant's table from the sweep's state, without dropping it."""
-        if self._state.tables.pop(self.key[case], None):
+        if self._state.tables.pop(self.table_key[case], None):
             self._folder.save()
 
-    def _keeps_its_table(self, config: Config) -> bool:
+    def _has_fixed_table(self, config: Config) -> bool:
         """Whether a workload class ignores the table name that the sweep sets. Its table then belongs to the user."""
-        named = self._at(config, OwnTable(0, "loading"))
+        named = self._config_with_table(config, OwnTable(0, "loading"))
         return named.text("table") not in make_workload(named, 0).table
 
-    async def _load_class_table(self, case: Case, config: Config) -> None:
+    async def _load_fixed_table(self, case: SweepCase, config: Config) -> None:
         """Load a workload class's fixed table. The sweep may not drop it, so the records are rewritten for each run."""
         workload = case.job.workload
         name = f"{type(workload).__name__} keeps its own table {printable(workload.table)}"
@@ -163,15 +172,15 @@ class Tables:
             self._announced.add(name)
             self._notify(f"{name}, which the sweep does not drop")
         if workload.operation_names(Phase.LOAD):
-            await self._run_load(case, Job.of("load", case.database, for_load(config)))
+            await self._run_load(case, Job.of("load", case.database, config_for_load(config)))
 
-    async def _load(self, case: Case, config: Config) -> None:
-        database, key = case.database, self.key[case]
+    async def _load(self, case: SweepCase, config: Config) -> None:
+        database, key = case.database, self.table_key[case]
         can_resume = key in self._state.tables and case.job.follows_properties and not config.boolean("ignoremanifest")
         if key not in self._state.tables:
             self._state.loads += 1
             self._state.tables[key] = OwnTable(self._state.loads, "loading")
-        config = for_load(self._at(config, self._save_table_state(key, "loading")))
+        config = config_for_load(self._config_with_table(config, self._save_table_state(key, "loading")))
         if not case.job.workload.operation_names(Phase.LOAD):
             return
         if can_resume:
@@ -185,7 +194,7 @@ class Tables:
                 return
         await self._run_load(case, Job.of("load", database, config))
 
-    async def _run_load(self, case: Case, job: Job) -> None:
+    async def _run_load(self, case: SweepCase, job: Job) -> None:
         records = phase_plans(job, load_first=False)[-1].count or 0
         self._notify(f"loading {records:,} records into the {_tables_text(case, job.workload.table)}")
         document = await self._run_job(job)
@@ -200,10 +209,10 @@ class Tables:
         self._folder.save()
         return table
 
-    def _at(self, config: Config, table: OwnTable) -> Config:
-        return with_default_table(config, self._state.table_name(table), _SWEEP)
+    def _config_with_table(self, config: Config, table: OwnTable) -> Config:
+        return with_default_table(config, self._state.table_name(table), _SWEEP_ORIGIN)
 
 
-def _tables_text(case: Case, table: str) -> str:
+def _tables_text(case: SweepCase, table: str) -> str:
     """Describe a variant's tables for a message. If a scenario creates its own, ``table`` only names the metadata."""
-    return "scenario's tables" if case.table_names or case.has_unnamed_tables else f"table {printable(table)}"
+    return "scenario's tables" if case.table_names or case.has_undeclared_tables else f"table {printable(table)}"

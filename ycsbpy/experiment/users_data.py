@@ -16,14 +16,14 @@ from ycsbpy.tables.which_life import lifecycle_for
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.experiment.plan import Case
+    from ycsbpy.experiment.plan import SweepCase
     from ycsbpy.report.sweep_state import SweepState
     from ycsbpy.tables.table import Table
 
-__all__ = ["UsersData", "check_names_are_free", "find_users_data", "has_table"]
+__all__ = ["ExistingData", "check_table_names_unused", "find_existing_data", "has_table"]
 
 
-class UsersData(NamedTuple):
+class ExistingData(NamedTuple):
     """The user's existing tables that a plain ``ycsbpy run`` of a variant would use."""
 
     properties: dict[str, str] | None = None
@@ -34,26 +34,28 @@ class UsersData(NamedTuple):
     """Whether the scenario hard-codes the table names, so that the sweep cannot load a second copy."""
 
 
-def find_users_data(case: Case, config: Config, state: SweepState) -> UsersData:
+def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> ExistingData:
     """Look up the user's existing tables on a variant's server. Raises ``YcsbpyError``."""
     database = case.database
     if case.has_external_tables:
-        return UsersData(_changes(config, fetch_table_config(database, config)), fits=True, has_fixed_names=True)
+        return ExistingData(
+            _changed_properties(config, fetch_table_config(database, config)), fits=True, has_fixed_names=True
+        )
     stored, properties = fetch_manifest(database, config), None
     if stored is not None and stored.applies_to(config):
         completed, fits = _complete_by_manifest(stored, config)
-        properties, fits = _changes(config, completed), fits and not is_empty(database, completed)
+        properties, fits = _changed_properties(config, completed), fits and not is_empty(database, completed)
     else:
         fits = stored is None and _needs_no_manifest(case, config, state) and not is_empty(database, config)
         if fits and case.table_names:
-            properties = _changes(config, fetch_table_config(database, config))
-    return UsersData(properties, fits, bool(case.table_names) or _has_loaded_unnamed(case, config))
+            properties = _changed_properties(config, fetch_table_config(database, config))
+    return ExistingData(properties, fits, bool(case.table_names) or _has_loaded_undeclared_tables(case, config))
 
 
-def check_names_are_free(case: Case, config: Config) -> None:
+def check_table_names_unused(case: SweepCase, config: Config) -> None:
     """Raise ``UsageError`` if a scenario's tables already exist, because the sweep cannot load them under other
     names."""
-    existing = "the tables" if _has_loaded_unnamed(case, config) else ""
+    existing = "the tables" if _has_loaded_undeclared_tables(case, config) else ""
     if case.table_names:
         existing = query_table(
             case.database, config, None, lambda _, table: lifecycle_for(config).loaded_tables_text(table), ""
@@ -76,7 +78,7 @@ def _complete_by_manifest(stored: Manifest, config: Config) -> tuple[Config, boo
     return config, has_records and stored.of_load.items() <= wanted.of_load.items() and not config.was_set("presplit")
 
 
-def _needs_no_manifest(case: Case, config: Config, state: SweepState) -> bool:
+def _needs_no_manifest(case: SweepCase, config: Config, state: SweepState) -> bool:
     """Whether to use tables without a manifest, such as a restored backup: the user chose them, and no sweep owns
     them."""
     if not case.table_names:
@@ -97,18 +99,18 @@ def _needs_no_manifest(case: Case, config: Config, state: SweepState) -> bool:
     return can_find_size and query_table(case.database, config, None, have_no_owner, False)
 
 
-def has_table(case: Case, config: Config, name: str) -> bool:
+def has_table(case: SweepCase, config: Config, name: str) -> bool:
     """Whether the variant's server has metadata for the named sweep table."""
     return bool(query_table(case.database, config, None, lambda _, table: table.catalog.notes(name), None))
 
 
-def _has_loaded_unnamed(case: Case, config: Config) -> bool:
-    if not case.has_unnamed_tables:
+def _has_loaded_undeclared_tables(case: SweepCase, config: Config) -> bool:
+    if not case.has_undeclared_tables:
         return False
     return query_table(
         case.database, config, None, lambda _, table: lifecycle_for(config).has_loaded_unnamed(table), False
     )
 
 
-def _changes(before: Config, after: Config) -> dict[str, str]:
+def _changed_properties(before: Config, after: Config) -> dict[str, str]:
     return {name: text for name, text in after.everything().items() if after.origin(name) != before.origin(name)}

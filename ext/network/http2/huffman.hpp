@@ -44,7 +44,7 @@ inline constexpr std::array<std::uint8_t, kSymbols> kLengths{
 struct Level {
     std::uint64_t end;    ///< the first value after these codes, left-aligned in 32 bits
     std::uint32_t first;  ///< the lowest code
-    std::uint32_t index;  ///< index in `Tables::sort_fields` of the symbol with the lowest code
+    std::uint32_t index;  ///< index in `SweepTables::sort_fields` of the symbol with the lowest code
 };
 
 struct Fast {
