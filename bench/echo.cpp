@@ -55,7 +55,7 @@ std::pair<Fd, Fd> pair_of_sockets() {
         ::getsockname(listener.get(), reinterpret_cast<sockaddr*>(&address), &size) != 0) {
         give_up("listen");
     }
-    Fd ours = connect_to(endpoints_of("127.0.0.1:" + std::to_string(ntohs(address.sin_port))).front());
+    Fd ours = connect_to(resolve_endpoints("127.0.0.1:" + std::to_string(ntohs(address.sin_port))).front());
     Fd theirs(::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     const int on = 1;
     setsockopt(theirs.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);

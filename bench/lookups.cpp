@@ -45,24 +45,24 @@ int main(int count, char** arguments) {
     const std::uint64_t regions = std::strtoull(arguments[1], nullptr, 10);
     const std::size_t group = std::strtoull(arguments[2], nullptr, 10);  // a divisor of kBlock
     tikv::RegionMap map(20'000, 0);
-    std::vector<tikv::LedRegion> reported;
+    std::vector<tikv::RegionWithLeader> reported;
     for (std::uint64_t i = 0; i < regions; ++i) {
         const kvproto::Peer leader{1'000'000 + 3 * i, 1 + i % 100, kvproto::PeerRole::voter, false};
         reported.push_back(
             {{10 + i, i == 0 ? "" : key_of(i, regions), i + 1 == regions ? "" : key_of(i + 1, regions), {5, i + 2}, {}},
              leader});
     }
-    map.learn(std::move(reported));
+    map.update_regions(std::move(reported));
     std::vector<std::string> texts(kBlock);
     std::vector<std::string_view> keys(kBlock);
     std::vector<const tikv::CachedRegion*> holders(group);
     std::vector<double> costs;
     tikv::RegionReader reader(map);
-    SplitMix64 chance(7, kGolden);
+    SplitMix64 random_bits(7, kGoldenGamma);
     std::size_t seen = 0;
     for (std::size_t block = 0; block < kBlocks; ++block) {
         for (std::size_t i = 0; i != kBlock; ++i) {
-            texts[i] = key_of(chance.next() % 1'000'000'007, 1'000'000'007);
+            texts[i] = key_of(random_bits.next() % 1'000'000'007, 1'000'000'007);
             keys[i] = texts[i];
         }
         const double before = cpu_ns();

@@ -40,19 +40,23 @@ class SqliteDriver(ycsbpy.SyncDriver):
         return connection
 
     def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
-        stored = self._connection().execute("SELECT value FROM rows WHERE key = ?", (self._key(table, key),)).fetchone()
-        return Result(Outcome.OK, row=self._row(stored[0], fields)) if stored else Result(Outcome.NOT_FOUND)
+        stored = (
+            self._connection()
+            .execute("SELECT value FROM rows WHERE key = ?", (self._table_key(table, key),))
+            .fetchone()
+        )
+        return Result(Outcome.OK, row=self._decode_row(stored[0], fields)) if stored else Result(Outcome.NOT_FOUND)
 
     def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
-        first, end = self._key(table, start_key), self._key(table, b"\xff")
+        first, end = self._table_key(table, start_key), self._table_key(table, b"\xff")
         query = "SELECT value FROM rows WHERE key >= ? AND key < ? ORDER BY key LIMIT ?"
         stored = self._connection().execute(query, (first, end, count)).fetchall()
-        return Result(Outcome.OK, rows=[self._row(value, fields) for (value,) in stored])
+        return Result(Outcome.OK, rows=[self._decode_row(value, fields) for (value,) in stored])
 
     def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         text = json.dumps({name: value.decode("latin-1") for name, value in values.items()})
         with self._connection() as connection:
-            connection.execute("INSERT OR REPLACE INTO rows VALUES (?, ?)", (self._key(table, key), text))
+            connection.execute("INSERT OR REPLACE INTO rows VALUES (?, ?)", (self._table_key(table, key), text))
         return Result(Outcome.OK)
 
     def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
@@ -61,15 +65,15 @@ class SqliteDriver(ycsbpy.SyncDriver):
 
     def delete(self, table: str, key: bytes) -> Result:
         with self._connection() as connection:
-            connection.execute("DELETE FROM rows WHERE key = ?", (self._key(table, key),))
+            connection.execute("DELETE FROM rows WHERE key = ?", (self._table_key(table, key),))
         return Result(Outcome.OK)
 
     @staticmethod
-    def _key(table: str, key: bytes) -> bytes:
+    def _table_key(table: str, key: bytes) -> bytes:
         return table.encode() + b"\0" + key
 
     @staticmethod
-    def _row(text: str, fields: Sequence[str] | None) -> dict[str, bytes]:
+    def _decode_row(text: str, fields: Sequence[str] | None) -> dict[str, bytes]:
         row = {name: value.encode("latin-1") for name, value in json.loads(text).items()}
         return row if fields is None else {name: row[name] for name in fields if name in row}
 

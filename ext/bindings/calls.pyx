@@ -19,9 +19,9 @@ include "future.pxi"
 cdef enum:
     FAILED = 2
     UNKNOWN = 3
-    HOLD_NS = 500_000  # maximum time that new calls stay queued while other clients are resumed
+    MAX_SEND_DELAY_NS = 500_000  # maximum time that new calls stay queued while other clients are resumed
 
-cdef enum Shape:  # the form of a call's result
+cdef enum ResultShape:  # the form of a call's result
     NOTHING
     VALUE
     VALUES
@@ -29,7 +29,7 @@ cdef enum Shape:  # the form of a call's result
     SWAPPED
 
 
-cdef inline int check(data, str what) except -1:
+cdef inline int require_bytes(data, str what) except -1:
     if not isinstance(data, bytes):
         raise TypeError(f"a {what} must be bytes, not {type(data).__name__}")
     return 0
@@ -37,18 +37,18 @@ cdef inline int check(data, str what) except -1:
 
 cdef dict checked_keys(keys):
     """Validate the keys, and return a dict that maps each distinct key to None."""
-    cdef dict different = {}
+    cdef dict distinct = {}
     for key in keys:
-        check(key, "key")
-        different[key] = None
-    return different
+        require_bytes(key, "key")
+        distinct[key] = None
+    return distinct
 
 
 cdef dict checked_pairs(pairs):
     cdef dict plain = pairs if type(pairs) is dict else dict(pairs)
     for key, value in plain.items():
-        check(key, "key")
-        check(value, "value")
+        require_bytes(key, "key")
+        require_bytes(value, "value")
     return plain
 
 
@@ -70,11 +70,11 @@ cdef inline object value_of(Call* call, size_t row):
 
 
 @cython.final
-cdef class _Pending(_Future):
+cdef class _PendingCall(_Future):
     """The future of one key-value call."""
 
     cdef Call* call
-    cdef Shape shape
+    cdef ResultShape shape
     cdef Transaction transaction
     cdef dict local_values  # results of a multi-key read, starting with the values that the transaction has cached
     cdef int64_t ended_ns
@@ -96,17 +96,17 @@ cdef class _Pending(_Future):
         return [(key_of(call, row), value_of(call, row)) for row in range(call.count)]
 
 
-resume_with(<PyTypeObject*> _Pending, send_to_future)
+resume_with(<PyTypeObject*> _PendingCall, send_to_future)
 
 
-cdef _Pending ready(value):
-    cdef _Pending pending = _Pending.__new__(_Pending)
+cdef _PendingCall completed_call(value):
+    cdef _PendingCall pending = _PendingCall.__new__(_PendingCall)
     pending.is_done = True
     pending.value = value
     return pending
 
 
-cdef _Pending DONE = ready(None)
+cdef _PendingCall DONE = completed_call(None)
 
 
 @cython.final
@@ -115,10 +115,10 @@ cdef class Caller:
     cdef vector[Call*] unsent
     cdef vector[Call*] ended
     cdef list running  # pending calls, indexed by call number
-    cdef set holders  # the transactions that have pessimistic locks
-    cdef object renewal  # the timer for the heartbeats of those transactions
+    cdef set lock_holders  # the transactions that have pessimistic locks
+    cdef object renewal_timer  # the timer for the heartbeats of those transactions
     cdef object loop
-    cdef object go_on  # a finished future
+    cdef object done_future  # a finished future
     cdef object contract
     cdef object problem  # the error message after `close`; None while open
     cdef bint will_flush
@@ -129,9 +129,9 @@ cdef class Caller:
     def __cinit__(self, loop, contract, int64_t timeout_ns):
         self.queue = make_shared[CallQueue]()
         self.running = []
-        self.holders = set()
+        self.lock_holders = set()
         self.loop = loop
-        self.go_on = finished_future(loop)
+        self.done_future = finished_future(loop)
         self.contract = contract
         self.timeout_ns = timeout_ns
         loop.add_reader(self.queue.get().ended.fd(), self._receive)
@@ -144,13 +144,13 @@ cdef class Caller:
         self.queue.get().sent.put(self.unsent)
 
     def close(self, str problem not None):
-        cdef _Pending pending
+        cdef _PendingCall pending
         if self.problem is not None:
             return
         self.problem = problem
         self.loop.remove_reader(self.queue.get().ended.fd())
-        if self.renewal is not None:
-            self.renewal.cancel()
+        if self.renewal_timer is not None:
+            self.renewal_timer.cancel()
         for pending in self.take_ended():
             pending.end(None)
         for pending in self.running:
@@ -163,7 +163,7 @@ cdef class Caller:
 
     def _receive(self):
         cdef list completed = self.take_ended()
-        cdef _Pending pending
+        cdef _PendingCall pending
         cdef int64_t now, flushed = now_ns()
         self.will_flush = True
         try:
@@ -171,11 +171,11 @@ cdef class Caller:
                 if pending.callback is None:
                     continue
                 now = now_ns()
-                if now - flushed > HOLD_NS:
+                if now - flushed > MAX_SEND_DELAY_NS:
                     self.queue.get().sent.put(self.unsent)
                     flushed = now
                 self.waited_ns += now - pending.ended_ns
-                pending.resume_task(self.go_on)
+                pending.resume_task(self.done_future)
         except BaseException:  # tasks pass on SystemExit and KeyboardInterrupt
             for pending in completed:
                 pending.end(None)
@@ -183,26 +183,26 @@ cdef class Caller:
         finally:
             self.flush()
 
-    cdef hold(self, Transaction transaction):
+    cdef keep_locks_alive(self, Transaction transaction):
         """Renew the locks of a transaction until it ends."""
-        self.holders.add(transaction)
-        if self.renewal is None and self.problem is None:
-            self.renewal = self.loop.call_later(self.contract.LOCK_HEARTBEAT_INTERVAL_S, self._renew_locks)
+        self.lock_holders.add(transaction)
+        if self.renewal_timer is None and self.problem is None:
+            self.renewal_timer = self.loop.call_later(self.contract.LOCK_HEARTBEAT_INTERVAL_S, self._renew_locks)
 
     def _renew_locks(self):
         cdef Transaction transaction
-        holders, self.holders, self.renewal = self.holders, set(), None
-        for transaction in holders:
+        lock_holders, self.lock_holders, self.renewal_timer = self.lock_holders, set(), None
+        for transaction in lock_holders:
             if not transaction.has_failed():
                 transaction.renew_locks()
-                self.hold(transaction)
+                self.keep_locks_alive(transaction)
 
     cdef list take_ended(self):
         self.queue.get().ended.take(self.ended)
         return [self.complete(self.ended[position]) for position in range(self.ended.size())]
 
-    cdef _Pending complete(self, Call* call):
-        cdef _Pending pending = self.running[call.number]
+    cdef _PendingCall complete(self, Call* call):
+        cdef _PendingCall pending = self.running[call.number]
         self.running[call.number] = None
         self.in_flight -= is_awaited(call)
         error = None
@@ -218,7 +218,7 @@ cdef class Caller:
         self.queue.get().release(call)
         return pending
 
-    cdef _Pending send(self, _Pending pending):
+    cdef _PendingCall send(self, _PendingCall pending):
         cdef Call* call = pending.call
         if self.problem is not None:
             return self.complete_unsent(pending, self.contract.AccessError(FAILED, "closed", self.problem))
@@ -232,7 +232,7 @@ cdef class Caller:
             self.loop.call_soon(self.flush)
         return pending
 
-    cdef _Pending complete_unsent(self, _Pending pending, error):
+    cdef _PendingCall complete_unsent(self, _PendingCall pending, error):
         """Complete a call without sending it."""
         self.queue.get().release(pending.call)
         pending.end(error)
@@ -270,7 +270,7 @@ cdef class Access:
         self.ttl = ttl
         self.operation = UINT32_MAX  # not counted under any kind of operation
 
-    def counted_as(self, uint16_t kind):
+    def for_operation_kind(self, uint16_t kind):
         cdef Access copy = Access(
             self.caller,
             self.prefix,
@@ -284,7 +284,7 @@ cdef class Access:
         return copy
 
     def get(self, key, *, to_write=False):
-        check(key, "key")
+        require_bytes(key, "key")
         return self.send(self.read_one(CallKind.get, key))
 
     def get_many(self, keys, *, to_write=False):
@@ -309,8 +309,8 @@ cdef class Access:
         if self.is_txn or not self.is_atomic:
             raise self.caller.contract.unsupported_call_error("swap" if self.is_txn else "atomic")
         if expected is not None:
-            check(expected, "value")
-        cdef _Pending pending = self.write_one(CallKind.swap, key, value, ttl)
+            require_bytes(expected, "value")
+        cdef _PendingCall pending = self.write_one(CallKind.swap, key, value, ttl)
         pending.shape = SWAPPED
         pending.call.expects_value = expected is not None
         pending.call.expected = expected or b""
@@ -321,12 +321,12 @@ cdef class Access:
             raise self.caller.contract.unsupported_call_error("begin")
         return Transaction.__new__(Transaction, self, pessimistic)
 
-    cdef _Pending send(self, _Pending pending):
+    cdef _PendingCall send(self, _PendingCall pending):
         cdef CallTransaction alone
         if pending.is_done:
             return pending
         if self.is_txn:
-            alone.is_alone = True
+            alone.is_single_call = True
             alone.start_ts = self.read_ts if pending.shape == VALUE else 0
             pending.call.transaction = alone
         return self.caller.send(pending)
@@ -342,8 +342,8 @@ cdef class Access:
 
     # The following methods build calls without sending them. A call without keys completes immediately.
 
-    cdef _Pending make(self, CallKind kind, Shape shape):
-        cdef _Pending pending = _Pending.__new__(_Pending)
+    cdef _PendingCall make(self, CallKind kind, ResultShape shape):
+        cdef _PendingCall pending = _PendingCall.__new__(_PendingCall)
         pending._loop = self.caller.loop
         pending.shape = shape
         pending.call = self.caller.queue.get().make(kind)
@@ -360,27 +360,27 @@ cdef class Access:
             return call.add(view(self.prefix), view(key), string_view(), Change.remove)
         return call.add(view(self.prefix), view(key), view(value), Change.put)
 
-    cdef _Pending read_one(self, CallKind kind, key):
-        cdef _Pending pending = self.make(kind, VALUE)
+    cdef _PendingCall read_one(self, CallKind kind, key):
+        cdef _PendingCall pending = self.make(kind, VALUE)
         self.add_key(pending.call, key)
         return pending
 
-    cdef _Pending read_many(self, CallKind kind, keys, dict local_values):
+    cdef _PendingCall read_many(self, CallKind kind, keys, dict local_values):
         if not keys:
-            return ready(local_values)
-        cdef _Pending pending = self.make(kind, VALUES)
+            return completed_call(local_values)
+        cdef _PendingCall pending = self.make(kind, VALUES)
         pending.local_values = local_values
         for key in keys:
             self.add_key(pending.call, key)
         return pending
 
-    cdef _Pending read_range(self, start, end, count, bint reverse, bint keys_only):
-        check(start, "key")
-        check(end, "key")
+    cdef _PendingCall read_range(self, start, end, count, bint reverse, bint keys_only):
+        require_bytes(start, "key")
+        require_bytes(end, "key")
         if count < 1 or (end and start >= end):
-            return ready([])
+            return completed_call([])
         cdef uint64_t limit = min(count, 2**63)
-        cdef _Pending pending = self.make(CallKind.scan, PAIRS)
+        cdef _PendingCall pending = self.make(CallKind.scan, PAIRS)
         pending.call.start = self.prefix + start
         pending.call.end = self.prefix + end if end else self.end
         pending.call.limit = limit
@@ -388,19 +388,19 @@ cdef class Access:
         pending.call.is_keys_only = keys_only
         return pending
 
-    cdef _Pending write_one(self, CallKind kind, key, value, ttl):
-        check(key, "key")
-        check(value, "value")
+    cdef _PendingCall write_one(self, CallKind kind, key, value, ttl):
+        require_bytes(key, "key")
+        require_bytes(value, "value")
         cdef uint64_t checked_ttl = self.checked_ttl(ttl)
-        cdef _Pending pending = self.make(kind, NOTHING)
+        cdef _PendingCall pending = self.make(kind, NOTHING)
         pending.call.ttl = checked_ttl
         self.add_write(pending.call, key, value)
         return pending
 
-    cdef _Pending write_many(self, dict writes, uint64_t checked_ttl):
+    cdef _PendingCall write_many(self, dict writes, uint64_t checked_ttl):
         if not writes:
             return DONE
-        cdef _Pending pending = self.make(CallKind.write, NOTHING)
+        cdef _PendingCall pending = self.make(CallKind.write, NOTHING)
         pending.call.ttl = checked_ttl
         for key, value in writes.items():
             self.add_write(pending.call, key, value)
@@ -432,27 +432,27 @@ cdef class Transaction:
 
     def get(self, key, *, bint to_write=False):
         self.check_open()
-        check(key, "key")
-        if self.knows(key):
-            return ready(self.known(key))
-        return self.send(self.access.read_one(self.reading(to_write), key))
+        require_bytes(key, "key")
+        if self.has_local_value(key):
+            return completed_call(self.local_value(key))
+        return self.send(self.access.read_one(self.read_kind(to_write), key))
 
     def get_many(self, keys, *, bint to_write=False):
         self.check_open()
         local_values, others = {}, []
         for key in checked_keys(keys):
-            if not self.knows(key):
+            if not self.has_local_value(key):
                 others.append(key)
-            elif (value := self.known(key)) is not None:
+            elif (value := self.local_value(key)) is not None:
                 local_values[key] = value
-        return self.send(self.access.read_many(self.reading(to_write), others, local_values))
+        return self.send(self.access.read_many(self.read_kind(to_write), others, local_values))
 
     def scan(self, start, end, count, *, bint reverse=False, bint keys_only=False):
         if not self.writes and not self.locked:
             return self._scan_stored(start, end, count, reverse=reverse, keys_only=keys_only)
         self.check_open()
-        check(start, "key")
-        check(end, "key")
+        require_bytes(start, "key")
+        require_bytes(end, "key")
         if self.local_values is None:
             self.local_values = self.access.caller.contract.WriteOverlay()
             self.local_values.update(self.locked | self.writes)
@@ -463,8 +463,8 @@ cdef class Transaction:
         return self.send(self.access.read_range(start, end, count, reverse, keys_only))
 
     def put(self, key, value, *, ttl=None):
-        check(key, "key")
-        check(value, "value")
+        require_bytes(key, "key")
+        require_bytes(value, "value")
         self.check_open()
         self.access.checked_ttl(ttl)
         self.writes[key] = value
@@ -509,13 +509,13 @@ cdef class Transaction:
         if self.local_values is not None:
             self.local_values.update(values)
 
-    cdef bint knows(self, key) except -1:
+    cdef bint has_local_value(self, key) except -1:
         return key in self.writes or key in self.locked
 
-    cdef object known(self, key):
+    cdef object local_value(self, key):
         return self.writes[key] if key in self.writes else self.locked[key]
 
-    cdef CallKind reading(self, bint to_write) noexcept:
+    cdef CallKind read_kind(self, bint to_write) noexcept:
         return CallKind.lock if to_write and self.state.is_pessimistic else CallKind.get
 
     cdef unlock(self):
@@ -523,11 +523,11 @@ cdef class Transaction:
             self.send(self.access.make(CallKind.roll_back, NOTHING))
 
     cdef renew_locks(self):
-        cdef _Pending pending = self.access.make(CallKind.renew, NOTHING)
+        cdef _PendingCall pending = self.access.make(CallKind.renew, NOTHING)
         pending.call.transaction = self.state
         self.access.caller.send(pending)
 
-    cdef _Pending send(self, _Pending pending):
+    cdef _PendingCall send(self, _PendingCall pending):
         cdef Caller caller = self.access.caller
         cdef Call* call = pending.call
         if call == NULL:
@@ -536,7 +536,7 @@ cdef class Transaction:
             self.waiting.append(pending)
             return pending
         if self.locked and call.kind in (CallKind.roll_back, CallKind.write):
-            caller.holders.discard(self)
+            caller.lock_holders.discard(self)
         if call.kind == CallKind.roll_back:
             if not self.locked:
                 return caller.complete_unsent(pending, None)
@@ -574,12 +574,12 @@ cdef class Transaction:
         self.state = call.transaction
         self.failure = error
         if call.kind == CallKind.lock and error is None:  # otherwise the engine removes the locks of this call
-            self.access.caller.hold(self)
+            self.access.caller.keep_locks_alive(self)
             for row in range(call.count):
                 key = key_of(call, row)
                 self.locked[key] = value_of(call, row)
                 if self.local_values is not None:
-                    self.local_values.update({key: self.known(key)})
+                    self.local_values.update({key: self.local_value(key)})
         waiting, self.waiting = self.waiting, None
         for pending in waiting:
             self.send(pending)

@@ -25,7 +25,7 @@ cdef inline string_view view(bytes data) noexcept:
     return string_view(PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
 
 
-cdef class Statement:
+cdef class StatementCounter:
     """Counters for one SQL statement or Redis command of an operation."""
 
     cdef public uint64_t count
@@ -54,12 +54,12 @@ cdef class Channel:
     cdef ByteStream* stream  # owned by `wire`; use it only while the channel is open
     cdef int fd
     cdef object loop
-    cdef object go_on
-    cdef string rest  # the received part of an incomplete message
+    cdef object done_future
+    cdef string partial_message  # the received part of an incomplete message
     cdef size_t max_message_bytes
     cdef bint is_blocked  # whether the channel waits for the socket to become writable
     cdef int64_t deadline_ns  # deadline of the oldest pending call; 0 if there is none
-    cdef int64_t limit_ns  # timeout of the oldest pending call
+    cdef int64_t timeout_ns  # timeout of the oldest pending call
     cdef object timer
     cdef int64_t timer_ns
 
@@ -70,7 +70,7 @@ cdef class Channel:
         self.server = server
         self.max_message_bytes = max_message_bytes
         self.loop = _asyncio.get_running_loop()
-        self.go_on = finished_future(self.loop)
+        self.done_future = finished_future(self.loop)
         self.loop.add_reader(fd, self._receive)
         self.is_open = True
 
@@ -79,7 +79,7 @@ cdef class Channel:
     cdef Output* output(self) except NULL:
         raise NotImplementedError
 
-    cdef Py_ssize_t use(self, string_view arrived) except -1:
+    cdef Py_ssize_t feed_codec(self, string_view arrived) except -1:
         """Pass received bytes to the codec, and return how many it consumed."""
         raise NotImplementedError
 
@@ -94,10 +94,10 @@ cdef class Channel:
     # --
 
     def close(self):
-        self.lose("interrupted", "the connection was closed")
+        self.close_with_error("interrupted", "the connection was closed")
 
     @cython.final
-    cdef lose(self, str error, str detail):
+    cdef close_with_error(self, str error, str detail):
         if not self.is_open:
             return
         self.is_open = False
@@ -119,16 +119,16 @@ cdef class Channel:
             return
         cdef Py_ssize_t taken = self.stream.write_from(string_view(out.at(0), min(out.size(), <size_t> WRITE_SIZE)))
         if taken < 0:
-            return self.lose("connection_lost", self.stream.problem().decode("utf-8", "replace"))
+            return self.close_with_error("connection_lost", self.stream.problem().decode("utf-8", "replace"))
         out.drop_front(taken)
         cdef bint is_blocked = out.size() != 0 or self.stream.has_unsent()
         if is_blocked and not self.is_blocked:
-            self.loop.add_writer(self.fd, self._go_on_sending)
+            self.loop.add_writer(self.fd, self._on_writable)
         elif self.is_blocked and not is_blocked:
             self.loop.remove_writer(self.fd)
         self.is_blocked = is_blocked
 
-    def _go_on_sending(self):
+    def _on_writable(self):
         self.send_output()
 
     def _receive(self):
@@ -140,34 +140,34 @@ cdef class Channel:
                 arrived = self.stream.read_into(buffer, READ_SIZE)
                 if arrived < 0:
                     raise RuntimeError(self.stream.problem().decode("utf-8", "replace"))
-                self.offer(string_view(buffer, arrived))
+                self.buffer_and_parse(string_view(buffer, arrived))
         except OverflowError:
-            return self.lose("result_too_large", f"a result has more than {self.max_message_bytes >> 20} MiB")
+            return self.close_with_error("result_too_large", f"a result has more than {self.max_message_bytes >> 20} MiB")
         except RuntimeError as error:
-            return self.lose("connection_lost", str(error))
+            return self.close_with_error("connection_lost", str(error))
         if self.output().size() != 0:
             self.send_output()
         if self.is_open:
             self.finish_calls()
 
     @cython.final
-    cdef int offer(self, string_view arrived) except -1:
+    cdef int buffer_and_parse(self, string_view arrived) except -1:
         cdef size_t used
-        if self.rest.empty():
-            used = self.use(arrived)
-            self.rest.append(arrived.data() + used, arrived.size() - used)
+        if self.partial_message.empty():
+            used = self.feed_codec(arrived)
+            self.partial_message.append(arrived.data() + used, arrived.size() - used)
         else:
-            self.rest.append(arrived.data(), arrived.size())
-            self.rest.erase(0, <size_t> self.use(string_view(self.rest.data(), self.rest.size())))
-        if self.rest.size() > self.max_message_bytes:
+            self.partial_message.append(arrived.data(), arrived.size())
+            self.partial_message.erase(0, <size_t> self.feed_codec(string_view(self.partial_message.data(), self.partial_message.size())))
+        if self.partial_message.size() > self.max_message_bytes:
             raise OverflowError
         return 0
 
     @cython.final
-    cdef set_deadline(self, int64_t sent_ns, int64_t limit_ns):
+    cdef set_deadline(self, int64_t sent_ns, int64_t timeout_ns):
         """Set the deadline for the oldest pending call. One timer serves many calls."""
-        self.deadline_ns = sent_ns + limit_ns
-        self.limit_ns = limit_ns
+        self.deadline_ns = sent_ns + timeout_ns
+        self.timeout_ns = timeout_ns
         if self.timer is None or self.deadline_ns < self.timer_ns:
             self.set_timer()
 
@@ -185,7 +185,7 @@ cdef class Channel:
         if not self.is_open or self.deadline_ns == 0:
             return
         if self.deadline_ns <= now_ns():
-            self.lose("timeout", f"no response within {self.limit_ns / 1e9:g} s")
+            self.close_with_error("timeout", f"no response within {self.timeout_ns / 1e9:g} s")
         else:
             self.set_timer()
 

@@ -6,14 +6,14 @@ from cpython.tuple cimport PyTuple_GET_ITEM
 cdef int64_t YIELD_AFTER_NS = 1_000_000
 
 
-cdef class Turns:
+cdef class DispenserBase:
     cdef readonly object count
     cdef readonly object shard
     cdef readonly object schedule
     cdef readonly object deadline_ns
     cdef public uint64_t taken
     cdef public uint64_t begun
-    cdef public uint64_t given_up
+    cdef public uint64_t dropped
     cdef readonly str stopped_by
     cdef readonly object stopped_ns
     cdef uint64_t _max_count
@@ -42,10 +42,10 @@ cdef class Turns:
         return self._first + (self.taken - 1) * self._step
 
     cpdef start_ns(self, number, due_ns, now_ns):
-        if self._catch_up == "burst" or now_ns - due_ns <= kLateNs or self.stopped_by or self.is_over(now_ns):
+        if self._catch_up == "burst" or now_ns - due_ns <= kLateNs or self.stopped_by or self.is_past_deadline(now_ns):
             return due_ns
         if self._catch_up == "none":
-            self.given_up += 1
+            self.dropped += 1
             return None
         gap = self.schedule.times.gap_before(number) * self._step
         # Catch up at twice the planned rate, and compensate for timers that fire late.
@@ -55,22 +55,22 @@ cdef class Turns:
     cpdef bint begin(self, now_ns) except -1:
         if self.stopped_by:
             return False
-        if self.is_over(now_ns):
+        if self.is_past_deadline(now_ns):
             self.stop("time limit", self.deadline_ns)
             return False
         self.begun += 1
         return True
 
     def stop(self, str reason not None, now_ns):
-        if not self.stopped_by and self.begun + self.given_up != self._max_count:
+        if not self.stopped_by and self.begun + self.dropped != self._max_count:
             self.stopped_by = reason
             self.stopped_ns = now_ns
 
-    cdef bint is_over(self, now_ns) except -1:
+    cdef bint is_past_deadline(self, now_ns) except -1:
         return self.deadline_ns is not None and now_ns >= self.deadline_ns
 
 
-def record_calls(table, read, update, insert, scan, modify, delete):
+def bind_driver_methods(table, read, update, insert, scan, modify, delete):
     return (
         lambda op: read(table, op.key, op.fields),
         lambda op: update(table, op.key, op.values or {}),
@@ -113,21 +113,21 @@ cdef class ClientLoop:
     async def run(self, place):
         from asyncio import CancelledError, current_task, sleep  # `ycsbpy --help` imports this module
 
-        cdef Turns turns = self._shared.dispenser
-        cdef _Direct direct = _Direct()
+        cdef DispenserBase dispenser = self._shared.dispenser
+        cdef _DirectAwaiter direct = _DirectAwaiter()
         cdef uint64_t begun
         cdef bint is_cancelled = False
         cdef bint draws_late = self._shared.workload._ycsbpy_generates_on_demand
         phase, workload, clock = self._shared.plan.phase, self._shared.workload, self._shared.clock
         draw, checks, now_ns, record = workload.draw, workload.checks, clock.now_ns, self._shared.recorder.record
         task, result_type, intended = current_task(), type(self._not_started), 0
-        while not is_cancelled and (number := turns.take()) is not None:
+        while not is_cancelled and (number := dispenser.take()) is not None:
             operation = None if draws_late else draw(phase, number)
             if place is not None:
                 place.take(operation)
-            if turns.schedule is not None:
-                intended, start = turns.schedule.due_ns(number), now_ns()
-                begins = turns.start_ns(number, intended, start)
+            if dispenser.schedule is not None:
+                intended, start = dispenser.schedule.due_ns(number), now_ns()
+                begins = dispenser.start_ns(number, intended, start)
                 if begins is None:
                     if draws_late:
                         operation = draw(phase, number)
@@ -147,15 +147,15 @@ cdef class ClientLoop:
             if place is not None and place.must_wait:
                 await place.wait()
             start = now_ns()
-            if not turns.begin(start):
+            if not dispenser.begin(start):
                 self.complete(phase, operation, self._not_started)
                 return
             if draws_late:
                 operation = draw(phase, number)
                 start = now_ns()
-            begun, kind = turns.begun, kind_of(operation)
+            begun, kind = dispenser.begun, kind_of(operation)
             try:
-                result = await direct.of(self._methods[kind](operation))
+                result = await direct.wrap(self._methods[kind](operation))
                 if type(result) is not result_type:
                     result = self._validate_result(result)
             except (CancelledError, Exception) as error:  # an error in a driver must not end the run
@@ -166,7 +166,7 @@ cdef class ClientLoop:
                 result = self._check(workload, operation, result)
             record(kind_of(operation), outcome_of(result), intended, start, end)
             self.complete(phase, operation, result)
-            if turns.begun != begun:  # another client has run, so this one has waited
+            if dispenser.begun != begun:  # another client has run, so this one has waited
                 self._yielded_ns = end
             elif <int64_t> end - self._yielded_ns >= YIELD_AFTER_NS and not is_cancelled:
                 await sleep(0)

@@ -36,7 +36,7 @@ cdef extern from "tikv/worker/calls.hpp" namespace "ycsbpy::engine" nogil:
         uint64_t start_ts
         int64_t began_ns
         bool is_pessimistic
-        bool is_alone
+        bool is_single_call
 
     cdef cppclass Call:
         CallKind kind
@@ -62,13 +62,13 @@ cdef extern from "tikv/worker/calls.hpp" namespace "ycsbpy::engine" nogil:
         int64_t ended_ns
         CallRow* add(string_view, string_view, string_view, Change) except +
 
-    cdef cppclass CallLane:
+    cdef cppclass CallChannel:
         int fd()
         void put(vector[Call*]&) except +
         void take(vector[Call*]&)
 
     cdef cppclass CallQueue:
-        CallLane sent
-        CallLane ended
+        CallChannel sent
+        CallChannel ended
         Call* make(CallKind) except +
         void release(Call*) except +

@@ -58,7 +58,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
         uint8_t* data()
 
     cdef cppclass TransactionOptions:
-        bool are_on
+        bool enabled
         uint32_t timestamps
         bool one_pc
         bool async_commit
@@ -107,7 +107,7 @@ cdef extern from "tikv/worker/plan.hpp" namespace "ycsbpy::engine" nogil:
 
 
 cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
-    cdef cppclass Wanted:
+    cdef cppclass PdQueries:
         vector[KeyRange] ranges
         vector[uint64_t] stores
         bool pd_leader
@@ -119,7 +119,7 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         uint64_t lock_ts
 
     cdef cppclass LockQuery:
-        LockTicket ticket
+        LockTicket lock_ticket
         uint64_t start_ts
         string lock
         bool is_write
@@ -128,10 +128,10 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         int64_t deadline_ns
 
     cdef enum class LockState(unsigned char):
-        not_found_out
+        unresolved
 
     cdef cppclass LockResolution:
-        LockTicket ticket
+        LockTicket lock_ticket
         LockState state
         int64_t pause_ns
         uint64_t commit_ts
@@ -150,23 +150,23 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         int64_t since_ns
         uint64_t operations
 
-    cdef cppclass StoreRow:
+    cdef cppclass StoreStatsRow:
         uint64_t id
         string service
         uint64_t failed
 
-    cdef cppclass TimeRow:
+    cdef cppclass TimeBreakdownRow:
         uint32_t kind
         string name
         uint64_t sum
 
-    cdef cppclass SentKey:
+    cdef cppclass SampledRequest:
         string key
         uint64_t region_id
         uint64_t store_id
 
     cdef cppclass ThreadLoad:
-        int64_t lived_ns
+        int64_t lifetime_ns
         int64_t cpu_ns
         int64_t waited_ns
 
@@ -181,7 +181,7 @@ cdef extern from "tikv/worker/messages.hpp" namespace "ycsbpy::engine" nogil:
         int64_t ended_ns
         int64_t worst_lag_ns
 
-    cdef cppclass Learnt:
+    cdef cppclass RegionScanSummary:
         size_t count
         string end
 
@@ -206,16 +206,16 @@ cdef extern from "tikv/worker/engine.hpp" namespace "ycsbpy::engine" nogil:
     cdef cppclass CxxEngine "ycsbpy::engine::Engine"(CxxPhaseEngine):
         CxxEngine(const Plan&) except +
         CxxEngine(const Plan&, const CxxOperationSource&) except +
-        Learnt learn(string_view, uint32_t) except +
+        RegionScanSummary update_regions(string_view, uint32_t) except +
         void set_address(uint64_t, const string&) except +
         vector[uint64_t] stores_without_address() except +
-        Wanted pd_queries(int64_t) except +
+        PdQueries pd_queries(int64_t) except +
         void on_response(string) except +
         void set_pd_leader(const string&, uint64_t) except +
         optional[LockQuery] take_lock_query(int64_t) except +
         void complete_lock_query(LockResolution) except +
         vector[LostStore] lost_stores() except +
         cppmap[uint64_t, string] addresses() except +
-        vector[StoreRow] take_store_counts() except +
-        vector[TimeRow] take_times() except +
-        vector[SentKey] take_keys() except +
+        vector[StoreStatsRow] take_store_counts() except +
+        vector[TimeBreakdownRow] take_times() except +
+        vector[SampledRequest] take_keys() except +

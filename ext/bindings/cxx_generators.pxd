@@ -28,7 +28,7 @@ cdef extern from "common/generators/rng.hpp" namespace "ycsbpy" nogil:
 
 cdef extern from "common/generators/operation.hpp" namespace "ycsbpy" nogil:
     const size_t kOpKinds
-    const uint64_t kAbsent
+    const uint64_t kAbsentKeyFlag
 
     cdef enum class OpKind(uint8_t):
         read
@@ -156,7 +156,7 @@ cdef extern from "common/generators/live_keys.hpp" namespace "ycsbpy" nogil:
         uint64_t limit()
         uint64_t inserted()
         uint64_t settled()
-        uint64_t chosen_holes()
+        uint64_t failed_insert_hits()
         vector[pair[uint64_t, uint64_t]] failed(uint64_t, uint64_t) except +
         vector[pair[uint64_t, uint64_t]] records_of(uint64_t, uint64_t) except +
         void acknowledge(uint64_t, bool) except +
@@ -191,8 +191,8 @@ cdef extern from "common/generators/values.hpp" namespace "ycsbpy::values" nogil
 
 
 cdef extern from "common/generators/digest.hpp" namespace "ycsbpy" nogil:
-    cdef cppclass Digester:
-        Digester(const CxxOperationSource&) except +
+    cdef cppclass OperationDigester:
+        OperationDigester(const CxxOperationSource&) except +
         uint64_t run(Domain, uint64_t, uint64_t, bool) except +
 
 

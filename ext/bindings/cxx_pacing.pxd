@@ -22,7 +22,7 @@ cdef extern from "common/pacing/schedule.hpp" namespace "ycsbpy::pacing" nogil:
         Schedule()
         Schedule(uint64_t, uint64_t) except +
         Schedule(const vector[Stage]&) except +
-        void arrive_randomly(uint64_t) except +
+        void use_poisson_arrivals(uint64_t) except +
         int64_t due_ns(uint64_t) except +
         uint64_t due_before(int64_t) except +
         int64_t gap_before(uint64_t) except +

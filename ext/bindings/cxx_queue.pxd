@@ -16,14 +16,14 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy" nogil:
         read_modify_write
         remove
 
-    cdef cppclass GivenSource "ycsbpy::OperationSource":
+    cdef cppclass ExternalSource "ycsbpy::OperationSource":
         pass
 
     int64_t now_ns "ycsbpy::loop::now_ns"()
 
 
 cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" nogil:
-    cdef cppclass OperationHead:
+    cdef cppclass OperationHeader:
         uint64_t number
         int64_t due_ns
         int64_t gap_ns
@@ -35,7 +35,7 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" n
         void add_value(uint32_t, string_view) except +
         void add_named_value(string_view, string_view) except +
         void sort_values()
-        void end_operation(const OperationHead&) except +
+        void end_operation(const OperationHeader&) except +
         size_t size()
 
     cdef cppclass QueueSettings:
@@ -47,7 +47,7 @@ cdef extern from "common/phase/operation_queue.hpp" namespace "ycsbpy::engine" n
 
     cdef cppclass CxxOperationQueue "ycsbpy::engine::OperationQueue":
         CxxOperationQueue(QueueSettings) except +
-        const GivenSource& source()
+        const ExternalSource& source()
         int64_t add_field(string) except +
         int64_t put(OperationBlock&) except +
         void close() except +

@@ -67,17 +67,17 @@ cdef extern from "common/recording/samples.hpp" namespace "ycsbpy" nogil:
         vector[vector[Sample]] take(int64_t) except +
         void close()
         bool is_closed()
-        int64_t held_up_ns()
+        int64_t blocked_ns()
 
 
 cdef extern from "common/recording/sample_text.hpp" namespace "ycsbpy" nogil:
-    cdef cppclass SampleName "ycsbpy::SampleText::Name":
+    cdef cppclass SampleName "ycsbpy::SampleCsvFormatter::Name":
         string text
         string outcome
         bool in_total
 
-    cdef cppclass SampleText:
-        SampleText(vector[SampleName], size_t, int64_t, bool, bool, bool) except +
+    cdef cppclass SampleCsvFormatter:
+        SampleCsvFormatter(vector[SampleName], size_t, int64_t, bool, bool, bool) except +
         const char* header()
         void append(string&, const vector[Sample]&) except +
 

@@ -14,7 +14,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::loop" nog
     cdef enum class TlsCheck(uint8_t):
         pass
 
-    cdef cppclass TlsRules:
+    cdef cppclass TlsOptions:
         TlsCheck check
         bool is_http2
         string ca_folder
@@ -31,7 +31,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         string codec
         uint64_t max_message_bytes
 
-    shared_ptr[TlsContext] make_tls(const TlsFiles&, const TlsRules&) except +
+    shared_ptr[TlsContext] make_tls(const TlsFiles&, const TlsOptions&) except +
 
     cdef cppclass ByteStream:
         pass
@@ -56,7 +56,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         int lost_fd()
         vector[uint64_t] take_lost() except +
         vector[pair[uint64_t, int]] take_unanswered() except +
-        void set_problem(uint32_t, const string&) except +
+        void set_connect_error(uint32_t, const string&) except +
         void broadcast(const vector[string]&) except +
         vector[StatementCounts] statement_counts() except +
         void disconnect() except +

@@ -12,16 +12,16 @@ cdef enum CallCategory:  # determines how a call's result is counted
     SWAP
     ROWS
     REPLY
-    OTHER_CALLS  # consists of other calls, which are counted separately
+    COMPOSITE  # consists of other calls, which are counted separately
 
 
-cdef enum Doing:
+cdef enum TransactionState:
     WORKING
     COMMITTING
-    PAUSING
+    BACKING_OFF
 
 
-cdef struct Sums:
+cdef struct CallSums:
     uint64_t calls
     uint64_t keys_found
     uint64_t keys_absent
@@ -37,7 +37,7 @@ cdef struct Sums:
 
 
 @cython.final
-cdef class _KeyCalls:
+cdef class _KeyCallCounts:
     """Counters for one key-value method, such as `db.get`."""
 
     cdef readonly uint64_t count
@@ -60,8 +60,8 @@ cdef class _KeyCalls:
 
 
 @cython.final
-cdef class Tally:
-    cdef readonly Sums sums
+cdef class CallCounters:
+    cdef readonly CallSums sums
     cdef readonly dict events
     cdef readonly dict expected
     cdef public object statements
@@ -78,11 +78,11 @@ cdef class Tally:
         self.sums.repeated_transactions += 1
         self.sums.paused_ns += backoff_ns
 
-    cdef _KeyCalls calls_named(self, str name):
+    cdef _KeyCallCounts counts_for(self, str name):
         counts = self.key_calls.get(name)
         if counts is None:
-            counts = self.key_calls[name] = _KeyCalls()
-        return <_KeyCalls> counts
+            counts = self.key_calls[name] = _KeyCallCounts()
+        return <_KeyCallCounts> counts
 
 
 cdef inline int64_t monotonic_ns() noexcept:
@@ -108,19 +108,19 @@ cdef class DbCalls:
 
     cdef readonly object _table
     cdef readonly object _calls
-    cdef readonly Tally _tally
+    cdef readonly CallCounters _tally
     cdef readonly DbCalls _outer  # in a transaction: the db of the enclosing operation
-    cdef readonly Py_ssize_t _open  # calls that were made and have not ended
+    cdef readonly Py_ssize_t _pending_calls  # calls that were made and have not ended
     cdef public Py_ssize_t _writes  # writes that may have taken effect
     cdef public object _failure
-    cdef public object _forgotten  # the exception for a coroutine that nobody has awaited
+    cdef public object _unawaited_error  # the exception for a coroutine that nobody has awaited
     cdef public dict _events  # a transaction's event counts; discarded if it is retried
     cdef public dict _expected  # a transaction's expected outcomes; discarded if it is retried
     cdef size_t _written  # bytes written by a transaction; counted when it commits
     cdef Py_ssize_t _in_flight
     cdef int64_t _code_since_ns
     cdef bint _has_called
-    cdef object _try_merge  # in a batch of a load: `WaitingRows.try_add`
+    cdef object _try_merge  # in a batch of a load: `InsertBuffer.try_add`
     cdef object _merged_result  # the result of each insert that `_try_merge` accepts
 
     def __cinit__(self, table, calls):
@@ -128,83 +128,83 @@ cdef class DbCalls:
         self._calls = calls
 
     def get(self, key, *, lock=True):
-        return self.on_keys("db.get", self._calls.get(key, to_write=lock), VALUE, key, 0)
+        return self.track_key_call("db.get", self._calls.get(key, to_write=lock), VALUE, key, 0)
 
     def get_many(self, keys, *, lock=True):
         keys = tuple(keys)
-        return self.on_keys("db.get_many", self._calls.get_many(keys, to_write=lock), VALUES, keys, 0)
+        return self.track_key_call("db.get_many", self._calls.get_many(keys, to_write=lock), VALUES, keys, 0)
 
     def put(self, key, value, *, ttl=None):
-        return self.on_keys("db.put", self._calls.put(key, value, ttl=ttl), WRITE, size_of(key) + size_of(value), 1)
+        return self.track_key_call("db.put", self._calls.put(key, value, ttl=ttl), WRITE, size_of(key) + size_of(value), 1)
 
     def put_many(self, pairs, *, ttl=None):
         cdef dict plain = pairs if type(pairs) is dict else dict(pairs)
-        return self.on_keys("db.put_many", self._calls.put_many(plain, ttl=ttl), WRITE, size_of_pairs(plain), 1)
+        return self.track_key_call("db.put_many", self._calls.put_many(plain, ttl=ttl), WRITE, size_of_pairs(plain), 1)
 
     def delete(self, key):
-        return self.on_keys("db.delete", self._calls.delete(key), WRITE, size_of(key), 1)
+        return self.track_key_call("db.delete", self._calls.delete(key), WRITE, size_of(key), 1)
 
     def delete_many(self, keys):
         cdef dict different = dict.fromkeys(keys)
         call = self._calls.delete_many(list(different))
-        return self.on_keys("db.delete_many", call, WRITE, size_of_pairs(different), 1)
+        return self.track_key_call("db.delete_many", call, WRITE, size_of_pairs(different), 1)
 
     def compare_and_swap(self, key, expected, value, *, ttl=None):
         call = (self._outer or self)._calls.compare_and_swap(key, expected, value, ttl=ttl)
-        return self.on_keys("db.compare_and_swap", call, SWAP, size_of(key) + size_of(value), 1)
+        return self.track_key_call("db.compare_and_swap", call, SWAP, size_of(key) + size_of(value), 1)
 
     def sql(self, text, /, *values):
         if self._try_merge is not None and (size := self._try_merge(text, values)) is not None:
-            return self.merged(size)
+            return self.track_merged_insert(size)
         try:
             request = self._calls.sql(text, values)
         except AttributeError:
             if hasattr(self._calls, "sql"):
                 raise
             raise self._sql_unsupported_error() from None
-        cdef _Call call = self.begun(request, ROWS, text, 0)
+        cdef _CountedCall call = self.track_call(request, ROWS, text, 0)
         call.values = values
         return call
 
-    def _with_reply(self, call):
-        return self.begun(call, REPLY, None, 0)
+    def _track_command(self, call):
+        return self.track_call(call, REPLY, None, 0)
 
-    def _scanned(self, call):
-        return self.on_keys("db.scan", call, PAIRS, None, 0)
+    def _track_scan(self, call):
+        return self.track_key_call("db.scan", call, PAIRS, None, 0)
 
-    def _combined(self, calls, writes):
-        return self.begun(calls, OTHER_CALLS, None, writes)
+    def _track_composite(self, calls, writes):
+        return self.track_call(calls, COMPOSITE, None, writes)
 
-    def _committed(self, work, tuple arguments not None, dict mode not None):
-        return transaction_of(self, work, arguments, mode)
+    def _run_transaction(self, work, tuple arguments not None, dict mode not None):
+        return make_transaction(self, work, arguments, mode)
 
-    cdef _MergedInsert merged(self, size_t size):
+    cdef _MergedInsert track_merged_insert(self, size_t size):
         cdef _MergedInsert call = _MergedInsert.__new__(_MergedInsert)
         call.db = self
-        self._open += 1
+        self._pending_calls += 1
         self._tally.sums.calls += 1
         self.count_written(size)
         return call
 
-    cdef _Call on_keys(self, str name, awaitable, CallCategory category, subject, int writes):
-        cdef _Call call = self.begun(awaitable, category, subject, writes)
-        call.counts = self.tally().calls_named(name)
+    cdef _CountedCall track_key_call(self, str name, awaitable, CallCategory category, subject, int writes):
+        cdef _CountedCall call = self.track_call(awaitable, category, subject, writes)
+        call.counts = self.tally().counts_for(name)
         if call.counts.needs_locations:
             call.counts.needs_locations = self._record_call_site(call.counts.places, call.counts.count)
         return call
 
-    cdef _Call begun(self, awaitable, CallCategory category, subject, int writes):
-        cdef _Call call = _Call.__new__(_Call)
+    cdef _CountedCall track_call(self, awaitable, CallCategory category, subject, int writes):
+        cdef _CountedCall call = _CountedCall.__new__(_CountedCall)
         call.db = self
         call.awaitable = awaitable
         call.category = category
         call.subject = subject
         call.writes = writes
-        self._open += 1
+        self._pending_calls += 1
         return call
 
     cdef int count_result(self, CallCategory category, subject, response) except -1:
-        cdef Sums* sums = &self._tally.sums
+        cdef CallSums* sums = &self._tally.sums
         if category == VALUE and response is None:
             sums.keys_absent += 1
         elif category == VALUE:
@@ -243,9 +243,9 @@ cdef class DbCalls:
         else:
             self._written += size
 
-    cdef Tally tally(self):
+    cdef CallCounters tally(self):
         if self._tally is None:  # a scenario's check, whose counters are never read
-            self._tally = Tally()
+            self._tally = CallCounters()
         return self._tally
 
     cdef void begin_waiting(self) noexcept:
@@ -267,13 +267,13 @@ cdef class DbCalls:
             whole._code_since_ns = monotonic_ns()
 
     cdef int check(self) except -1:
-        if self._open or self._failure is not None or self._forgotten is not None:
+        if self._pending_calls or self._failure is not None or self._unawaited_error is not None:
             self._raise_overlooked()
         return 0
 
 
 @cython.final
-cdef class _Call(_Relay):
+cdef class _CountedCall(_DelegatingCoroutine):
     """One database call of a scenario. `subject` is the keys of a read, the size of a write, or a statement's text."""
 
     cdef DbCalls db
@@ -282,13 +282,13 @@ cdef class _Call(_Relay):
     cdef tuple values  # a statement's parameters, until its retries begin
     cdef CallCategory category
     cdef int writes
-    cdef _KeyCalls counts  # None for statements and commands, which their sessions count
+    cdef _KeyCallCounts counts  # None for statements and commands, which their sessions count
     cdef int64_t began_ns
 
     cdef object begin(self):
-        cdef Tally tally = self.db.tally()
+        cdef CallCounters tally = self.db.tally()
         self.db._writes += self.writes
-        if self.category != OTHER_CALLS:
+        if self.category != COMPOSITE:
             tally.sums.calls += 1
             self.db.begin_waiting()
         if self.counts is not None:
@@ -314,8 +314,8 @@ cdef class _Call(_Relay):
     cdef void end(self, bint has_failed) noexcept:
         if self.counts is not None:
             self.counts.record_call(self.began_ns, has_failed)
-        self.db._open -= 1
-        if self.category != OTHER_CALLS:
+        self.db._pending_calls -= 1
+        if self.category != COMPOSITE:
             self.db.end_waiting()
 
 
@@ -323,7 +323,7 @@ cdef class _Call(_Relay):
 @cython.no_gc
 @cython.freelist(8)
 cdef class _MergedInsert:
-    """The awaitable for an insert whose row a load has buffered. It never blocks, so it is cheaper than a `_Call`."""
+    """The awaitable for an insert whose row a load has buffered. It never blocks, so it is cheaper than a `_CountedCall`."""
 
     cdef DbCalls db  # None once the call was awaited
 
@@ -343,7 +343,7 @@ cdef class _MergedInsert:
         db, self.db = self.db, None
         if db is None:
             raise RuntimeError("cannot reuse already awaited coroutine")
-        db._open -= 1
+        db._pending_calls -= 1
         return db._merged_result
 
 
@@ -356,7 +356,7 @@ cdef PySendResult send_to_merged_insert(call, _, PyObject** given) except PYGEN_
 
 
 @cython.final
-cdef class _Transaction(_Relay):
+cdef class _RetryingTransaction(_DelegatingCoroutine):
     """Runs `work` in a new transaction and commits, retrying after conflicts."""
 
     cdef DbCalls outer
@@ -366,21 +366,21 @@ cdef class _Transaction(_Relay):
     cdef Draw draw  # if set, replaces the arguments; restarted for each attempt
     cdef dict mode  # the arguments of `begin`
     cdef object response
-    cdef Doing doing
+    cdef TransactionState state
     cdef Py_ssize_t conflicts
     cdef int64_t began_ns
     cdef int64_t failed_ns
     cdef int64_t commit_began_ns
 
     cdef object begin(self):
-        cdef Tally tally = self.outer.tally()
+        cdef CallCounters tally = self.outer.tally()
         tally.sums.transactions += 1
         self.began_ns = monotonic_ns()
         return self.attempt()
 
     cdef object attempt(self):
         table = self.outer._table
-        self.doing = WORKING
+        self.state = WORKING
         self.db = None
         self.db = type(self.outer)(table, self.outer._calls.begin(**self.mode))
         self.db._outer = self.outer
@@ -392,45 +392,45 @@ cdef class _Transaction(_Relay):
         return self.work(self.db, self.draw)
 
     cdef object on_result(self, response):
-        cdef Sums* sums = &self.outer._tally.sums
-        if self.doing == WORKING:
+        cdef CallSums* sums = &self.outer._tally.sums
+        if self.state == WORKING:
             self.db.check()
-            if self.outer._forgotten is not None:
-                raise self.outer._forgotten
+            if self.outer._unawaited_error is not None:
+                raise self.outer._unawaited_error
             self.response = response
-            self.doing = COMMITTING
+            self.state = COMMITTING
             self.db.begin_waiting()
             self.commit_began_ns = monotonic_ns()
             return self.wait_for(self.db._calls.commit())
         self.outer.end_waiting()
-        if self.doing == COMMITTING:
-            self.outer._tally.calls_named("commit").record_call(self.commit_began_ns, False)
+        if self.state == COMMITTING:
+            self.outer._tally.counts_for("commit").record_call(self.commit_began_ns, False)
             sums.bytes_written += self.db._written
-            self.keep_events()
+            self.merge_events()
             return self.response
         self.conflicts += 1
         sums.repeated_transactions += 1
         sums.paused_ns += monotonic_ns() - self.failed_ns
-        self.outer._forgotten = None  # the conflict may have come between making a coroutine and awaiting it
+        self.outer._unawaited_error = None  # the conflict may have come between making a coroutine and awaiting it
         return self.wait_for(self.attempt())
 
     cdef object failed(self, error):
         if self.db is None:
             raise error
-        if self.doing == PAUSING:
+        if self.state == BACKING_OFF:
             self.outer.end_waiting()
-            self.keep_events()
+            self.merge_events()
             raise error
-        if self.doing == WORKING:
+        if self.state == WORKING:
             self.db.begin_waiting()
         else:
-            self.outer._tally.calls_named("commit").record_call(self.commit_began_ns, True)
-        self.doing = PAUSING
+            self.outer._tally.counts_for("commit").record_call(self.commit_began_ns, True)
+        self.state = BACKING_OFF
         self.failed_ns = monotonic_ns()
         seconds = (self.failed_ns - self.began_ns) / 1e9
         return self.wait_for(self.db._prepare_repetition(error, self.conflicts, seconds))
 
-    cdef int keep_events(self) except -1:
+    cdef int merge_events(self) except -1:
         if self.db._events is not None:
             add_counts(self.outer._tally.events, self.db._events)
         if self.db._expected is not None:
@@ -444,8 +444,8 @@ cdef int add_counts(dict sums, dict counts) except -1:
     return 0
 
 
-cdef _Transaction transaction_of(DbCalls outer, work, tuple arguments, dict mode):
-    cdef _Transaction transaction = _Transaction.__new__(_Transaction)
+cdef _RetryingTransaction make_transaction(DbCalls outer, work, tuple arguments, dict mode):
+    cdef _RetryingTransaction transaction = _RetryingTransaction.__new__(_RetryingTransaction)
     transaction.outer = outer
     transaction.work = work
     transaction.arguments = arguments
@@ -453,6 +453,6 @@ cdef _Transaction transaction_of(DbCalls outer, work, tuple arguments, dict mode
     return transaction
 
 
-resume_with(<PyTypeObject*> _Call, send_to_relay)
-resume_with(<PyTypeObject*> _Transaction, send_to_relay)
+resume_with(<PyTypeObject*> _CountedCall, send_to_delegating)
+resume_with(<PyTypeObject*> _RetryingTransaction, send_to_delegating)
 resume_with(<PyTypeObject*> _MergedInsert, send_to_merged_insert)

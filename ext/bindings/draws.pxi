@@ -9,31 +9,31 @@ from cxx_generators cimport CxxDraws, ZipfCache, kMaxExponent, kMaxFieldLength, 
 
 cdef uint64_t MAX_SAMPLE = 1 << 24
 cdef int SAMPLE_TRIES = 100
-cdef int64_t SMALL = (<int64_t> 1) << 62
+cdef int64_t SMALL_INT_LIMIT = (<int64_t> 1) << 62
 cdef object TWO_POW_64 = 0x1_0000_0000_0000_0000
 
 
-cdef object integer_of(value, str name):
+cdef object require_integer(value, str name):
     try:
         return PyNumber_Index(value)
     except TypeError:
         raise TypeError(f"{name} must be an integer, not {value!r:.40}") from None
 
 
-cdef inline bint is_small(value, int64_t* number) noexcept:
+cdef inline bint parse_small_int(value, int64_t* number) noexcept:
     """Store `value` in `number` and return true if it is an int below 2^62 in magnitude, so differences fit in
     int64."""
     cdef int is_too_large = 0
     if type(value) is not int:
         return False
     number[0] = PyLong_AsLongLongAndOverflow(value, &is_too_large)
-    return not is_too_large and -SMALL < number[0] < SMALL
+    return not is_too_large and -SMALL_INT_LIMIT < number[0] < SMALL_INT_LIMIT
 
 
-cdef int64_t count_of(value, int64_t minimum, int64_t maximum, str name) except -1:
+cdef int64_t require_count(value, int64_t minimum, int64_t maximum, str name) except -1:
     cdef int64_t count
     try:
-        count = integer_of(value, name)
+        count = require_integer(value, name)
     except OverflowError:
         count = -1
     if count < minimum or count > maximum:
@@ -41,7 +41,7 @@ cdef int64_t count_of(value, int64_t minimum, int64_t maximum, str name) except 
     return count
 
 
-cdef double number_of(value, double maximum, str name) except -1:
+cdef double require_number(value, double maximum, str name) except -1:
     cdef double number
     try:
         number = value
@@ -53,10 +53,10 @@ cdef double number_of(value, double maximum, str name) except -1:
     return number
 
 
-cdef int add_up(weights, vector[double]& sums, str name) except -1:
+cdef int accumulate_weights(weights, vector[double]& sums, str name) except -1:
     cdef double total = 0
     for weight in weights:
-        total += number_of(weight, INFINITY, name)
+        total += require_number(weight, INFINITY, name)
         sums.push_back(total)
     if not 0 < total < INFINITY:
         raise ValueError(f"{name} must be finite, and at least one must be above 0")
@@ -73,7 +73,7 @@ cdef class DrawSource:
     def __cinit__(self, uint64_t seed, int domain, weights=(1,)):
         self._seed = seed
         self._domain = domain_of(domain)
-        add_up(weights, self._sums, "the weight of each operation")
+        accumulate_weights(weights, self._sums, "the weight of each operation")
 
     def draw(self, uint64_t number):
         return Draw.__new__(Draw, self, number)
@@ -103,50 +103,50 @@ cdef class Draw:
     def restart(self):
         self._start()
 
-    cdef object _below(self, n):
+    cdef object _random_below(self, n):
         return self._draws.word() if n == TWO_POW_64 else self._draws.uniform(n)
 
     def uniform(self, n):
         cdef int64_t count = 0
-        if is_small(n, &count) and count > 0:
+        if parse_small_int(n, &count) and count > 0:
             return self._draws.uniform(count)
-        n = integer_of(n, "draw.uniform: n")
+        n = require_integer(n, "draw.uniform: n")
         if not 0 < n <= TWO_POW_64:
             raise ValueError(f"draw.uniform: n must be from 1 to 2^64, not {n!r:.40}")
-        return self._below(n)
+        return self._random_below(n)
 
     def between(self, low, high):
         cdef int64_t first = 0, last = 0
-        if is_small(low, &first) and is_small(high, &last) and first <= last:
+        if parse_small_int(low, &first) and parse_small_int(high, &last) and first <= last:
             return first + <int64_t> self._draws.uniform(last - first + 1)
-        low, high = integer_of(low, "draw.between: low"), integer_of(high, "draw.between: high")
+        low, high = require_integer(low, "draw.between: low"), require_integer(high, "draw.between: high")
         n = high - low + 1
         if not 0 < n <= TWO_POW_64:
             raise ValueError(f"draw.between: high must be from low to low + 2^64 - 1, but they are {low} and {high}")
-        return low + self._below(n)
+        return low + self._random_below(n)
 
     def zipfian(self, n, exponent=0.99, *, cbool scattered=False):
-        cdef uint64_t count = count_of(n, 1, kMaxRecords, "draw.zipfian: n")
-        cdef double skew = number_of(exponent, kMaxExponent, "draw.zipfian: exponent")
+        cdef uint64_t count = require_count(n, 1, kMaxRecords, "draw.zipfian: n")
+        cdef double skew = require_number(exponent, kMaxExponent, "draw.zipfian: exponent")
         return self._draws.zipfian(self._source._zipf, count, skew, scattered)
 
     def latest(self, n, exponent=0.99):
-        cdef uint64_t count = count_of(n, 1, kMaxRecords, "draw.latest: n")
-        cdef double skew = number_of(exponent, kMaxExponent, "draw.latest: exponent")
+        cdef uint64_t count = require_count(n, 1, kMaxRecords, "draw.latest: n")
+        cdef double skew = require_number(exponent, kMaxExponent, "draw.latest: exponent")
         return count - 1 - self._draws.zipfian(self._source._zipf, count, skew, False)
 
     def hotspot(self, n, data=0.2, operations=0.8):
         return self._draws.hotspot(
-            count_of(n, 1, kMaxRecords, "draw.hotspot: n"),
-            number_of(data, 1, "draw.hotspot: data"),
-            number_of(operations, 1, "draw.hotspot: operations"),
+            require_count(n, 1, kMaxRecords, "draw.hotspot: n"),
+            require_number(data, 1, "draw.hotspot: data"),
+            require_number(operations, 1, "draw.hotspot: operations"),
         )
 
     def random(self):
         return self._draws.random()
 
     def chance(self, probability):
-        cdef double share = number_of(probability, 1, "draw.chance: the probability")
+        cdef double share = require_number(probability, 1, "draw.chance: the probability")
         return self._draws.random() < share
 
     def choice(self, items, weights=None):
@@ -158,18 +158,18 @@ cdef class Draw:
             raise ValueError("draw.choice: there is nothing to choose from")
         if weights is None:
             return items[self._draws.uniform(count)]
-        add_up(weights, sums, "draw.choice: each weight")
+        accumulate_weights(weights, sums, "draw.choice: each weight")
         if sums.size() != count:
             raise ValueError(f"draw.choice: there are {count} items, but {sums.size()} weights")
         return items[self._draws.weighted(sums)]
 
     def sample(self, n, count, exponent=0):
-        cdef uint64_t size = count_of(n, 0, kMaxRecords, "draw.sample: n")
-        cdef uint64_t wanted = count_of(count, 0, min(size, MAX_SAMPLE), "draw.sample: count")
-        cdef double skew = number_of(exponent, kMaxExponent, "draw.sample: exponent")
-        return self._shuffled(size, wanted) if skew == 0 else self._popular(size, wanted, skew)
+        cdef uint64_t size = require_count(n, 0, kMaxRecords, "draw.sample: n")
+        cdef uint64_t wanted = require_count(count, 0, min(size, MAX_SAMPLE), "draw.sample: count")
+        cdef double skew = require_number(exponent, kMaxExponent, "draw.sample: exponent")
+        return self._sample_uniform(size, wanted) if skew == 0 else self._sample_zipfian(size, wanted, skew)
 
-    cdef list _shuffled(self, uint64_t n, uint64_t count):
+    cdef list _sample_uniform(self, uint64_t n, uint64_t count):
         """Sample distinct integers with a partial Fisher-Yates shuffle. Only numbers that have moved are stored."""
         cdef dict moved = {}
         cdef list taken = []
@@ -180,7 +180,7 @@ cdef class Draw:
             moved[other] = moved.get(i, i)
         return taken
 
-    cdef list _popular(self, uint64_t n, uint64_t count, double exponent):
+    cdef list _sample_zipfian(self, uint64_t n, uint64_t count, double exponent):
         cdef dict taken = {}
         cdef uint64_t smallest_free = 0
         while <uint64_t> len(taken) < count:
@@ -196,13 +196,13 @@ cdef class Draw:
         return list(taken)
 
     def text(self, length):
-        cdef size_t size = count_of(length, 0, kMaxFieldLength, "draw.text: the length")
+        cdef size_t size = require_count(length, 0, kMaxFieldLength, "draw.text: the length")
         value = PyUnicode_New(size, 127)
         self._draws.fill_text(<char*> PyUnicode_DATA(value), size)
         return value
 
     def bytes(self, length):
-        cdef size_t size = count_of(length, 0, kMaxFieldLength, "draw.bytes: the length")
+        cdef size_t size = require_count(length, 0, kMaxFieldLength, "draw.bytes: the length")
         value = PyBytes_FromStringAndSize(NULL, size)
         self._draws.fill(PyBytes_AS_STRING(value), size)
         return value

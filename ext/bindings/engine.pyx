@@ -26,7 +26,7 @@ from cxx_engine cimport (
     CxxStrictData,
     Domain,
     ErrorRow,
-    Learnt,
+    RegionScanSummary,
     LockResolution,
     LockQuery,
     LockState,
@@ -35,21 +35,21 @@ from cxx_engine cimport (
     PhasePlan,
     Plan,
     ReplicaRead,
-    SentKey,
-    StoreRow,
+    SampledRequest,
+    StoreStatsRow,
     ThreadLoad,
-    TimeRow,
+    TimeBreakdownRow,
     TlsFiles,
     Totals,
-    Wanted,
+    PdQueries,
     has_tls,
     joined,
     kNoCount,
 )
 from cxx_pacing cimport CatchUp, Schedule as CxxSchedule
-from cxx_queue cimport CxxOperationQueue, OperationBlock, OperationHead, OpKind, QueueSettings, now_ns
+from cxx_queue cimport CxxOperationQueue, OperationBlock, OperationHeader, OpKind, QueueSettings, now_ns
 from cxx_servers cimport (
-    QueryCallback, ByteStream, CxxServerEngine, CxxWire, ServerPlan, TlsCheck, TlsContext, TlsRules, make_tls,
+    QueryCallback, ByteStream, CxxServerEngine, CxxWire, ServerPlan, TlsCheck, TlsContext, TlsOptions, make_tls,
 )
 
 
@@ -85,7 +85,7 @@ cdef class Engine(PhaseEngine):
         **general,
     ):
         cdef Plan plan
-        self.fill(&plan, source, general)
+        self.fill_plan(&plan, source, general)
         plan.clients_per_store = clients_per_store
         plan.connections = connections
         plan.batch_limit = batch_limit
@@ -97,13 +97,13 @@ cdef class Engine(PhaseEngine):
         plan.keyspace_id = keyspace_id
         plan.replica_read = <ReplicaRead> <unsigned char> ("leader", "follower", "mixed").index(replica_read)
         plan.ttl = ttl
-        plan.transactions.are_on = transactions is not None
+        plan.transactions.enabled = transactions is not None
         if transactions is not None:
             plan.transactions.one_pc, plan.transactions.async_commit, plan.transactions.retries = transactions
             plan.transactions.timestamps = txn_timestamps
         plan.strict = NULL
         if strict is not None:
-            self._kept.append(strict)
+            self._keep_alive.append(strict)
             plan.strict = <CxxStrictData*> PyCapsule_GetPointer(strict._capsule(), "ycsbpy.StrictData")
         plan.tls.ca, plan.tls.cert, plan.tls.key = tls
         capsule = source._capsule()
@@ -114,51 +114,51 @@ cdef class Engine(PhaseEngine):
         cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(capsule, "ycsbpy.OperationSource")
         self._engine.reset(new CxxEngine(plan, dereference(drawn)))
 
-    cdef CxxEngine* checked(self) except NULL:
-        return <CxxEngine*> self.phase()
+    cdef CxxEngine* require_native(self) except NULL:
+        return <CxxEngine*> self.require_engine()
 
-    def learn(self, bytes response not None, uint32_t field):
-        cdef CxxEngine* engine = self.checked()
+    def update_regions(self, bytes response not None, uint32_t field):
+        cdef CxxEngine* engine = self.require_native()
         cdef char* text
         cdef Py_ssize_t size
-        cdef Learnt learnt
+        cdef RegionScanSummary summary
         PyBytes_AsStringAndSize(response, &text, &size)
         cdef string_view message = string_view(text, size)
         with nogil:
-            learnt = engine.learn(message, field)
-        return learnt.count, <bytes> learnt.end
+            summary = engine.update_regions(message, field)
+        return summary.count, <bytes> summary.end
 
     def set_address(self, uint64_t store_id, str address not None):
-        self.checked().set_address(store_id, address.encode())
+        self.require_native().set_address(store_id, address.encode())
 
     def stores_without_address(self):
-        return self.checked().stores_without_address()
+        return self.require_native().stores_without_address()
 
     def pd_queries(self, int64_t wait_ns):
-        cdef CxxEngine* engine = self.checked()
-        cdef Wanted wanted
+        cdef CxxEngine* engine = self.require_native()
+        cdef PdQueries wanted
         with nogil:
             wanted = engine.pd_queries(wait_ns)
         ranges = [(<bytes> one.start, <bytes> one.end) for one in joined(wanted.ranges)]
         return ranges, wanted.stores, wanted.pd_leader
 
     def on_response(self, str problem not None=""):
-        self.checked().on_response(problem.encode())
+        self.require_native().on_response(problem.encode())
 
     def set_pd_leader(self, str address not None, uint64_t cluster_id):
-        self.checked().set_pd_leader(address.encode(), cluster_id)
+        self.require_native().set_pd_leader(address.encode(), cluster_id)
 
     def take_lock_query(self, int64_t wait_ns):
-        cdef CxxEngine* engine = self.checked()
+        cdef CxxEngine* engine = self.require_native()
         cdef optional[LockQuery] taken
         with nogil:
             taken = engine.take_lock_query(wait_ns)
         if not taken.has_value():
             return None
         cdef LockQuery query = taken.value()
-        cdef LockTicket ticket = query.ticket
+        cdef LockTicket lock_ticket = query.lock_ticket
         return (
-            (ticket.thread, ticket.client, ticket.turn, ticket.lock_ts),
+            (lock_ticket.thread, lock_ticket.client, lock_ticket.turn, lock_ticket.lock_ts),
             query.start_ts,
             <bytes> query.lock,
             query.is_write,
@@ -167,17 +167,17 @@ cdef class Engine(PhaseEngine):
             query.deadline_ns,
         )
 
-    def complete_lock_query(self, ticket, state, *, int64_t pause_ns=0, uint64_t commit_ts=0, str problem not None=""):
+    def complete_lock_query(self, lock_ticket, state, *, int64_t pause_ns=0, uint64_t commit_ts=0, str problem not None=""):
         cdef LockResolution response
-        response.ticket.thread, response.ticket.client, response.ticket.turn, response.ticket.lock_ts = ticket
-        response.state = LockState.not_found_out if state is None else <LockState> <unsigned char> state
+        response.lock_ticket.thread, response.lock_ticket.client, response.lock_ticket.turn, response.lock_ticket.lock_ts = lock_ticket
+        response.state = LockState.unresolved if state is None else <LockState> <unsigned char> state
         response.pause_ns = pause_ns
         response.commit_ts = commit_ts
         response.problem = problem.encode()
-        self.checked().complete_lock_query(response)
+        self.require_native().complete_lock_query(response)
 
     def lost_stores(self):
-        cdef CxxEngine* engine = self.checked()
+        cdef CxxEngine* engine = self.require_native()
         cdef vector[LostStore] stores
         with nogil:
             stores = engine.lost_stores()
@@ -186,25 +186,25 @@ cdef class Engine(PhaseEngine):
         ]
 
     def addresses(self):
-        return {one.first: one.second.decode(errors="replace") for one in self.checked().addresses()}
+        return {one.first: one.second.decode(errors="replace") for one in self.require_native().addresses()}
 
     def take_store_counts(self):
-        cdef CxxEngine* engine = self.checked()
-        cdef vector[StoreRow] rows
+        cdef CxxEngine* engine = self.require_native()
+        cdef vector[StoreStatsRow] rows
         with nogil:
             rows = engine.take_store_counts()
         return [(row.id, <bytes> row.service, row.failed) for row in rows]
 
     def take_times(self):
-        cdef CxxEngine* engine = self.checked()
-        cdef vector[TimeRow] rows
+        cdef CxxEngine* engine = self.require_native()
+        cdef vector[TimeBreakdownRow] rows
         with nogil:
             rows = engine.take_times()
         return [(row.kind, row.name.decode(), row.sum) for row in rows]
 
     def take_keys(self):
-        cdef CxxEngine* engine = self.checked()
-        cdef vector[SentKey] keys
+        cdef CxxEngine* engine = self.require_native()
+        cdef vector[SampledRequest] keys
         with nogil:
             keys = engine.take_keys()
         return [(<bytes> one.key, one.region_id, one.store_id) for one in keys]

@@ -58,7 +58,7 @@ cdef class _Future:
         self._resume_with(callback, context)
 
     cpdef _resume_with(self, callback, context):
-        """Register the completion callback. `Shortcut` (shortcut.pxi) recognises native calls by this method."""
+        """Register the completion callback. `DirectResumeCoroutine` (shortcut.pxi) recognises native calls by this method."""
         if self.callback is not None:
             raise RuntimeError("the call is being awaited already")
         self.callback = callback
@@ -82,10 +82,10 @@ cdef class _Future:
             self._loop.call_soon(callback, self, context=self.context)
 
     @cython.final
-    cdef resume_task(self, go_on):
+    cdef resume_task(self, done_future):
         """Resume the waiting task immediately.
 
-        The task receives ``go_on``, a finished asyncio future: it only checks the future for an error, which is much
+        The task receives ``done_future``, a finished asyncio future: it only checks the future for an error, which is much
         faster with asyncio's type. The real result or error is delivered when the task resumes this call.
         """
         callback, self.callback = self.callback, None
@@ -94,7 +94,7 @@ cdef class _Future:
         context = self.context
         PyContext_Enter(context)
         try:
-            callback(go_on)
+            callback(done_future)
         finally:
             PyContext_Exit(context)
 

@@ -25,7 +25,7 @@ cdef extern from "tikv/nullstore/null_stores.hpp" namespace "ycsbpy::nullstore" 
         int64_t floor_ns
         int64_t mean_ns
         double spike_probability
-        int64_t rare_ns
+        int64_t spike_ns
         size_t workers
 
     cdef cppclass CxxNullStores "ycsbpy::nullstore::NullStores":
@@ -44,34 +44,34 @@ cdef class NullStores:
     def __init__(
         self, size_t stores, bytes value not None, uint64_t drop_after=0, delay=(0, 0, 0.0, 0), size_t workers=0
     ):
-        cdef Delay law
-        law.floor_ns, law.mean_ns, law.spike_probability, law.rare_ns = delay
-        law.workers = workers
-        self._stores = make_unique[CxxNullStores](stores, <string> value, drop_after, law)
+        cdef Delay config
+        config.floor_ns, config.mean_ns, config.spike_probability, config.spike_ns = delay
+        config.workers = workers
+        self._stores = make_unique[CxxNullStores](stores, <string> value, drop_after, config)
 
-    cdef CxxNullStores* checked(self) except NULL:
+    cdef CxxNullStores* require_native(self) except NULL:
         if self._stores == NULL:
             raise ValueError("the stores were made without their parameters")
         return self._stores.get()
 
     @property
     def ports(self):
-        return list(self.checked().ports())
+        return list(self.require_native().ports())
 
     def run(self):
-        cdef CxxNullStores* stores = self.checked()
+        cdef CxxNullStores* stores = self.require_native()
         with nogil:
             stores.run()
 
     def stop(self):
-        self.checked().stop()
+        self.require_native().stop()
 
     def merge_into(self, recorder):
         cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._capsule(), "ycsbpy.Recorder")
-        self.checked().merge_into(dereference(into))
+        self.require_native().merge_into(dereference(into))
 
     def counts(self):
-        cdef Counts counts = self.checked().counts()
+        cdef Counts counts = self.require_native().counts()
         return {
             "connections": counts.connections,
             "commands": counts.commands,

@@ -41,7 +41,7 @@ cdef bint is_text(bytes data) except -1:
 cdef class OperationQueue:
     cdef unique_ptr[CxxOperationQueue] _queue
     cdef OperationBlock _block
-    cdef dict _numbers  # field numbers by name
+    cdef dict _field_numbers  # field numbers by name
     cdef object _is_plain_name
     cdef object _unsupported_batch_reason
     cdef object _due_ns
@@ -61,7 +61,7 @@ cdef class OperationQueue:
         settings.keeps_key_order = keeps_key_order
         settings.has_times = due_ns is not None
         self._queue.reset(new CxxOperationQueue(settings))
-        self._numbers = {name: number for number, name in enumerate(form.fields)}
+        self._field_numbers = {name: number for number, name in enumerate(form.fields)}
         self._is_plain_name, self._unsupported_batch_reason = form.is_plain_name, form.unsupported_batch_reason
         self._names_in_values, self._text_values = form.names_in_values, form.text_values
         self._text_keys, self._scans = not limits.any_bytes, limits.scans
@@ -75,7 +75,7 @@ cdef class OperationQueue:
         return PyCapsule_New(<void*> &dereference(self._queue).source(), "ycsbpy.OperationSource", NULL)
 
     def generate_block(self, draw, phase, numbers, bint are_batches):
-        cdef OperationHead head
+        cdef OperationHeader head
         cdef int64_t until_ns = now_ns() + BLOCK_NS
         for number in numbers:
             drawn = draw(phase, number)
@@ -146,7 +146,7 @@ cdef class OperationQueue:
             return None
         cdef int64_t field
         for name in fields:
-            if (field := self.number_of(name)) == NO_FIELD:
+            if (field := self.field_number(name)) == NO_FIELD:
                 return self.unsupported_field_reason(name)
             self._block.add_field_to_read(field)
         return "reads a field twice" if len(fields) > 1 and len(set(fields)) != len(fields) else None
@@ -166,9 +166,9 @@ cdef class OperationQueue:
             size += PyBytes_GET_SIZE(value)
             if size > self._record_bytes:
                 return f"has more than {self._record_bytes:,} bytes"
-            if self._names_in_values and name not in self._numbers and self.is_plain(name):
+            if self._names_in_values and name not in self._field_numbers and self.is_supported_name(name):
                 self._block.add_named_value(view_of((<str> name).encode()), view_of(<bytes> value))
-            elif (field := self.number_of(name)) != NO_FIELD:
+            elif (field := self.field_number(name)) != NO_FIELD:
                 self._block.add_value(field, view_of(<bytes> value))
             else:
                 return self.unsupported_field_reason(name)
@@ -176,22 +176,22 @@ cdef class OperationQueue:
             self._block.sort_values()
         return None
 
-    cdef bint is_plain(self, name) except -1:
+    cdef bint is_supported_name(self, name) except -1:
         return type(name) is str and name != "" and name.isprintable() and self._is_plain_name(name)
 
-    cdef int64_t number_of(self, name) except -2:
-        if type(name) is str and (number := self._numbers.get(name)) is not None:
+    cdef int64_t field_number(self, name) except -2:
+        if type(name) is str and (number := self._field_numbers.get(name)) is not None:
             return number
-        if not self.is_plain(name):
+        if not self.is_supported_name(name):
             return NO_FIELD
         cdef int64_t added = dereference(self._queue).add_field((<str> name).encode())
         if added != NO_FIELD:
-            self._numbers[name] = added
+            self._field_numbers[name] = added
         return added
 
     cdef str unsupported_field_reason(self, name):
-        if self.is_plain(name):
-            return f"has one more field name after {len(self._numbers):,} others"
+        if self.is_supported_name(name):
+            return f"has one more field name after {len(self._field_numbers):,} others"
         return f"has the field name {name!a:.40}"
 
     def put_block(self):

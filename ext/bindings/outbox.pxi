@@ -6,7 +6,7 @@
 
 from weakref import WeakValueDictionary as _WeakValueDictionary
 
-cdef int64_t HOLD_NS = 500_000  # after this time, held statements are sent before the next response is processed
+cdef int64_t MAX_SEND_DELAY_NS = 500_000  # after this time, held statements are sent before the next response is processed
 
 cdef object outboxes = _WeakValueDictionary()  # keyed by the id of the event loop
 
@@ -22,7 +22,7 @@ cdef class Outbox:
 
     cdef process_response(self, SqlChannel channel):
         cdef int64_t now = now_ns()
-        if self.held and now - self.began_ns > HOLD_NS:
+        if self.held and now - self.began_ns > MAX_SEND_DELAY_NS:
             self.send_held()
         if not self.held:
             self.began_ns = now
@@ -46,7 +46,7 @@ cdef class Outbox:
         held, self.held = self.held, []
         for channel in held:
             if channel.current is not None:  # otherwise it was closed
-                channel.set_deadline(now, channel.current.limit_ns)
+                channel.set_deadline(now, channel.current.timeout_ns)
         for channel in held:
             channel.send_output()
 

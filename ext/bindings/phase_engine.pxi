@@ -4,16 +4,16 @@
 @cython.no_gc_clear
 cdef class PhaseEngine:
     cdef unique_ptr[CxxPhaseEngine] _engine
-    cdef list _kept  # objects that must outlive the threads that use them
+    cdef list _keep_alive  # objects that must outlive the threads that use them
 
     def __cinit__(self):
-        self._kept = []
+        self._keep_alive = []
 
     def __dealloc__(self):
         with nogil:  # a thread may wait for the GIL
             self._engine.reset()
 
-    cdef fill(self, PhasePlan* plan, source, dict given):
+    cdef fill_plan(self, PhasePlan* plan, source, dict given):
         plan.threads = given.pop("threads", 1)
         plan.clients = given.pop("clients", 0)
         plan.domain = <Domain> <unsigned char> given.pop("domain", 0)
@@ -27,11 +27,11 @@ cdef class PhaseEngine:
         plan.catch_up = <CatchUp> <unsigned char> given.pop("catch_up", 0)
         plan.timeout_ns = given.pop("timeout_ns")
         if type(source) is OperationQueue:
-            self._kept.append(source)
+            self._keep_alive.append(source)
             plan.queue = (<OperationQueue> source)._queue.get()
         samples = given.pop("samples", None)
         if samples is not None:
-            self._kept.append(samples)
+            self._keep_alive.append(samples)
             plan.samples = <CxxSampleQueue*> PyCapsule_GetPointer(samples._capsule(), "ycsbpy.SampleQueue")
         plan.samples_inner = given.pop("samples_inner", False)
         plan.batch_size = given.pop("batch_size", 1)
@@ -47,37 +47,37 @@ cdef class PhaseEngine:
         if given:
             raise TypeError(f"unknown arguments: {', '.join(given)}")
 
-    cdef CxxPhaseEngine* phase(self) except NULL:
+    cdef CxxPhaseEngine* require_engine(self) except NULL:
         if self._engine == NULL:
             raise ValueError("the engine was made without its parameters")
         return self._engine.get()
 
     def connect(self, int64_t until_ns):
-        cdef CxxPhaseEngine* engine = self.phase()
+        cdef CxxPhaseEngine* engine = self.require_engine()
         with nogil:
             engine.connect(until_ns)
 
     def start(self, int64_t origin_ns, int64_t deadline_ns=-1):
-        self.phase().start(origin_ns, deadline_ns)
+        self.require_engine().start(origin_ns, deadline_ns)
 
     def stop(self, *, cbool at_once=False):
-        self.phase().stop(at_once)
+        self.require_engine().stop(at_once)
 
     def join(self):
-        cdef CxxPhaseEngine* engine = self.phase()
+        cdef CxxPhaseEngine* engine = self.require_engine()
         with nogil:
             engine.join()
 
     @property
     def running(self):
-        return self.phase().is_running()
+        return self.require_engine().is_running()
 
     @property
     def broken(self):
-        return self.phase().broken().decode(errors="replace")
+        return self.require_engine().broken().decode(errors="replace")
 
     def totals(self):
-        cdef CxxPhaseEngine* engine = self.phase()
+        cdef CxxPhaseEngine* engine = self.require_engine()
         cdef Totals totals
         with nogil:
             totals = engine.totals()
@@ -94,14 +94,14 @@ cdef class PhaseEngine:
         }
 
     def loads(self):
-        cdef CxxPhaseEngine* engine = self.phase()
+        cdef CxxPhaseEngine* engine = self.require_engine()
         cdef vector[ThreadLoad] loads
         with nogil:
             loads = engine.loads()
-        return [(load.lived_ns, load.cpu_ns, load.waited_ns) for load in loads]
+        return [(load.lifetime_ns, load.cpu_ns, load.waited_ns) for load in loads]
 
     def errors(self):
-        cdef CxxPhaseEngine* engine = self.phase()
+        cdef CxxPhaseEngine* engine = self.require_engine()
         cdef vector[ErrorRow] rows
         with nogil:
             rows = engine.errors()
@@ -111,7 +111,7 @@ cdef class PhaseEngine:
         ]
 
     def attempts(self):
-        cdef CxxPhaseEngine* engine = self.phase()
+        cdef CxxPhaseEngine* engine = self.require_engine()
         cdef cppmap[string, uint64_t] counts
         with nogil:
             counts = engine.attempts()
@@ -119,13 +119,13 @@ cdef class PhaseEngine:
 
     def merge_into(self, recorder):
         cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._capsule(), "ycsbpy.Recorder")
-        cdef CxxPhaseEngine* engine = self.phase()
+        cdef CxxPhaseEngine* engine = self.require_engine()
         with nogil:  # an engine thread may wait for the writer of samples, which needs the GIL
             engine.merge_into(dereference(into))
 
     def merge_inner_into(self, recorder):
         cdef CxxRecorder* into = <CxxRecorder*> PyCapsule_GetPointer(recorder._capsule(), "ycsbpy.Recorder")
-        cdef CxxPhaseEngine* engine = self.phase()
+        cdef CxxPhaseEngine* engine = self.require_engine()
         with nogil:
             engine.merge_inner_into(dereference(into))
 

@@ -33,7 +33,7 @@ from cxx_recording cimport (
     Packed,
     Sample,
     SampleName,
-    SampleText,
+    SampleCsvFormatter,
     WideSum,
     kCounts,
     kHighest,
@@ -55,13 +55,13 @@ cdef char* COUNTER_FORMAT = b"Q"
 cdef int INDEX_BITS = 16  # bucket index bits in an entry of `LatencyCounts.sparse`; the rest is the count
 
 
-cdef uint64_t not_negative(int64_t value_ns) except? 0xFFFFFFFFFFFFFFFF:
+cdef uint64_t require_non_negative(int64_t value_ns) except? 0xFFFFFFFFFFFFFFFF:
     if value_ns < 0:
         raise ValueError(f"a latency cannot be negative: {value_ns} ns")
     return <uint64_t> value_ns
 
 
-cdef int get_numbers(object numbers, Py_buffer* buffer) except -1:
+cdef int get_uint64_buffer(object numbers, Py_buffer* buffer) except -1:
     """Fill ``buffer``, which the caller must release, from an object with ``uint64_t`` numbers. Typed memoryviews do
     the same, but take many seconds to compile."""
     PyObject_GetBuffer(numbers, buffer, PyBUF_FORMAT | PyBUF_C_CONTIGUOUS)
@@ -71,13 +71,13 @@ cdef int get_numbers(object numbers, Py_buffer* buffer) except -1:
     return 0
 
 
-cdef double checked(double percentile) except? -1:
+cdef double checked_percentile(double percentile) except? -1:
     if not 0 <= percentile <= 100:
         raise ValueError(f"percentile: {percentile} is not from 0 to 100")
     return percentile
 
 
-cdef CoarseCounts packed(string text):
+cdef CoarseCounts from_packed(string text):
     cdef CoarseCounts counts = CoarseCounts.__new__(CoarseCounts)
     counts._packed = move(text)
     return counts
@@ -98,7 +98,7 @@ cdef class CoarseCounts:
     def unpack(bytes packed_counts not None):
         cdef string data = packed_counts
         Packed(data).check()
-        return packed(data)
+        return from_packed(data)
 
     def encode(self):
         return _base64.b64encode(self._packed).decode("ascii")
@@ -107,13 +107,13 @@ cdef class CoarseCounts:
         cdef CxxCoarseCounts counts
         counts.add_packed(Packed(self._packed))
         counts.add_packed(Packed(other._packed))
-        return packed(counts.pack())
+        return from_packed(counts.pack())
 
     def value_at_percentile(self, double percentile):
-        return Packed(self._packed).value_at_percentile(checked(percentile))
+        return Packed(self._packed).value_at_percentile(checked_percentile(percentile))
 
     def at_or_below(self, int64_t value_ns):
-        return Packed(self._packed).at_or_below(not_negative(value_ns))
+        return Packed(self._packed).at_or_below(require_non_negative(value_ns))
 
     @property
     def total(self):
@@ -152,13 +152,13 @@ cdef class LatencyCounts:
         self._strides[0] = sizeof(uint64_t)
 
     def record(self, int64_t value_ns, uint64_t count=1):
-        dereference(self._counts).record(not_negative(value_ns), count)
+        dereference(self._counts).record(require_non_negative(value_ns), count)
 
     def record_all(self, values_ns):
         cdef Py_ssize_t i
         cdef Py_buffer buffer
         cdef HdrCounts* counts = self._counts.get()
-        get_numbers(values_ns, &buffer)
+        get_uint64_buffer(values_ns, &buffer)
         for i in range(buffer.len // buffer.itemsize):
             counts.record((<const uint64_t*> buffer.buf)[i])
         PyBuffer_Release(&buffer)
@@ -181,12 +181,12 @@ cdef class LatencyCounts:
             raise ValueError("sum_ns: not in 128 bits")
         wide.low = sum_ns & 0xFFFFFFFFFFFFFFFF
         wide.high = sum_ns >> 64
-        get_numbers(counts, &buffer)
+        get_uint64_buffer(counts, &buffer)
         try:
             if buffer.len != <Py_ssize_t> (kCounts * sizeof(uint64_t)):
                 raise ValueError(f"counts: {buffer.len // buffer.itemsize} numbers, not {kCounts}")
             dereference(self._counts).add_counts(
-                CountsSpan(<const uint64_t*> buffer.buf, kCounts), wide, not_negative(min_ns), not_negative(max_ns)
+                CountsSpan(<const uint64_t*> buffer.buf, kCounts), wide, require_non_negative(min_ns), require_non_negative(max_ns)
             )
         finally:
             PyBuffer_Release(&buffer)
@@ -204,13 +204,13 @@ cdef class LatencyCounts:
     def coarse(self):
         cdef CxxCoarseCounts joined
         joined.add(dereference(self._counts))
-        return packed(joined.pack())
+        return from_packed(joined.pack())
 
     def value_at_percentile(self, double percentile):
-        return dereference(self._counts).value_at_percentile(checked(percentile))
+        return dereference(self._counts).value_at_percentile(checked_percentile(percentile))
 
     def at_or_below(self, int64_t value_ns):
-        return dereference(self._counts).at_or_below(not_negative(value_ns))
+        return dereference(self._counts).at_or_below(require_non_negative(value_ns))
 
     @property
     def total(self):
@@ -275,7 +275,7 @@ def add_sparse(counters, bytes sparse not None):
 @cython.final
 cdef class SampleQueue:
     cdef unique_ptr[CxxSampleQueue] _queue
-    cdef unique_ptr[SampleText] _text
+    cdef unique_ptr[SampleCsvFormatter] _text
     cdef vector[SampleName] _names
     cdef size_t _outcomes
     cdef cbool _wide
@@ -300,7 +300,7 @@ cdef class SampleQueue:
         self.begin(0, paced=False)
 
     def begin(self, int64_t offset_ns, *, cbool paced):
-        self._text = make_unique[SampleText](
+        self._text = make_unique[SampleCsvFormatter](
             self._names, <size_t> self._outcomes, offset_ns, self._wide, paced, self._totals
         )
 
@@ -316,7 +316,7 @@ cdef class SampleQueue:
         with nogil:
             ended = queue.is_closed()
             blocks = queue.take(wait_ns)
-        cdef SampleText* text = self._text.get()  # read it after waiting, because ``begin`` may have replaced it
+        cdef SampleCsvFormatter* text = self._text.get()  # read it after waiting, because ``begin`` may have replaced it
         with nogil:
             for i in range(blocks.size()):
                 text.append(made, blocks[i])
@@ -326,8 +326,8 @@ cdef class SampleQueue:
         dereference(self._queue).close()
 
     @property
-    def held_up_ns(self):
-        return dereference(self._queue).held_up_ns()
+    def blocked_ns(self):
+        return dereference(self._queue).blocked_ns()
 
     def _capsule(self):
         """Return a capsule with the C++ queue, for the engine. It is valid as long as this object exists."""

@@ -7,9 +7,9 @@ import numbers as _numbers
 from collections import deque as _deque
 
 cdef enum:
-    KEPT_OUTPUT = 1 << 20
+    MAX_RETAINED_BYTES = 1 << 20
 
-cdef Output packing  # scratch buffer; only used while the GIL is held
+cdef Output encode_buffer  # scratch buffer; only used while the GIL is held
 
 
 cpdef bytes encode_argument(word):
@@ -30,34 +30,34 @@ cpdef bytes encode_argument(word):
     raise TypeError(f"a word of a command must be str, bytes or a number, not {kind.__name__}{hint}")
 
 
-def packed_command(words):
+def encode_command(words):
     cdef list plain = [word if type(word) is str else encode_argument(word) for word in words]
     cdef Py_ssize_t size = 0
     cdef const char* data
-    packing.clear()
-    write_head(packing, b"*", len(plain))
+    encode_buffer.clear()
+    write_head(encode_buffer, b"*", len(plain))
     for word in plain:
         if type(word) is str:
             data = PyUnicode_AsUTF8AndSize(word, &size)
-            write_word(packing, string_view(data, size))
+            write_word(encode_buffer, string_view(data, size))
         else:
-            write_word(packing, view(word))
-    cdef bytes command = PyBytes_FromStringAndSize(packing.at(0), packing.size())
-    packing.shrink(KEPT_OUTPUT)
+            write_word(encode_buffer, view(word))
+    cdef bytes command = PyBytes_FromStringAndSize(encode_buffer.at(0), encode_buffer.size())
+    encode_buffer.shrink(MAX_RETAINED_BYTES)
     return command
 
 
 @cython.final
-cdef class Exchange(_Future):
+cdef class RedisRequest(_Future):
     cdef readonly bint has_errors
     cdef readonly size_t bytes_read
     cdef bytes commands
-    cdef Py_ssize_t missing  # number of replies that have not arrived
+    cdef Py_ssize_t missing_replies  # number of replies that have not arrived
     cdef list replies
     cdef int64_t sent_ns
 
 
-resume_with(<PyTypeObject*> Exchange, send_to_future)
+resume_with(<PyTypeObject*> RedisRequest, send_to_future)
 
 
 @cython.final
@@ -65,37 +65,37 @@ cdef class RedisChannel(Channel):
     cdef Output out
     cdef ScenarioReplyParser parser
     cdef object errors
-    cdef int64_t call_limit_ns
+    cdef int64_t call_timeout_ns
     cdef list unsent
     cdef object waiting  # the requests in flight, oldest first
     cdef list completed  # completed requests whose tasks are not resumed yet
     cdef list arrays  # the array that is being filled at each nesting depth
     cdef bint will_send  # whether a send is already planned for this event loop iteration
-    cdef bint is_retired
+    cdef bint is_draining
 
     def __init__(self, wire, int fd, str server, *, double seconds, size_t max_bytes, errors):
         self.parser.max_bytes = max_bytes
         self.errors = errors
-        self.call_limit_ns = <int64_t> (seconds * 1e9)
+        self.call_timeout_ns = <int64_t> (seconds * 1e9)
         self.unsent, self.waiting, self.completed, self.arrays = [], _deque(), [], []
         self.open(wire, fd, server, max_bytes)
 
     def send_commands(self, bytes commands not None, Py_ssize_t count):
         if not self.is_open:
             raise self.errors.lost("connection_lost", "the connection was closed", False)
-        cdef Exchange exchange = Exchange.__new__(Exchange)
-        exchange._loop = self.loop
-        exchange.commands = commands
-        exchange.missing = count
-        exchange.replies = []
-        self.unsent.append(exchange)
+        cdef RedisRequest request = RedisRequest.__new__(RedisRequest)
+        request._loop = self.loop
+        request.commands = commands
+        request.missing_replies = count
+        request.replies = []
+        self.unsent.append(request)
         if not self.will_send:
             self.will_send = True
             self.loop.call_soon(self._send_unsent)
-        return exchange
+        return request
 
     def close_when_idle(self):
-        self.is_retired = True
+        self.is_draining = True
         if not self.unsent and not self.waiting:
             self.close()
 
@@ -103,16 +103,16 @@ cdef class RedisChannel(Channel):
         self.send_unsent()
 
     cdef send_unsent(self):
-        cdef Exchange exchange
+        cdef RedisRequest request
         self.will_send = False
         if not self.unsent:
             return
         cdef int64_t sent_ns = now_ns()
         if not self.waiting:
-            self.set_deadline(sent_ns, self.call_limit_ns)
-        for exchange in self.unsent:
-            exchange.sent_ns = sent_ns
-            self.out.bytes(view(exchange.commands))
+            self.set_deadline(sent_ns, self.call_timeout_ns)
+        for request in self.unsent:
+            request.sent_ns = sent_ns
+            self.out.bytes(view(request.commands))
         self.waiting.extend(self.unsent)
         self.unsent.clear()
         self.send_output()
@@ -120,23 +120,23 @@ cdef class RedisChannel(Channel):
     cdef Output* output(self) except NULL:
         return &self.out
 
-    cdef Py_ssize_t use(self, string_view arrived) except -1:
+    cdef Py_ssize_t feed_codec(self, string_view arrived) except -1:
         cdef string_view left = arrived
-        cdef Exchange exchange
+        cdef RedisRequest request
         while self.parser.take(left):
             if not self.waiting:
                 raise RuntimeError("the server said something without being asked")
-            exchange = self.waiting[0]
-            self.add_value(exchange)
+            request = self.waiting[0]
+            self.add_value(request)
             if self.parser.has_ended():
-                exchange.missing -= 1
-                if exchange.missing == 0:
+                request.missing_replies -= 1
+                if request.missing_replies == 0:
                     self.completed.append(self.waiting.popleft())
                     self.arrays.clear()
                     self.parser.begin_result()
         return arrived.size() - left.size()
 
-    cdef int add_value(self, Exchange exchange) except -1:
+    cdef int add_value(self, RedisRequest request) except -1:
         """Append the parsed value to its enclosing array, or to the replies if it is not nested."""
         cdef ReplyKind kind = self.parser.kind
         cdef size_t depth = self.parser.depth
@@ -151,42 +151,42 @@ cdef class RedisChannel(Channel):
             value = PyBytes_FromStringAndSize(self.parser.text.data(), self.parser.text.size())
             if kind == ReplyKind.error:
                 value = self.errors.reply_error(value)
-                exchange.has_errors = True
+                request.has_errors = True
             elif kind == ReplyKind.text:
-                exchange.bytes_read += self.parser.text.size()
-        cdef list around = exchange.replies if depth == 0 else self.arrays[depth - 1]
-        around.append(value)
+                request.bytes_read += self.parser.text.size()
+        cdef list parent = request.replies if depth == 0 else self.arrays[depth - 1]
+        parent.append(value)
         return 0
 
     cdef finish_calls(self):
         """Resume the tasks whose replies have arrived, then send all their next commands with one write."""
-        cdef Exchange exchange
+        cdef RedisRequest request
         if not self.completed:
             return
         completed, self.completed = self.completed, []
         self.deadline_ns = 0
         if self.waiting:
-            self.set_deadline((<Exchange> self.waiting[0]).sent_ns, self.call_limit_ns)
+            self.set_deadline((<RedisRequest> self.waiting[0]).sent_ns, self.call_timeout_ns)
         self.will_send = True
         try:
-            for exchange in completed:
-                if not exchange.is_done:
-                    exchange.is_done, exchange.value = True, exchange.replies
-                    exchange.resume_task(self.go_on)
+            for request in completed:
+                if not request.is_done:
+                    request.is_done, request.value = True, request.replies
+                    request.resume_task(self.done_future)
         finally:
             self.send_unsent()
-        if self.is_retired:
+        if self.is_draining:
             self.close_when_idle()
 
     cdef fail_calls(self, str error, str detail):
-        cdef Exchange exchange
-        for exchange in self.completed:
-            exchange.value = exchange.replies
-            exchange.end(None)
-        for exchange in self.waiting:
-            exchange.end(self.errors.lost(error, detail, True))
+        cdef RedisRequest request
+        for request in self.completed:
+            request.value = request.replies
+            request.end(None)
+        for request in self.waiting:
+            request.end(self.errors.lost(error, detail, True))
             if error == "result_too_large":  # this error applies only to the oldest call
                 error, detail = "connection_lost", f"the connection was closed for another call: {detail}"
-        for exchange in self.unsent:
-            exchange.end(self.errors.lost("connection_lost", detail, False))
+        for request in self.unsent:
+            request.end(self.errors.lost("connection_lost", detail, False))
         self.unsent, self.waiting, self.completed, self.arrays = [], _deque(), [], []

@@ -12,7 +12,7 @@ from types import CoroutineType as _CoroutineType
 cdef object CoroutineType = _CoroutineType
 
 
-cdef class _Relay:
+cdef class _DelegatingCoroutine:
     """A hand-written coroutine that delegates to other awaitables.
 
     A subclass's `begin` returns the first awaitable. `on_result` receives its result and `failed` its exception. Each
@@ -20,7 +20,7 @@ cdef class _Relay:
     `begin` and `on_result`.
     """
 
-    cdef object steps  # the iterator of the current awaitable
+    cdef object iterator  # the iterator of the current awaitable
     cdef bint is_awaited
     cdef bint has_begun
 
@@ -35,14 +35,14 @@ cdef class _Relay:
 
     @cython.final
     cdef object wait_for(self, awaitable):
-        self.steps = steps_of(awaitable)
+        self.iterator = steps_of(awaitable)
 
     @cython.final
     cdef object resume(self, value, thrown):
-        """Advance the coroutine. Return the yielded value, or the final result if `steps` is None afterwards."""
+        """Advance the coroutine. Return the yielded value, or the final result if `iterator` is None afterwards."""
         cdef PyObject* given = NULL
         cdef PySendResult status
-        if self.has_begun and self.steps is None:
+        if self.has_begun and self.iterator is None:
             raise RuntimeError("cannot reuse already awaited coroutine")
         while True:
             try:
@@ -50,24 +50,24 @@ cdef class _Relay:
                     self.has_begun = True
                     self.wait_for(self.begin())
                 if thrown is None:
-                    status = PyIter_Send(self.steps, value, &given)
+                    status = PyIter_Send(self.iterator, value, &given)
                     value = <object> given
                     Py_DECREF(value)
                     if status == PYGEN_NEXT:
                         return value
-                elif hasattr(self.steps, "throw"):
+                elif hasattr(self.iterator, "throw"):
                     try:
-                        return self.steps.throw(thrown)
+                        return self.iterator.throw(thrown)
                     except StopIteration as stop:
                         value = stop.value
                 else:
                     raise thrown
-                self.steps = None
+                self.iterator = None
                 value = self.on_result(value)
             except BaseException as error:
-                self.steps = None
+                self.iterator = None
                 value = self.failed(error)
-            if self.steps is None:
+            if self.iterator is None:
                 return value
             value = thrown = None
 
@@ -89,28 +89,28 @@ cdef class _Relay:
         return self.yielded(self.resume(None, error if value is None else value))
 
     def close(self):
-        if self.steps is not None:
+        if self.iterator is not None:
             try:
                 self.resume(None, GeneratorExit())
             except GeneratorExit:
                 pass
 
     cdef object yielded(self, value):
-        if self.steps is None:
+        if self.iterator is None:
             raise StopIteration(value)
         return value
 
 
-cdef PySendResult send_to_relay(relay, sent, PyObject** given) except PYGEN_ERROR:
+cdef PySendResult send_to_delegating(relay, sent, PyObject** given) except PYGEN_ERROR:
     given[0] = NULL
-    value = (<_Relay> relay).resume(sent, None)
+    value = (<_DelegatingCoroutine> relay).resume(sent, None)
     Py_INCREF(value)
     given[0] = <PyObject*> value
-    return PYGEN_RETURN if (<_Relay> relay).steps is None else PYGEN_NEXT
+    return PYGEN_RETURN if (<_DelegatingCoroutine> relay).iterator is None else PYGEN_NEXT
 
 
 @cython.final
-cdef class _Direct:
+cdef class _DirectAwaiter:
     """A reusable, low-overhead way to await Python coroutines, one at a time.
 
     Cython's `await` would wrap each coroutine, and receive its result as an exception.
@@ -118,7 +118,7 @@ cdef class _Direct:
 
     cdef object coroutine
 
-    cdef object of(self, awaitable):
+    cdef object wrap(self, awaitable):
         if type(awaitable) is not CoroutineType:
             return awaitable
         self.coroutine = awaitable
@@ -135,7 +135,7 @@ cdef class _Direct:
 
 
 cdef PySendResult send_directly(direct, sent, PyObject** given) except PYGEN_ERROR:
-    return PyIter_Send((<_Direct> direct).coroutine, sent, given)
+    return PyIter_Send((<_DirectAwaiter> direct).coroutine, sent, given)
 
 
-resume_with(<PyTypeObject*> _Direct, send_directly)
+resume_with(<PyTypeObject*> _DirectAwaiter, send_directly)

@@ -21,7 +21,7 @@ cdef extern from *:
     QueryCallback ask_through(cbool (*)(void*, const vector[string]&, vector[string]&) noexcept nogil, void*) except +
 
 
-cdef list encoded(args):
+cdef list encode_arguments(args):
     result = []
     for word in args:
         if isinstance(word, int):
@@ -36,7 +36,7 @@ cdef cbool call_python_handler(void* function, const vector[string]& query, vect
     cdef cbool is_answered = True
     try:
         asked = query
-        reply = encoded((<object> function)(asked))
+        reply = encode_arguments((<object> function)(asked))
     except BaseException as error:
         reply = [repr(error).encode(errors="replace")]
         is_answered = False
@@ -51,7 +51,7 @@ cdef class Tls:
     def __cinit__(self, *, bytes ca not None, bytes ca_folder not None, bytes cert not None, bytes key not None,
                   str check not None, cbool http2):
         cdef TlsFiles files
-        cdef TlsRules rules
+        cdef TlsOptions rules
         files.ca, files.cert, files.key = ca, cert, key
         rules.check = <TlsCheck> <unsigned char> ("nothing", "issuer", "name").index(check)
         rules.is_http2 = http2
@@ -66,28 +66,28 @@ cdef class Wire:
     def __cinit__(self, int fd):
         self._wire = make_unique[CxxWire](fd)
 
-    cdef CxxWire* checked(self) except NULL:
+    cdef CxxWire* require_native(self) except NULL:
         if self._wire == NULL:
             raise RuntimeError("the connection is closed")
         return self._wire.get()
 
     def start_tls(self, Tls tls not None, str host not None):
-        self.checked().start_tls(dereference(tls._context), host.encode())
+        self.require_native().start_tls(dereference(tls._context), host.encode())
 
     def handshake(self):
-        return self.checked().handshake()
+        return self.require_native().handshake()
 
     def read(self, size_t count):
-        return <bytes> self.checked().read(count)
+        return <bytes> self.require_native().read(count)
 
     def write(self, bytes data not None):
-        return self.checked().write(data)
+        return self.require_native().write(data)
 
     def has_unsent(self):
-        return self.checked().has_unsent()
+        return self.require_native().has_unsent()
 
     def peer_certificate(self):
-        return <bytes> self.checked().peer_certificate()
+        return <bytes> self.require_native().peer_certificate()
 
     def close(self):
         self._wire.reset()
@@ -95,7 +95,7 @@ cdef class Wire:
     def _capsule(self):
         """Return a capsule with the C++ stream, for other native modules. It is valid until the connection is
         closed."""
-        return PyCapsule_New(<ByteStream*> self.checked(), "ycsbpy.ByteStream", NULL)
+        return PyCapsule_New(<ByteStream*> self.require_native(), "ycsbpy.ByteStream", NULL)
 
 
 @cython.final
@@ -103,45 +103,45 @@ cdef class Wire:
 cdef class ServerEngine(PhaseEngine):
     def __init__(self, source, str codec not None, reply, *, uint64_t max_message_bytes, **general):
         cdef ServerPlan plan
-        self.fill(&plan, source, general)
+        self.fill_plan(&plan, source, general)
         plan.codec = codec.encode()
         plan.max_message_bytes = max_message_bytes
-        self._kept.append(reply)
+        self._keep_alive.append(reply)
         cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(
             source._capsule(), "ycsbpy.OperationSource"
         )
         self._engine.reset(new CxxServerEngine(plan, dereference(drawn), ask_through(call_python_handler, <void*> reply)))
 
-    cdef CxxServerEngine* checked(self) except NULL:
-        return <CxxServerEngine*> self.phase()
+    cdef CxxServerEngine* require_native(self) except NULL:
+        return <CxxServerEngine*> self.require_engine()
 
-    def add(self, uint32_t thread, uint32_t pool, uint64_t ticket, Wire wire not None, login):
-        self.checked().add(thread, pool, ticket, dereference(wire.checked()), encoded(login))
+    def add(self, uint32_t thread, uint32_t pool, uint64_t slot_id, Wire wire not None, login):
+        self.require_native().add(thread, pool, slot_id, dereference(wire.require_native()), encode_arguments(login))
         wire.close()
 
     def lost_fd(self):
-        return self.checked().lost_fd()
+        return self.require_native().lost_fd()
 
     def take_lost(self):
-        return self.checked().take_lost()
+        return self.require_native().take_lost()
 
     def take_unanswered(self):
-        return self.checked().take_unanswered()
+        return self.require_native().take_unanswered()
 
-    def set_problem(self, uint32_t pool, str problem not None):
-        self.checked().set_problem(pool, problem.encode(errors="replace"))
+    def set_connect_error(self, uint32_t pool, str problem not None):
+        self.require_native().set_connect_error(pool, problem.encode(errors="replace"))
 
-    def broadcast(self, news):
-        self.checked().broadcast(encoded(news))
+    def broadcast(self, update):
+        self.require_native().broadcast(encode_arguments(update))
 
     def statement_counts(self):
-        cdef CxxServerEngine* engine = self.checked()
+        cdef CxxServerEngine* engine = self.require_native()
         cdef vector[StatementCounts] counts
         with nogil:
             counts = engine.statement_counts()
         return counts
 
     def disconnect(self):
-        cdef CxxServerEngine* engine = self.checked()
+        cdef CxxServerEngine* engine = self.require_native()
         with nogil:
             engine.disconnect()

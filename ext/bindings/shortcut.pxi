@@ -1,12 +1,12 @@
 # Resumes a client's coroutine directly when a native call completes, bypassing its asyncio task. Part of workload.pyx.
 #
 # For each future that is not asyncio's own type, a task looks up four attributes and creates a callback. So the task
-# waits for one `Shortcut` as long as its coroutine awaits only native calls (future.pxi). Anything else, such as a
+# waits for one `DirectResumeCoroutine` as long as its coroutine awaits only native calls (future.pxi). Anything else, such as a
 # sleep or the coroutine's end, is passed on to the task.
 
 
 @cython.final
-cdef class Shortcut:
+cdef class DirectResumeCoroutine:
     """Wraps a coroutine, and acts as both the coroutine of its asyncio task and the future that the task waits for."""
 
     cdef public object _asyncio_future_blocking
@@ -42,27 +42,27 @@ cdef class Shortcut:
 
     def send(self, value):
         if not self.has_stepped:
-            return self.for_task(self.coroutine.send(value))
+            return self.wrap_yielded(self.coroutine.send(value))
         yielded, raised = self.yielded, self.raised
         self.has_stepped, self.yielded, self.raised = False, None, None
         if raised is not None:
             raise raised
-        return self.for_task(yielded)
+        return self.wrap_yielded(yielded)
 
     def throw(self, *error):
-        return self.for_task(self.coroutine.throw(*error))
+        return self.wrap_yielded(self.coroutine.throw(*error))
 
     def close(self):
         self.coroutine.close()
 
-    cdef object for_task(self, yielded):
-        if not self.is_call(yielded):
+    cdef object wrap_yielded(self, yielded):
+        if not self.is_native_call(yielded):
             return yielded
         self.call = yielded
         self._asyncio_future_blocking = True
         return self
 
-    cdef bint is_call(self, yielded) except -1:
+    cdef bint is_native_call(self, yielded) except -1:
         if type(yielded) is not self.call_type:
             if not hasattr(yielded, "_resume_with"):
                 return False
@@ -108,7 +108,7 @@ cdef class Shortcut:
             Py_DECREF(value)
             if status == PYGEN_RETURN:
                 raise StopIteration(value)
-            if self.cancellation is None and self.is_call(value):
+            if self.cancellation is None and self.is_native_call(value):
                 value._resume_with(self.on_result, self.context)
                 self.call = value
             else:

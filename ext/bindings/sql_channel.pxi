@@ -35,7 +35,7 @@ cdef class Rows(list):
 
 
 @cython.final
-cdef class Guard:
+cdef class TransactionGuard:
     cdef public object failure
     cdef readonly object statement
 
@@ -91,7 +91,7 @@ cdef class SqlChannel(Channel):
     cdef unique_ptr[StatementCodec] codec
     cdef object errors
     cdef Outbox outbox
-    cdef Request current
+    cdef SqlRequest current
     cdef list queued
     cdef int64_t sent_ns
     cdef bint is_reversible  # whether the current statement cannot commit anything
@@ -123,7 +123,7 @@ cdef class SqlChannel(Channel):
     cdef bint is_reusable(self) noexcept:
         return self.is_open and self.current is None and not self.codec.get().reply.is_in_transaction
 
-    cpdef submit(self, Request request):
+    cpdef submit(self, SqlRequest request):
         if self.current is None:
             self.begin(request)
         else:
@@ -131,8 +131,8 @@ cdef class SqlChannel(Channel):
 
     def prepare(self, SqlStatement statement not None, tuple values not None, double seconds):
         if statement.id == 0:
-            return self.go_on
-        cdef Request request = statement.request(values, <int64_t> (seconds * 1e9), None)
+            return self.done_future
+        cdef SqlRequest request = statement.request(values, <int64_t> (seconds * 1e9), None)
         request.only_prepares = True
         self.submit(request)
         return request
@@ -143,7 +143,7 @@ cdef class SqlChannel(Channel):
             self.send_output()
         self.close()
 
-    cdef begin(self, Request request):
+    cdef begin(self, SqlRequest request):
         """Send a request, or fail it if it must not be sent."""
         cdef StatementCodec* codec = self.codec.get()
         cdef SqlStatement statement = request.statement
@@ -158,8 +158,8 @@ cdef class SqlChannel(Channel):
         self.current = request
         self.was_in_transaction = codec.reply.is_in_transaction
         self.sent_ns = now_ns()
-        self.set_deadline(self.sent_ns, request.limit_ns)
-        if request.take_types():
+        self.set_deadline(self.sent_ns, request.timeout_ns)
+        if request.assign_types():
             return self.send_current()
         self.is_reversible = True
         if statement.types is None or statement.types.lookup is None:
@@ -169,17 +169,17 @@ cdef class SqlChannel(Channel):
 
     cdef wait_for_lookup(self, types):
         """Wait for another connection that is already looking up the same parameter types."""
-        seconds = min(types.max_wait_s, self.limit_ns / 1e9 / 4)
+        seconds = min(types.max_wait_s, self.timeout_ns / 1e9 / 4)
         resume = _partial(self._stop_waiting, self.current)
         self.lookup_timer = self.loop.call_later(seconds, resume, None)
         types.lookup.add_done_callback(resume)
 
-    def _stop_waiting(self, Request request, _lookup):
+    def _stop_waiting(self, SqlRequest request, _lookup):
         if request is not self.current or self.lookup_timer is None:
             return
         self.lookup_timer.cancel()
         self.lookup_timer = None
-        if request.take_types():
+        if request.assign_types():
             self.send_current()
         else:
             self.look_up_types()
@@ -221,9 +221,9 @@ cdef class SqlChannel(Channel):
         except StopIteration:
             self.type_queries = None
             self.end_lookup()
-            self.current.take_types()
+            self.current.assign_types()
             return self.send_current()
-        if self.lookup is not None and self.current.take_types():  # only the release of its savepoint is left
+        if self.lookup is not None and self.current.assign_types():  # only the release of its savepoint is left
             self.end_lookup()
         if types is None:
             codec.send(0, view(text))
@@ -251,14 +251,14 @@ cdef class SqlChannel(Channel):
     cdef Output* output(self) except NULL:
         return &self.codec.get().out
 
-    cdef Py_ssize_t use(self, string_view arrived) except -1:
+    cdef Py_ssize_t feed_codec(self, string_view arrived) except -1:
         return self.codec.get().receive(arrived)
 
     cdef finish_calls(self):
         self.outbox.process_response(self)
 
     cdef process_response(self):
-        cdef Request request = self.current
+        cdef SqlRequest request = self.current
         cdef Reply* reply = &self.codec.get().reply
         if request is None or not reply.is_complete:
             return
@@ -267,38 +267,38 @@ cdef class SqlChannel(Channel):
         if self.codec.get().statements_evicted != 0:
             self.errors.statements_evicted(self.server, self.codec.get().statements_evicted)
             self.codec.get().statements_evicted = 0
-        rows, error = None, self.error_in(reply)
+        rows, error = None, self.error_from_reply(reply)
         if not self.is_open:
             return
         if error is None:
             try:
                 rows = self.build_result(request, reply)
             except (ValueError, ArithmeticError):
-                return self.lose("connection_lost", "a number in a reply has wrong digits")
+                return self.close_with_error("connection_lost", "a number in a reply has wrong digits")
         reply.clear()
-        self.settle(request, error)
+        self.finish_current(request, error)
         if not request.is_done:
             request.is_done, request.value, request.error = True, rows, error
             if request.commits is not None and error is None:
                 request.commits.release()
         while self.current is None and self.queued:
             self.begin(self.queued.pop(0))
-        request.resume_task(self.go_on)
+        request.resume_task(self.done_future)
 
-    cdef object error_in(self, Reply* reply):
+    cdef object error_from_reply(self, Reply* reply):
         """Return the exception for an error reply, or None. Close the connection if the error is fatal."""
         if not reply.error_code.empty():
             code, text = reply.error_code.decode("utf-8", "replace"), reply.error_text.decode("utf-8", "replace")
             effect = None if self.was_in_transaction else self.current.statement.effect
             error = self.errors.on_server_error(self.server, code, text, self.is_reversible, effect)
             if error is None:
-                self.lose("connection_lost", text)
+                self.close_with_error("connection_lost", text)
             elif reply.has_run and self.type_queries is None and self.current.statement.effect == UNKNOWN_EFFECT:
                 return self.errors.on_partial_failure(error, self.current.statement.text, self.was_in_transaction)
             return error
         return None
 
-    cdef Rows build_result(self, Request request, Reply* reply):
+    cdef Rows build_result(self, SqlRequest request, Reply* reply):
         cdef Rows rows = rows_of(reply, request.origin.only_counts_rows)
         cdef int effect = request.statement.effect
         if request.statement.returns_changed and reply.rows != 0:  # MariaDB does not count them with RETURNING
@@ -309,7 +309,7 @@ cdef class SqlChannel(Channel):
             self.has_committed = True
         return rows
 
-    cdef settle(self, Request request, error):
+    cdef finish_current(self, SqlRequest request, error):
         """Record the latency and the outcome of the current statement, and make the connection idle."""
         self.end_lookup()
         self.current = self.type_queries = None
@@ -321,11 +321,11 @@ cdef class SqlChannel(Channel):
                 request.guard.failure, request.guard.statement = error, request.origin
 
     cdef fail_calls(self, str error, str detail):
-        cdef Request request = self.current
+        cdef SqlRequest request = self.current
         self.problem = detail
         if request is not None:
             failure = self.errors.lost(error, detail, self.is_reversible)
-            self.settle(request, failure)
+            self.finish_current(request, failure)
             request.end(failure)
         while self.queued:
             self.begin(self.queued.pop(0))

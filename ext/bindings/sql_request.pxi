@@ -16,29 +16,29 @@ cdef object datetime = _datetime
 
 
 cdef enum:  # `Kind` in ycsbpy/databases/sql/statements/values.py
-    OF_NULL
-    OF_BOOLEAN
-    OF_INTEGER
-    OF_LARGE_INTEGER
-    OF_FLOAT
-    OF_WHOLE_FLOAT
-    OF_DECIMAL
-    OF_WHOLE_DECIMAL
-    OF_TEXT
-    OF_BYTES
-    OF_DATETIME = 12
-    OF_LIST = 17  # this and all higher kinds are lists
-    KINDS = 20
+    KIND_NULL
+    KIND_BOOLEAN
+    KIND_INTEGER
+    KIND_LARGE_INTEGER
+    KIND_FLOAT
+    KIND_WHOLE_FLOAT
+    KIND_DECIMAL
+    KIND_WHOLE_DECIMAL
+    KIND_TEXT
+    KIND_BYTES
+    KIND_DATETIME = 12
+    KIND_LIST = 17  # this and all higher kinds are lists
+    KIND_COUNT = 20
 
 cdef enum:
-    DIGITS_THAT_FIT = 18  # decimal digits that always fit in an int64
+    MAX_INT64_DIGITS = 18  # decimal digits that always fit in an int64
 
 
 cdef inline bint is_naive_datetime(value) except -1:
     return type(value) is datetime and value.tzinfo is None
 
 
-cdef bint has_rare_value(tuple values) except -1:
+cdef bint has_uncommon_value(tuple values) except -1:
     for value in values:
         kind = type(value)
         if kind is int or kind is str or value is None or kind is float or kind is bytes or kind is Decimal:
@@ -52,7 +52,7 @@ cdef bint has_rare_value(tuple values) except -1:
 cdef class SqlStatement:
     cdef bytes text
     cdef int effect
-    cdef Statement counts
+    cdef StatementCounter counts
     cdef uint64_t id
     cdef Py_ssize_t placeholder_count
     cdef vector[Py_ssize_t] order
@@ -69,7 +69,7 @@ cdef class SqlStatement:
 
     def __cinit__(
         self, *, bytes text not None, uint64_t id, int effect, order, bint returns_changed, plain_value,
-        Statement counts not None, types=None, origins=(), shapes=None, bint is_uncached=False,
+        StatementCounter counts not None, types=None, origins=(), shapes=None, bint is_uncached=False,
     ):
         self.loop = _asyncio.get_running_loop()
         self.counts = counts
@@ -89,25 +89,25 @@ cdef class SqlStatement:
             if self.origins.size() != self.order.size():
                 raise ValueError("each parameter needs an origin")
 
-    cdef Request request(self, tuple values, int64_t limit_ns, Guard guard):
+    cdef SqlRequest request(self, tuple values, int64_t timeout_ns, TransactionGuard guard):
         """Bind the values, and return an unsent request. Raises TypeError for wrong values."""
         if len(values) != self.placeholder_count:
             raise TypeError(
                 f"the statement has {_counted(self.placeholder_count, 'placeholder')}, but got {_counted(len(values), 'value')}; "
                 "write $1, $2 and so on, not ? or %s, and pass each value as an argument of its own"
             )
-        cdef Request request
-        if self.shapes is not None and has_rare_value(values) and (shaped := self.shapes.fit(values)) is not None:
-            request = (<SqlStatement?> shaped[0]).request(shaped[1], limit_ns, guard)
+        cdef SqlRequest request
+        if self.shapes is not None and has_uncommon_value(values) and (shaped := self.shapes.fit(values)) is not None:
+            request = (<SqlStatement?> shaped[0]).request(shaped[1], timeout_ns, guard)
             request.origin = self
             if self.shapes.needs_column_types:
-                request.unfitted = values
+                request.deferred_values = values
             return request
-        request = Request.__new__(Request)
+        request = SqlRequest.__new__(SqlRequest)
         cdef size_t position
         request._loop = self.loop
         request.statement = request.origin = self
-        request.limit_ns = limit_ns
+        request.timeout_ns = timeout_ns
         request.guard = guard
         request.values = values
         request.size = len(self.text)
@@ -118,16 +118,16 @@ cdef class SqlStatement:
 
 
 @cython.final
-cdef class Request(_Future):
+cdef class SqlRequest(_Future):
     cdef SqlStatement statement
     cdef SqlStatement origin  # the caller's statement, before its text was rewritten for the values
     cdef vector[Parameter] parameters
     cdef tuple values  # the parameters point into these objects, so the request keeps them alive
     cdef list converted  # keeps converted values alive, such as dates
-    cdef tuple unfitted  # the caller's values, while rewriting the statement waits for column types from the server
+    cdef tuple deferred_values  # the caller's values, while rewriting the statement waits for column types from the server
     cdef size_t size  # bytes of the text and the parameters
-    cdef int64_t limit_ns
-    cdef Guard guard
+    cdef int64_t timeout_ns
+    cdef TransactionGuard guard
     cdef bint only_prepares
     cdef object commits  # the transaction that is released when this request succeeds
 
@@ -143,39 +143,39 @@ cdef class Request(_Future):
         if kind is int:
             parameter.type = Type.integer
             parameter.integer = PyLong_AsLongLongAndOverflow(value, &is_too_large)
-            parameter.kind = OF_INTEGER if INT32_MIN <= parameter.integer <= INT32_MAX else OF_LARGE_INTEGER
+            parameter.kind = KIND_INTEGER if INT32_MIN <= parameter.integer <= INT32_MAX else KIND_LARGE_INTEGER
             if is_too_large:
                 self.set_parameter(parameter, Decimal(value))
         elif kind is str:
             self.set_text(parameter, value)
-            parameter.kind = OF_TEXT
+            parameter.kind = KIND_TEXT
         elif kind is bytes:
             self.set_data(parameter, Type.bytes, view(value))
-            parameter.kind = OF_BYTES
+            parameter.kind = KIND_BYTES
         elif kind is float:
             parameter.type = Type.real
             parameter.real = value
-            parameter.kind = OF_WHOLE_FLOAT if is_whole(parameter.real) else OF_FLOAT
+            parameter.kind = KIND_WHOLE_FLOAT if is_whole(parameter.real) else KIND_FLOAT
         elif kind is bool:
             parameter.type = Type.boolean
             parameter.integer = value
-            parameter.kind = OF_BOOLEAN
+            parameter.kind = KIND_BOOLEAN
         elif kind is Decimal:
             digits = str(value)  # several times as fast as format
             if "E" in digits or "e" in digits:
                 digits = format(value, "f")
-            self.set_text(parameter, self.keep(digits))
+            self.set_text(parameter, self.keep_alive(digits))
             parameter.type = Type.decimal
-            is_integer = len(digits) <= DIGITS_THAT_FIT and "." not in digits and digits.lstrip("-").isdigit()
-            parameter.kind = OF_WHOLE_DECIMAL if is_integer else OF_DECIMAL
+            is_integer = len(digits) <= MAX_INT64_DIGITS and "." not in digits and digits.lstrip("-").isdigit()
+            parameter.kind = KIND_WHOLE_DECIMAL if is_integer else KIND_DECIMAL
         elif is_naive_datetime(value):
-            self.set_text(parameter, self.keep(value.isoformat(" ")))
-            parameter.kind = OF_DATETIME
+            self.set_text(parameter, self.keep_alive(value.isoformat(" ")))
+            parameter.kind = KIND_DATETIME
         elif value is not None:
-            self.set_rare(parameter, self.keep(self.statement.plain_value(value)))
+            self.set_converted(parameter, self.keep_alive(self.statement.plain_value(value)))
         return 0
 
-    cdef int set_rare(self, Parameter* parameter, plain) except -1:
+    cdef int set_converted(self, Parameter* parameter, plain) except -1:
         if not isinstance(plain, tuple):
             return self.set_parameter(parameter, plain)
         parameter.kind, text = plain
@@ -186,9 +186,9 @@ cdef class Request(_Future):
         cdef const char* data = PyUnicode_AsUTF8AndSize(text, &size)
         return self.set_data(parameter, Type.text, string_view(data, size))
 
-    cdef bint take_types(self) except -1:
+    cdef bint assign_types(self) except -1:
         """Assign the known PostgreSQL types to the parameters. Return whether every parameter has a type."""
-        if self.unfitted is not None:
+        if self.deferred_values is not None:
             return self.rewrite_for_columns()
         cdef SqlStatement statement = self.statement
         cdef Parameter* parameter
@@ -197,34 +197,34 @@ cdef class Request(_Future):
         cdef bint is_complete = True
         for position in range(statement.origins.size() if statement.types is not None else 0):
             parameter = &self.parameters[position]
-            chosen = statement.chosen_types[statement.origins[position] * KINDS + parameter.kind]
+            chosen = statement.chosen_types[statement.origins[position] * KIND_COUNT + parameter.kind]
             if chosen < 0:
                 is_complete = False
                 continue
             parameter.oid = chosen
-            if parameter.kind >= OF_LIST and (text := statement.types.text_of_list(self.values[position], chosen)):
-                self.set_text(parameter, self.keep(text))
+            if parameter.kind >= KIND_LIST and (text := statement.types.text_of_list(self.values[position], chosen)):
+                self.set_text(parameter, self.keep_alive(text))
         return is_complete
 
     cdef bint rewrite_for_columns(self) except -1:
         """Rewrite the statement for its values using MySQL's column types. Return false if those are not known yet."""
         if self.origin.shapes.needs_column_types:
             return False
-        cdef Request fitted = self.origin.request(self.unfitted, self.limit_ns, self.guard)
+        cdef SqlRequest fitted = self.origin.request(self.deferred_values, self.timeout_ns, self.guard)
         self.statement, self.values, self.converted = fitted.statement, fitted.values, fitted.converted
         self.parameters.swap(fitted.parameters)
-        self.unfitted = None
+        self.deferred_values = None
         return True
 
     cdef object make_type_queries(self, bint is_in_transaction):
-        if self.unfitted is not None:
+        if self.deferred_values is not None:
             return self.origin.shapes.fetch_column_types()
         cdef size_t position
         cdef SqlStatement statement = self.statement
         kinds = [(statement.origins[position], self.parameters[position].kind) for position in range(self.parameters.size())]
         return statement.types.choose(kinds, is_in_transaction)
 
-    cdef object keep(self, value):
+    cdef object keep_alive(self, value):
         if self.converted is None:
             self.converted = []
         self.converted.append(value)
@@ -237,4 +237,4 @@ cdef class Request(_Future):
         return 0
 
 
-resume_with(<PyTypeObject*> Request, send_to_future)
+resume_with(<PyTypeObject*> SqlRequest, send_to_future)

@@ -19,20 +19,20 @@ cdef extern from "<charconv>" nogil:
 cdef enum:
     NUMBER_BYTES = 8
 
-cdef tuple UNCHANGING_TYPES = (_Decimal, _datetime, float, bool, _date)
+cdef tuple IMMUTABLE_TYPES = (_Decimal, _datetime, float, bool, _date)
 
 
-cdef class Insert:
+cdef class BufferedInsert:
     cdef public Py_ssize_t placeholder_count
     cdef public Py_ssize_t row_bytes
     cdef public object table
     cdef public object follows
-    cdef public bint knows_table
+    cdef public bint has_table_info
 
 
 @cython.final
-cdef class Batch:
-    cdef readonly Insert insert
+cdef class InsertBatch:
+    cdef readonly BufferedInsert insert
     cdef readonly list values
     cdef readonly Py_ssize_t rows
     cdef Py_ssize_t position  # position in the list of batches
@@ -40,12 +40,12 @@ cdef class Batch:
 
 
 @cython.final
-cdef class WaitingRows:
+cdef class InsertBuffer:
     cdef dict inserts
     cdef Py_ssize_t max_bytes
     cdef Py_ssize_t size
     cdef list earlier_rows  # the current record's rows, except the last one
-    cdef Insert last_insert  # most records have one row, which then needs no list
+    cdef BufferedInsert last_insert  # most records have one row, which then needs no list
     cdef tuple last_values
     cdef list batches
     cdef dict last_batches  # the latest batch of each insert
@@ -59,8 +59,8 @@ cdef class WaitingRows:
         self.last_batches = {}
 
     @property
-    def of_record(self):
-        self.list_last_row()
+    def current_record_rows(self):
+        self.move_last_row_to_list()
         return self.earlier_rows
 
     @property
@@ -68,15 +68,15 @@ cdef class WaitingRows:
         return self.size >= self.max_bytes
 
     def try_add(self, text, tuple values not None):
-        cdef Insert insert = self.inserts.get(text)
+        cdef BufferedInsert insert = self.inserts.get(text)
         cdef Py_ssize_t size = 0
-        if insert is None or not insert.knows_table or insert.placeholder_count != len(values):
+        if insert is None or not insert.has_table_info or insert.placeholder_count != len(values):
             return None
         for value in values:
             kind = type(value)
             if kind is str or kind is bytes:
                 size += len(value)
-            elif kind is int or value is None or kind in UNCHANGING_TYPES:
+            elif kind is int or value is None or kind in IMMUTABLE_TYPES:
                 size += NUMBER_BYTES
             else:
                 return None
@@ -85,8 +85,8 @@ cdef class WaitingRows:
         self.add(insert, values, size)
         return size
 
-    cpdef add(self, Insert insert, tuple values, Py_ssize_t size):
-        self.list_last_row()
+    cpdef add(self, BufferedInsert insert, tuple values, Py_ssize_t size):
+        self.move_last_row_to_list()
         self.last_insert, self.last_values = insert, values
         self.size += size + insert.row_bytes
 
@@ -100,14 +100,14 @@ cdef class WaitingRows:
             self.add_to_batch(self.last_insert, self.last_values)
             self.last_insert = self.last_values = None
 
-    cdef list_last_row(self):
+    cdef move_last_row_to_list(self):
         if self.last_insert is not None:
             self.earlier_rows.append((self.last_insert, self.last_values))
             self.last_insert = self.last_values = None
 
-    cdef add_to_batch(self, Insert insert, tuple values):
-        cdef Batch batch = self.last_batches.get(insert)
-        if batch is None or not self.may_overtake(batch):
+    cdef add_to_batch(self, BufferedInsert insert, tuple values):
+        cdef InsertBatch batch = self.last_batches.get(insert)
+        if batch is None or not self.may_reorder(batch):
             batch = self.new_batch(insert)
         for value in values:
             batch.values.append(value)
@@ -124,9 +124,9 @@ cdef class WaitingRows:
         self.inserts = {}
         self.take_batches()
 
-    cdef bint may_overtake(self, Batch batch) except -1:
+    cdef bint may_reorder(self, InsertBatch batch) except -1:
         """Whether a row in this batch may be sent before the rows in later batches."""
-        cdef Batch later
+        cdef InsertBatch later
         cdef Py_ssize_t position
         for position in range(batch.position + 1, len(self.batches)):
             later = self.batches[position]
@@ -138,8 +138,8 @@ cdef class WaitingRows:
                 return False
         return True
 
-    cdef Batch new_batch(self, Insert insert):
-        cdef Batch batch = Batch.__new__(Batch)
+    cdef InsertBatch new_batch(self, BufferedInsert insert):
+        cdef InsertBatch batch = InsertBatch.__new__(InsertBatch)
         batch.insert = insert
         batch.values = []
         batch.position = len(self.batches)
@@ -148,16 +148,16 @@ cdef class WaitingRows:
         return batch
 
 
-def insert_text(Batch batch not None, Py_ssize_t first, SqlStatement single not None, bytes head, size_t max_bytes):
+def build_multirow_insert(InsertBatch batch not None, Py_ssize_t first, SqlStatement single not None, bytes head, size_t max_bytes):
     cdef Output text
-    cdef Request request
+    cdef SqlRequest request
     cdef Py_ssize_t row = first, placeholder_count = batch.insert.placeholder_count
     cdef size_t end = 0
     text.bytes(view(head))
     while row < batch.rows:
         request = single.request(tuple(batch.values[row * placeholder_count : (row + 1) * placeholder_count]), 0, None)
         has_literals = write_with_literals(text, view(request.statement.text).substr(len(head)), request.parameters)
-        if not has_literals or request.unfitted is not None or text.size() > max_bytes:
+        if not has_literals or request.deferred_values is not None or text.size() > max_bytes:
             break
         end = text.size()
         text.bytes(view(b","))
@@ -165,7 +165,7 @@ def insert_text(Batch batch not None, Py_ssize_t first, SqlStatement single not 
     return PyBytes_FromStringAndSize(text.at(0), end), row - first
 
 
-def copy_data(Batch batch not None, list fields not None):
+def encode_copy_data(InsertBatch batch not None, list fields not None):
     cdef string data
     cdef Py_ssize_t row, placeholder
     cdef tuple field

@@ -4,19 +4,19 @@
 
 cdef class SqlSender:
     cdef readonly object sessions
-    cdef public Guard guard
+    cdef public TransactionGuard guard
     cdef public SqlChannel _channel
     cdef public object _connecting  # the task that makes a connection
     cdef public bint _has_committed
     cdef readonly bint _is_released
     cdef dict known  # parsed statements by text, shared by all sessions
-    cdef int64_t limit_ns
+    cdef int64_t timeout_ns
     cdef list transactions
 
     def __init__(self, sessions):
         self.sessions = sessions
         self.known = sessions.known
-        self.limit_ns = <int64_t> (<double> sessions.seconds * 1e9)
+        self.timeout_ns = <int64_t> (<double> sessions.seconds * 1e9)
 
     def sql(self, text, values=()):
         self.ensure_begun()
@@ -52,8 +52,8 @@ cdef class SqlSender:
                     transaction.release()
         self.give_back()
 
-    def _let_go(self):
-        return self.let_go()
+    def _detach_channel(self):
+        return self.detach_channel()
 
     cdef ensure_begun(self):
         """Do nothing. Transactions override this hook to send BEGIN before their first statement."""
@@ -63,12 +63,12 @@ cdef class SqlSender:
         self._is_released = True
         if self._connecting is not None:
             self._stop_connecting()
-        channel = self.let_go()
+        channel = self.detach_channel()
         if channel is not None:
             self.sessions.pool.give_back(channel)
 
     @cython.final
-    cdef SqlChannel let_go(self):
+    cdef SqlChannel detach_channel(self):
         cdef SqlChannel channel = self._channel
         if channel is None:
             return None
@@ -86,8 +86,8 @@ cdef class SqlSender:
         return self.sessions.statement(text) if statement is None else statement
 
     @cython.final
-    cdef Request send(self, SqlStatement statement, values):
-        cdef Request request = statement.request(tuple(values), self.limit_ns, self.guard)
+    cdef SqlRequest send(self, SqlStatement statement, values):
+        cdef SqlRequest request = statement.request(tuple(values), self.timeout_ns, self.guard)
         if self._channel is None and self._connecting is None and not self._is_released:
             self._channel = self.sessions.pool.take_idle()
         if self._channel is None:
@@ -108,8 +108,8 @@ cdef class TransactionSender(SqlSender):
     cdef bint has_statements  # whether the user has sent a statement
 
     def __init__(self, SqlSender outer not None, isolation):
-        self.sessions, self.known, self.limit_ns = outer.sessions, outer.known, outer.limit_ns
-        self.guard = Guard.__new__(Guard)
+        self.sessions, self.known, self.timeout_ns = outer.sessions, outer.known, outer.timeout_ns
+        self.guard = TransactionGuard.__new__(TransactionGuard)
         self._outer = outer
         self.isolation = isolation
 
@@ -125,7 +125,7 @@ cdef class TransactionSender(SqlSender):
         if self.has_ended or not self._has_begun:
             return self._commit_without_statements()
         self.has_ended = True
-        cdef Request request = self.send(self.statement_for("COMMIT"), ())
+        cdef SqlRequest request = self.send(self.statement_for("COMMIT"), ())
         request.commits = self
         return request
 
@@ -133,11 +133,11 @@ cdef class TransactionSender(SqlSender):
         cdef SqlSender outer = self._outer
         self.has_ended = True
         if outer._channel is None and outer._connecting is None and not outer._is_released:
-            outer._channel = self.let_go()
+            outer._channel = self.detach_channel()
         self.give_back()
         outer._has_committed |= self._has_committed
 
-    def _steer(self, text):
+    def _send_control(self, text):
         return self.send(self.statement_for(text), ())
 
     def _ensure_begun(self):
@@ -150,6 +150,6 @@ cdef class TransactionSender(SqlSender):
         texts = ("BEGIN",) if is_usual else self._begin_statements()
         self._has_begun = True
         if self._outer._channel is not None and self._outer._channel.is_reusable():
-            self._channel = self._outer.let_go()
+            self._channel = self._outer.detach_channel()
         for text in texts:
             self.send(self.statement_for(text), ())  # nobody waits for it; if it fails, so do the statements after it

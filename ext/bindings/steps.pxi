@@ -4,7 +4,7 @@
 from cpython.contextvars cimport get_value
 
 
-cdef class StepSource:
+cdef class OperationChooser:
     cdef DrawSource _choices
     cdef int _first_kind
 
@@ -25,12 +25,12 @@ cdef class StepSource:
 
 
 @cython.final
-cdef class Client:
+cdef class ClientContext:
     cdef public DbCalls db
 
 
-cdef class StepCall:
-    cdef readonly Tally tally
+cdef class OperationCaller:
+    cdef readonly CallCounters tally
     cdef object _function
     cdef object _table
     cdef object _access
@@ -42,7 +42,7 @@ cdef class StepCall:
     cdef object _done
 
     def __init__(self, function, table, DrawSource source not None, dict mode, *, db_type, client, done):
-        self.tally = Tally()
+        self.tally = CallCounters()
         self._function = function
         self._table = table
         self._access = table.access
@@ -54,26 +54,26 @@ cdef class StepCall:
         self._done = done
 
     def execute(self, Operation operation not None):
-        cdef _Performance performance = _Performance.__new__(_Performance)
-        performance.step = self
-        performance.number = operation.number
+        cdef _OperationExecution execution = _OperationExecution.__new__(_OperationExecution)
+        execution.step = self
+        execution.number = operation.number
         calls = self._access.session() if self._has_sessions else self._access
-        performance.db = self._db_type(self._table, calls)
-        return performance
+        execution.db = self._db_type(self._table, calls)
+        return execution
 
 
 @cython.final
-cdef class _Performance(_Relay):
+cdef class _OperationExecution(_DelegatingCoroutine):
     """One execution of a scenario operation's function."""
 
-    cdef StepCall step
+    cdef OperationCaller step
     cdef uint64_t number
     cdef DbCalls db
-    cdef Client client
+    cdef ClientContext client
 
     cdef object begin(self):
-        cdef StepCall step = self.step
-        cdef _Transaction transaction
+        cdef OperationCaller step = self.step
+        cdef _RetryingTransaction transaction
         self.db._tally = step.tally
         self.db._code_since_ns = monotonic_ns()
         self.client = get_value(step._client)
@@ -82,7 +82,7 @@ cdef class _Performance(_Relay):
         cdef Draw draw = Draw.__new__(Draw, step._source, self.number)
         if step._mode is None:
             return step._function(self.db, draw)
-        transaction = transaction_of(self.db, step._function, None, step._mode)
+        transaction = make_transaction(self.db, step._function, None, step._mode)
         transaction.draw = draw
         return transaction
 
@@ -108,7 +108,7 @@ cdef class _Performance(_Relay):
 
 
 @cython.final
-cdef class RecordLoop(_Relay):
+cdef class RecordLoadLoop(_DelegatingCoroutine):
     cdef DbCalls db
     cdef object function
     cdef DrawSource source
@@ -139,5 +139,5 @@ cdef class RecordLoop(_Relay):
         raise error
 
 
-resume_with(<PyTypeObject*> _Performance, send_to_relay)
-resume_with(<PyTypeObject*> RecordLoop, send_to_relay)
+resume_with(<PyTypeObject*> _OperationExecution, send_to_delegating)
+resume_with(<PyTypeObject*> RecordLoadLoop, send_to_delegating)

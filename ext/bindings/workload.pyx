@@ -25,7 +25,7 @@ from cxx_generators cimport (
     ByteSpan,
     CxxOperation,
     CxxOperationSource,
-    Digester,
+    OperationDigester,
     Domain,
     KeyNames,
     KeyOrder,
@@ -39,7 +39,7 @@ from cxx_generators cimport (
     fill_deterministic,
     header_size,
     is_deterministic,
-    kAbsent,
+    kAbsentKeyFlag,
     kEmptyRow,
     kOpKinds,
     key_order,
@@ -64,7 +64,7 @@ DOMAIN_LOAD = 1
 DOMAIN_RUN = 2
 DOMAIN_WARMUP = 3
 
-ABSENT = kAbsent
+ABSENT = kAbsentKeyFlag
 STAMP_SIZE = kStampSize
 
 LATE_NS = kLateNs
@@ -207,7 +207,7 @@ cdef class OperationSource:
         self._row = dict.fromkeys(self._names)
         self._key_buffer_size = dereference(self._source).key_buffer_size()
 
-    cdef CxxOperationSource* checked(self) except NULL:
+    cdef CxxOperationSource* require_native(self) except NULL:
         if self._source == NULL:
             raise ValueError("the source was made without its parameters")
         return self._source.get()
@@ -215,11 +215,11 @@ cdef class OperationSource:
     def _capsule(self):
         """Return a capsule with the C++ source, which the engine copies. Copies share the insert and delete
         counters."""
-        return PyCapsule_New(self.checked(), SOURCE_CAPSULE, NULL)
+        return PyCapsule_New(self.require_native(), SOURCE_CAPSULE, NULL)
 
     def clone(self):
         cdef OperationSource other = OperationSource.__new__(OperationSource)
-        other._source = make_unique[CxxOperationSource](dereference(self.checked()))
+        other._source = make_unique[CxxOperationSource](dereference(self.require_native()))
         other._names = self._names
         other._one_field = self._one_field
         other._all_fields = self._all_fields
@@ -228,16 +228,16 @@ cdef class OperationSource:
         return other
 
     def seed_values(self, uint64_t seed):
-        self.checked().seed_values(seed)
+        self.require_native().seed_values(seed)
 
     def draw(self, int domain, uint64_t number):
-        self.checked().draw(domain_of(domain), number, self._generated)
+        self.require_native().draw(domain_of(domain), number, self._generated)
         return self._operation(number)
 
     def draw_as(self, int kind, int domain, uint64_t number):
         if kind < 0 or kind >= <int> kOpKinds or kind == <int> OpKind.scan:
             raise ValueError(f"no row of a batch is of kind {kind}")
-        self.checked().draw_as(<OpKind> <unsigned char> kind, domain_of(domain), number, self._generated)
+        self.require_native().draw_as(<OpKind> <unsigned char> kind, domain_of(domain), number, self._generated)
         return self._operation(number)
 
     cdef Operation _operation(self, uint64_t number):
@@ -254,7 +254,7 @@ cdef class OperationSource:
         return op
 
     def key(self, uint64_t record):
-        self.checked()
+        self.require_native()
         return self._key(record)
 
     cdef bytes _key(self, uint64_t record):
@@ -281,51 +281,51 @@ cdef class OperationSource:
         return values
 
     def acknowledge(self, uint64_t key_number, cbool ok):
-        self.checked().keys().acknowledge(key_number, ok)
+        self.require_native().keys().acknowledge(key_number, ok)
 
     def acknowledge_loaded(self, uint64_t number, cbool ok):
-        self.checked().loaded().acknowledge(number, ok)
+        self.require_native().loaded().acknowledge(number, ok)
 
     @property
     def loaded(self):
-        return self.checked().loaded().count()
+        return self.require_native().loaded().count()
 
     @property
-    def settled_loads(self):
-        return self.checked().loaded().settled()
+    def finished_load_inserts(self):
+        return self.require_native().loaded().settled()
 
     def failed_loads(self, uint64_t start, uint64_t stop):
-        return _ranges(self.checked().loaded().failed(start, stop))
+        return _ranges(self.require_native().loaded().failed(start, stop))
 
     @property
-    def settled_inserts(self):
-        return self.checked().keys().settled()
+    def finished_inserts(self):
+        return self.require_native().keys().settled()
 
     def failed_inserts(self, uint64_t start, uint64_t stop):
-        return _ranges(self.checked().keys().failed(start, stop))
+        return _ranges(self.require_native().keys().failed(start, stop))
 
     def records_of_inserts(self, uint64_t start, uint64_t stop):
-        return _ranges(self.checked().keys().records_of(start, stop))
+        return _ranges(self.require_native().keys().records_of(start, stop))
 
     @property
-    def chosen_holes(self):
-        return self.checked().keys().chosen_holes()
+    def failed_insert_hits(self):
+        return self.require_native().keys().failed_insert_hits()
 
     @property
     def oldest(self):
-        return self.checked().keys().oldest()
+        return self.require_native().keys().oldest()
 
     @property
     def limit(self):
-        return self.checked().keys().limit()
+        return self.require_native().keys().limit()
 
     @property
     def inserted(self):
-        return self.checked().keys().inserted()
+        return self.require_native().keys().inserted()
 
     def expected_values(self, bytes key not None, fields):
-        cdef size_t size = self.checked().spec().fieldlength
-        cdef cbool as_go_ycsb = self.checked().spec().go_ycsb_values
+        cdef size_t size = self.require_native().spec().fieldlength
+        cdef cbool as_go_ycsb = self.require_native().spec().go_ycsb_values
         cdef dict values = {}
         cdef bytes value, name
         for field in fields:
@@ -337,14 +337,14 @@ cdef class OperationSource:
 
     def is_expected(self, bytes key not None, str field not None, bytes value not None):
         cdef string room
-        room.resize(self.checked().spec().fieldlength)
-        cdef cbool as_go_ycsb = self.checked().spec().go_ycsb_values
+        room.resize(self.require_native().spec().fieldlength)
+        cdef cbool as_go_ycsb = self.require_native().spec().go_ycsb_values
         cdef bytes name = field.encode()
         return is_deterministic(view_of(value), view_of(key), view_of(name), room, as_go_ycsb)
 
     def digest(self, int domain, uint64_t first, uint64_t count, cbool row=False):
         cdef Domain which = domain_of(domain)
-        cdef unique_ptr[Digester] digester = make_unique[Digester](dereference(self.checked()))
+        cdef unique_ptr[OperationDigester] digester = make_unique[OperationDigester](dereference(self.require_native()))
         cdef uint64_t digest
         with nogil:  # safe, because the digester has its own copy of the source
             digest = dereference(digester).run(which, first, count, row)
@@ -376,7 +376,7 @@ def key_name(uint64_t number, *, str prefix not None, uint64_t zeropadding, str 
 
 
 cdef enum:
-    NAMED = 1 << 25  # from this column on, a value begins with its field's name and 0xFF, which UTF-8 never uses
+    FIRST_NAMED_COLUMN = 1 << 25  # from this column on, a value begins with its field's name and 0xFF, which UTF-8 never uses
 
 
 def encode_row(values, columns, cbool any_names=False):
@@ -389,7 +389,7 @@ def encode_row(values, columns, cbool any_names=False):
     cdef list row_values = []
     for name, value in fields.items():
         if any_names and name not in columns:
-            column = NAMED + numbers.size()
+            column = FIRST_NAMED_COLUMN + numbers.size()
             value = b"\xff".join(((<str?> name).encode(), value))
         else:
             column = columns[name]
@@ -415,14 +415,14 @@ def encode_row(values, columns, cbool any_names=False):
 
 
 def decode_row(bytes data not None, names, fields=None, cbool any_names=False):
-    return decoded(data, names if type(names) is list else list(names), fields, any_names)
+    return decode_fields(data, names if type(names) is list else list(names), fields, any_names)
 
 
 cdef inline ByteSpan span_of(bytes data) noexcept:
     return ByteSpan(<const unsigned char*> PyBytes_AS_STRING(data), PyBytes_GET_SIZE(data))
 
 
-cdef dict decoded(bytes data, list names, fields, cbool any_names):
+cdef dict decode_fields(bytes data, list names, fields, cbool any_names):
     cdef unique_ptr[RowReader] reader = make_unique[RowReader](span_of(data))
     cdef int64_t count = len(names)
     cdef int64_t last = -1
@@ -431,7 +431,7 @@ cdef dict decoded(bytes data, list names, fields, cbool any_names):
     cdef dict row = {}
     while not dereference(reader).done():
         field = dereference(reader).next()
-        if any_names and field.column >= NAMED:
+        if any_names and field.column >= FIRST_NAMED_COLUMN:
             value = PyBytes_FromStringAndSize(<const char*> field.value.data(), field.value.size())
             if (cut := value.find(255)) >= 0:
                 name = (<bytes> value)[:cut].decode()
@@ -450,9 +450,9 @@ cdef dict decoded(bytes data, list names, fields, cbool any_names):
 
 
 @cython.final
-cdef class RowResults:
+cdef class ReadResultDecoder:
     cdef list _names
-    cdef dict _whole  # template with all fields; copying it is faster than building a dict
+    cdef dict _row_template  # template with all fields; copying it is faster than building a dict
     cdef tuple _found
     cdef object _result_type
     cdef object _missing
@@ -460,24 +460,24 @@ cdef class RowResults:
 
     def __cinit__(self, names, *, found, missing, bad_row):
         self._names = list(names)
-        self._whole = dict.fromkeys(self._names)
+        self._row_template = dict.fromkeys(self._names)
         self._found = tuple(found)
         self._result_type = type(found)
         self._missing = missing
         self._bad_row = bad_row
 
-    def of(self, bytes value, fields):
+    def to_result(self, bytes value, fields):
         if value is None:
             return self._missing
         try:
-            row = self.whole_row(value) if fields is None else None
+            row = self.decode_full_row(value) if fields is None else None
             if row is None:
-                row = decoded(value, self._names, fields, True)
+                row = decode_fields(value, self._names, fields, True)
         except ValueError as error:
             return self._bad_row(error)
-        return self.found_with(row)
+        return self.make_found_result(row)
 
-    cdef object found_with(self, dict row):
+    cdef object make_found_result(self, dict row):
         """Return ``found._replace(row=row)``, without the cost of Python calls and temporary tuples."""
         cdef Py_ssize_t position, size = len(self._found)
         result = PyType_GenericAlloc(<PyTypeObject*> self._result_type, size)
@@ -487,10 +487,10 @@ cdef class RowResults:
             PyTuple_SET_ITEM(result, position, item)
         return result
 
-    cdef dict whole_row(self, bytes data):
+    cdef dict decode_full_row(self, bytes data):
         """Decode a row that has exactly the configured fields, in order. Return None for any other row."""
         cdef unique_ptr[RowReader] reader = make_unique[RowReader](span_of(data))
-        cdef dict row = PyDict_Copy(self._whole)
+        cdef dict row = PyDict_Copy(self._row_template)
         cdef RowField field
         cdef int64_t column = 0
         for name in self._names:
@@ -520,7 +520,7 @@ cdef class Schedule:
                 all_stages.push_back(stage)
             self._schedule = CxxSchedule(all_stages)
         if seed is not None:
-            self._schedule.arrive_randomly(seed)
+            self._schedule.use_poisson_arrivals(seed)
 
     def due_ns(self, uint64_t number):
         return self._schedule.due_ns(number)
@@ -550,36 +550,36 @@ cdef class StrictData:
     def __init__(self, *, uint64_t writer, uint64_t first_record, int64_t origin_ns):
         self._data = make_unique[CxxStrictData](writer, first_record, origin_ns)
 
-    cdef CxxStrictData* checked(self) except NULL:
+    cdef CxxStrictData* require_native(self) except NULL:
         if self._data == NULL:
             raise ValueError("the object was made without its parameters")
         return self._data.get()
 
     def _capsule(self):
         """Return a capsule with the C++ object, for the engine. It must not outlive this object."""
-        return PyCapsule_New(self.checked(), "ycsbpy.StrictData", NULL)
+        return PyCapsule_New(self.require_native(), "ycsbpy.StrictData", NULL)
 
     def save_log(self, bytes path not None, *, int64_t began_ns, int64_t ended_ns):
-        cdef CxxStrictData* data = self.checked()
+        cdef CxxStrictData* data = self.require_native()
         cdef string name = path
         with nogil:
             data.log().save(name, data.writer(), began_ns, ended_ns)
 
     def expect(self, bytes path not None):
-        cdef CxxStrictData* data = self.checked()
+        cdef CxxStrictData* data = self.require_native()
         cdef string name = path
         with nogil:
             data.expect(name)
 
     @property
     def expected_end(self):
-        return self.checked().expected_end()
+        return self.require_native().expected_end()
 
     def set_loaded_end(self, uint64_t record):
-        self.checked().set_loaded_end(record)
+        self.require_native().set_loaded_end(record)
 
     def findings(self):
-        cdef vector[Finding] findings = self.checked().findings()
+        cdef vector[Finding] findings = self.require_native().findings()
         return [
             (<bytes> one.key, one.region, one.store, one.expected.decode(errors="replace"), one.found.decode())
             for one in findings

@@ -60,7 +60,7 @@ class Rig {
 
     /// Begin the next operation, as a batch if it has several rows. It must not be a read-modify-write.
     void begin(OpKind kind, std::size_t rows = 1) {
-        CHECK(_session->takes_call() && !_is_waiting);
+        CHECK(_session->accepts_call() && !_is_waiting);
         _client.batch = std::make_shared<engine::Batch>();
         _client.batch->begin(rows);
         std::string room(_source.key_buffer_size(), '\0');
@@ -97,7 +97,7 @@ class Rig {
     void lose(std::string_view error = "connection_lost") {
         _is_closed = true;
         if (std::exchange(_is_waiting, false)) {
-            _client.call.give_up(error, {});
+            _client.call.abort_call(error, {});
         }
     }
 
@@ -127,7 +127,7 @@ class Rig {
             work();
         } catch (const servers::BadReply&) {
             error = "bad_reply";
-        } catch (const servers::Lost&) {
+        } catch (const servers::ConnectionLost&) {
             error = "connection_lost";
         }
         for (const auto ended : std::exchange(_session->ended, {})) {
@@ -185,7 +185,7 @@ inline void fuzz_codec(Setup setup, const std::uint8_t* data, std::size_t size, 
     setup.spec.readallfields = (choice & 32) == 0;
     Rig rig(setup);
     while (!input.empty() && !rig.is_closed()) {
-        if (!rig.is_waiting() && rig.session().takes_call()) {
+        if (!rig.is_waiting() && rig.session().accepts_call()) {
             rig.begin(kind, rows);
         }
         rig.feed(http2::as_text(input.bytes(step)));

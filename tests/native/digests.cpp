@@ -40,7 +40,7 @@ int main() {
             for (const Domain domain : {Domain::load, Domain::run, Domain::warmup}) {
                 const OperationSource source(spec_of(records, lengths));
                 std::printf("%d %d %d %" PRIu64 "\n", records, lengths, static_cast<int>(domain),
-                            Digester(source).run(domain, 0, kDrawn, domain != Domain::warmup));
+                            OperationDigester(source).run(domain, 0, kDrawn, domain != Domain::warmup));
             }
         }
     }

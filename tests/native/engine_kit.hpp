@@ -16,7 +16,7 @@ inline std::string local(std::uint16_t port) {
 /// Tell the engine that there is one Region, led by the store at this address.
 inline void tell(tikv::RegionMap& regions, const std::string& address) {
     const kvproto::Peer leader{2, 3, kvproto::PeerRole::voter, false};
-    regions.learn({{{1, "", "", {1, 1}, {leader}}, leader}});
+    regions.update_regions({{{1, "", "", {1, 1}, {leader}}, leader}});
     regions.set_address(leader.store_id, address);
 }
 

@@ -298,7 +298,7 @@ class Harness {
                        {"reason", failure ? json(failure.reason) : "null"},
                        {"can_open", json(connection.can_open())},
                        {"open_streams", json(static_cast<std::uint64_t>(connection.open_streams()))},
-                       {"settled", json(connection.settled())},
+                       {"settled", json(connection.has_peer_settings())},
                        {"wants_write", json(connection.wants_write())},
                        {"queued", json(connection.queued(id))},
                        {"stream_window", json(connection.send_window(id))},

@@ -66,7 +66,7 @@ bool show(std::uint64_t id, const kvproto::Response& response, std::ostream& out
         << hex(response.error) << ' ' << response.not_found << ' ' << hex(response.value) << ' ';
     bool good = true;
     if (is_list(response.command)) {
-        good = kvproto::each_pair(response, [&](const kvproto::Pair& pair) {
+        good = kvproto::for_each_pair(response, [&](const kvproto::Pair& pair) {
             out << hex(pair.key) << '=' << hex(pair.value) << '=' << pair.has_error << ',';
         });
     }
@@ -118,7 +118,7 @@ void put_command(const std::string& name, std::istream& words, std::string_view 
     const auto key_at = [&](std::size_t i) { return kvproto::SplitKey{keys[i], rests[i]}; };
     if (name == "get" || name == "delete") {
         const auto command = name == "get" ? kvproto::Command::raw_get : kvproto::Command::raw_delete;
-        kvproto::commands::raw_key(batch, command, context, key_at(0), options);
+        kvproto::commands::raw_get_or_delete(batch, command, context, key_at(0), options);
     } else if (name == "put") {
         const std::string value = bytes(words);
         std::memcpy(kvproto::commands::raw_put(batch, context, key_at(0), value.size(), options), value.data(),
@@ -128,7 +128,7 @@ void put_command(const std::string& name, std::istream& words, std::string_view 
         kvproto::commands::raw_scan(batch, context, key_at(0), limit, bytes(words), options);
     } else if (name == "gets" || name == "deletes") {
         const auto command = name == "gets" ? kvproto::Command::raw_batch_get : kvproto::Command::raw_batch_delete;
-        kvproto::commands::raw_batch_keys(batch, command, context, count, key_at, options);
+        kvproto::commands::raw_batch_get_or_delete(batch, command, context, count, key_at, options);
     } else {
         CHECK(name == "puts");  // each value is its reversed key
         const auto whole = [&](std::size_t i) { return keys[i] + rests[i]; };
@@ -170,14 +170,14 @@ std::string requests(std::istream& words) {
     return hex(http2::as_text(batch.view()));
 }
 
-std::string meaning(const tikv::Meaning& found) {
+std::string classified(const tikv::ClassifiedError& found) {
     return std::string(found.name) + ' ' + std::to_string(static_cast<int>(found.verdict.guarantee));
 }
 
 std::string region_meaning(const std::string& message) {
     kvproto::RegionError error;
     CHECK(kvproto::read_region_error(message, error));
-    return meaning(tikv::region_error(error));
+    return classified(tikv::region_error(error));
 }
 
 }  // namespace
@@ -194,7 +194,7 @@ int main() {
         } else if (what == "region") {
             std::cout << region_meaning(bytes(words));
         } else if (what == "store") {
-            std::cout << meaning(tikv::store_error(bytes(words)));
+            std::cout << classified(tikv::store_error(bytes(words)));
         } else {
             CHECK(what == "requests");
             std::cout << requests(words);

@@ -131,7 +131,7 @@ Ran run(World& world, const Plan& plan, std::vector<std::uint16_t> ports = {}, c
         ports.push_back(world.port());
     }
     std::size_t next = 0;
-    const auto directory = [&](Shared& shared, const Wanted&) {
+    const auto directory = [&](Shared& shared, const PdQueries&) {
         tell(shared.regions, local(ports[next]));
         next = std::min(next + 1, ports.size() - 1);
     };
@@ -240,7 +240,7 @@ void stages_and_random_arrivals_are_kept_to_the_nanosecond() {
             Plan plan = plan_of(clients, 0, 1000);
             plan.schedule = pacing::Schedule(std::vector<pacing::Stage>{{1, 0, 1000}, {2, 0, 0}, {1, 500, 500}});
             if (random) {
-                plan.schedule.arrive_randomly(7);
+                plan.schedule.use_poisson_arrivals(7);
             }
             plan.count = pacing::Schedule(plan.schedule).due_before(4 * kSecond);
             CHECK(random ? plan.count > 900 && plan.count < 1100 : plan.count == 1000);
@@ -351,10 +351,10 @@ void a_timeout_is_at_its_time() {
 
 /// The pauses between the attempts of an operation that fails this often, with the jitter of the first worker.
 std::int64_t pauses_ns(std::uint32_t attempts) {
-    SplitMix64 chance(mix64(1), kGolden);
+    SplitMix64 chance(mix64(1), kGoldenGamma);
     std::int64_t all = 0;
     for (std::uint32_t number = 1; number <= attempts; ++number) {
-        all += tikv::pause_ns(tikv::Pause::region, number, chance.next());
+        all += tikv::pause_ns(tikv::BackoffKind::region, number, chance.next());
     }
     return all;
 }
@@ -511,7 +511,7 @@ struct Leader {
 /// There are ten Regions, one for each first digit of the records' keys. Like PD, tell the leaders of those that were
 /// asked about.
 template <class LeaderOf>
-void tell_some(Shared& shared, const Wanted& wanted, LeaderOf&& leader_of) {
+void tell_some(Shared& shared, const PdQueries& wanted, LeaderOf&& leader_of) {
     const auto bound = [](std::uint64_t digit) {
         return digit == 0 || digit == 10 ? std::string() : "usertable:user" + std::to_string(digit);
     };
@@ -523,7 +523,7 @@ void tell_some(Shared& shared, const Wanted& wanted, LeaderOf&& leader_of) {
             })) {
             const Leader leader = leader_of(digit);
             const kvproto::Peer peer{2, leader.store_id, kvproto::PeerRole::voter, false};
-            shared.regions.learn({{{digit + 1, start, end, {1, 1}, {peer}}, peer}});
+            shared.regions.update_regions({{{digit + 1, start, end, {1, 1}, {peer}}, peer}});
             shared.regions.set_address(leader.store_id, leader.address);
         }
     }
@@ -535,7 +535,7 @@ void a_store_that_answers_only_pings_is_left(std::uint64_t clients) {
     World world;
     const std::string hung = local(world.add_store({3600 * kSecond, 0, 0, 0}));
     const std::int64_t moved_ns = kStart + 10 * kSecond;
-    const Ran ran = run_with(world, plan_of(clients, 1000, 0), [&](Shared& shared, const Wanted& wanted) {
+    const Ran ran = run_with(world, plan_of(clients, 1000, 0), [&](Shared& shared, const PdQueries& wanted) {
         const bool has_moved = world.now_ns() >= moved_ns;
         tell_some(shared, wanted, [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, hung}; });
     });
@@ -551,7 +551,7 @@ void a_store_that_answers_only_pings_is_left(std::uint64_t clients) {
 void a_forgotten_region_is_no_failed_attempt() {
     World world;
     int pd_queries = 0;
-    const Ran ran = run_with(world, plan_of(4, 20, 0), [&](Shared& shared, const Wanted&) {
+    const Ran ran = run_with(world, plan_of(4, 20, 0), [&](Shared& shared, const PdQueries&) {
         tell(shared.regions, local(world.port()));
         if (++pd_queries <= 2) {  // the first one comes before the clients start
             const std::string key = "usertable:user1";
@@ -567,7 +567,7 @@ void a_slow_store_is_not_lost() {
     World world({}, {2100 * kMs, 0, 0, 0});
     Plan plan = plan_of(2, 2, 1);
     plan.schedule = pacing::Schedule(1200 * kMs, 1);
-    const Ran ran = run_with(world, plan, [&](Shared& shared, const Wanted& wanted) {
+    const Ran ran = run_with(world, plan, [&](Shared& shared, const PdQueries& wanted) {
         CHECK(wanted.stores.empty());
         tell(shared.regions, local(world.port()));
     });
@@ -580,7 +580,7 @@ void writes_to_a_slow_store_are_waited_for() {
     const std::string slow = local(world.add_store({2 * kSecond, 0, 0, 0}));
     WorkloadSpec spec = workload();
     spec.proportions = {0, 0, 1, 0, 0, 0};
-    const auto directory = [&](Shared& shared, const Wanted& wanted) {
+    const auto directory = [&](Shared& shared, const PdQueries& wanted) {
         const bool has_moved = world.now_ns() >= kStart + 5 * kSecond;
         tell_some(shared, wanted, [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, slow}; });
     };
@@ -593,7 +593,7 @@ void writes_to_a_slow_store_are_waited_for() {
 void commands_that_were_held_back_go_to_the_new_leader() {
     const DeadPort stopped(true);
     World world;
-    const Ran ran = run_with(world, plan_of(16, 1000, 0), [&](Shared& shared, const Wanted& wanted) {
+    const Ran ran = run_with(world, plan_of(16, 1000, 0), [&](Shared& shared, const PdQueries& wanted) {
         const bool has_moved = world.now_ns() != kStart;
         tell_some(shared, wanted,
                   [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, local(stopped.port())}; });
@@ -609,7 +609,7 @@ void a_store_without_regions_can_be_found_again(bool is_removed) {
     const DeadPort dead;
     World world;
     const std::string other_address = is_removed ? "" : local(world.add_store({}));
-    const Ran ran = run_with(world, plan_of(4, 5000, 1000), [&](Shared& shared, const Wanted& wanted) {
+    const Ran ran = run_with(world, plan_of(4, 5000, 1000), [&](Shared& shared, const PdQueries& wanted) {
         const bool has_moved = world.now_ns() >= kStart + 2 * kSecond;
         tell_some(shared, wanted,
                   [&](auto) { return has_moved ? Leader{4, local(world.port())} : Leader{3, local(dead.port())}; });
@@ -623,7 +623,7 @@ void a_store_without_regions_can_be_found_again(bool is_removed) {
 
 /// A connection was lost, and no operation has needed the store since.
 void a_store_is_tried_again_while_it_is_reported_as_lost() {
-    StoreContacts stores;
+    StoreHealthTracker stores;
     stores.lost(3, "127.0.0.1:1", kStart, 1);
     CHECK(stores.lost(kStart + kSecond - 1).empty() && stores.to_retry(kStart + kSecond - 1).empty());
     CHECK(stores.lost(kStart + kSecond).size() == 1 && stores.to_retry(kStart + kSecond).size() == 1);
@@ -639,7 +639,7 @@ void a_slow_name_delays_only_its_store() {
     names_are_slow = true;
     Plan plan = plan_of(16, 500, 0);
     plan.timeout_ns = 300 * kMs;
-    const Ran ran = run_with(world, plan, [&](Shared& shared, const Wanted& wanted) {
+    const Ran ran = run_with(world, plan, [&](Shared& shared, const PdQueries& wanted) {
         tell_some(shared, wanted, [&](std::uint64_t digit) {
             return digit < 5 ? Leader{3, by_name(world)} : Leader{4, local(world.port())};
         });
@@ -660,7 +660,7 @@ void nothing_is_sent_after_its_time() {
     Plan plan = plan_of(16, 1000, 0);
     plan.connections = 1;  // the clock does not stand still during a later lookup
     plan.timeout_ns = 300 * kMs;
-    const Ran ran = run_with(world, plan, [&](Shared& shared, const Wanted&) {
+    const Ran ran = run_with(world, plan, [&](Shared& shared, const PdQueries&) {
         tell(shared.regions, by_name(world));
         if (world.now_ns() >= kStart + 2 * kSecond && names_are_slow.exchange(false)) {
             const auto lookup = shared.resolver.look_up(by_name(world), std::make_shared<const loop::Waker>());

@@ -106,7 +106,7 @@ Outcomes run(const Plan& plan, const std::string& address, Disturb&& disturb, co
     outcomes.moved = all.recorded();
     CHECK(engine.broken().empty());
     for (const ThreadLoad& load : engine.loads()) {
-        CHECK(load.lived_ns > 0 && load.cpu_ns > 0);
+        CHECK(load.lifetime_ns > 0 && load.cpu_ns > 0);
     }
     return outcomes;
 }
@@ -242,7 +242,8 @@ void threads_have_enough_clients_for_all_stores() {
             for (std::uint64_t i = 1; i <= stores; ++i) {
                 const kvproto::Peer leader{i, i, kvproto::PeerRole::voter, false};
                 const std::string end = i == stores ? "" : std::to_string(1000 + i);
-                engine.regions().learn({{{i, i == 1 ? "" : std::to_string(999 + i), end, {1, 1}, {leader}}, leader}});
+                engine.regions().update_regions(
+                    {{{i, i == 1 ? "" : std::to_string(999 + i), end, {1, 1}, {leader}}, leader}});
             }
             engine.connect(0);
             CHECK(engine.loads().size() == (stores * fewest > 8 ? 1 : plan.threads));
@@ -377,7 +378,7 @@ void a_writer_that_stands_still_does_not_keep_the_run_from_ending() {
     Plan plan = plan_of(kNoCount);
     plan.samples = &samples;
     const Outcomes done = run(plan, local(stores.ports()[0]), [&](Engine& engine) {
-        wait_until([&] { return samples.held_up_ns() != 0; });
+        wait_until([&] { return samples.blocked_ns() != 0; });
         CHECK(engine.totals().recorded <= 24);
         engine.stop(false);
     });

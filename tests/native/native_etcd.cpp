@@ -194,20 +194,20 @@ void a_session_ends_after_its_calls() {
     start(rig, OpKind::insert);
     CHECK(!rig.sent().empty());
     rig.feed(goaway(1));
-    CHECK(!rig.is_closed() && !rig.session().takes_call());
+    CHECK(!rig.is_closed() && !rig.session().accepts_call());
     rig.feed(answer(1, ""));
     CHECK(rig.is_closed() && rig.result() == "ok");
 }
 
 void a_server_must_greet() {
     Rig rig(kit::etcd_setup());
-    CHECK(!rig.session().takes_call());
+    CHECK(!rig.session().accepts_call());
     rig.session().tick(5'000'000'000);
     rig.session().tick(7'000'000'000);
-    CHECK_THROWS(servers::Lost, rig.session().tick(7'250'000'000));
+    CHECK_THROWS(servers::ConnectionLost, rig.session().tick(7'250'000'000));
     rig.feed(kGreeting);
     rig.session().tick(99'000'000'000);
-    CHECK(rig.session().takes_call());
+    CHECK(rig.session().accepts_call());
 }
 
 }  // namespace

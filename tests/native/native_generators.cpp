@@ -55,12 +55,12 @@ WorkloadSpec spec_of(RequestDistribution distribution, std::array<double, kOpKin
 
 /// The first five numbers of SplitMix64 for the seed 1234567, from its authors' implementations in Java and C.
 void splitmix_gives_known_numbers() {
-    SplitMix64 rng(1234567, kGolden);
+    SplitMix64 rng(1234567, kGoldenGamma);
     for (const std::uint64_t expected : {6457827717110365317U, 3203168211198807973U, 9817491932198370423U,
                                          4593380528125082431U, 16408922859458223821U}) {
         CHECK(rng.next() == expected);
     }
-    SplitMix64 skipped(1234567, kGolden);
+    SplitMix64 skipped(1234567, kGoldenGamma);
     skipped.skip(4);
     CHECK(skipped.next() == 16408922859458223821U);
 }
@@ -183,7 +183,7 @@ void keys_are_those_of_java_ycsb() {
 
 void exact_zipf_stays_in_range() {
     ExactZipf zipf;
-    SplitMix64 rng(1, kGolden);
+    SplitMix64 rng(1, kGoldenGamma);
     for (const std::uint64_t n : {std::uint64_t{1}, std::uint64_t{2}, std::uint64_t{1000}, (std::uint64_t{1} << 31) + 1,
                                   std::uint64_t{1} << 40, kMaxRecords, ~std::uint64_t{0}}) {
         for (int i = 0; i < 10'000; ++i) {
@@ -266,7 +266,7 @@ void digests_of_parts_add_up() {
     for (const bool row : {false, true}) {
         const auto digest = [&](std::uint64_t first, std::uint64_t count) {
             const OperationSource source(spec_of(RequestDistribution::zipfian, {1, 1, 0, 1, 1, 0}));
-            return Digester(source).run(Domain::run, first, count, row);
+            return OperationDigester(source).run(Domain::run, first, count, row);
         };
         CHECK(digest(0, 1000) == digest(0, 1) + digest(1, 99) + digest(100, 900));
         CHECK(digest(0, 1000) != digest(1, 1000));

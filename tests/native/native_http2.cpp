@@ -333,8 +333,8 @@ void every_state_has_an_answer_to_every_input() {
         CHECK(check_phase(Phase::closed, static_cast<FrameType>(t)).reason != nullptr);
         CHECK(check_phase(Phase::preface, static_cast<FrameType>(t)).reason != nullptr);
     }
-    static_assert(next(Part::body, PartInput::trailers) == Part::ended);
-    static_assert(!next(Part::ended, PartInput::data) && !next(Part::head, PartInput::data));
+    static_assert(next(MessageState::body, MessageInput::trailers) == MessageState::ended);
+    static_assert(!next(MessageState::ended, MessageInput::data) && !next(MessageState::head, MessageInput::data));
     CHECK(name(ErrorCode::enhance_your_calm) == "ENHANCE_YOUR_CALM" && name(ErrorCode{99}) == "unknown code");
 }
 
@@ -413,16 +413,16 @@ void resets_are_remembered_or_forgiven() {
 
 void coins_come_back_with_time() {
     FloodGuard guard(3, 10);
-    CHECK(guard.spend(0) && guard.spend(0) && guard.spend(0) && !guard.spend(99'999'999));
-    CHECK(guard.spend(100'000'000) && !guard.spend(150'000'000));
-    CHECK(guard.spend(200'000'000));
-    CHECK(!guard.spend(0));  // time that goes back has no effect
+    CHECK(guard.take_token(0) && guard.take_token(0) && guard.take_token(0) && !guard.take_token(99'999'999));
+    CHECK(guard.take_token(100'000'000) && !guard.take_token(150'000'000));
+    CHECK(guard.take_token(200'000'000));
+    CHECK(!guard.take_token(0));  // time that goes back has no effect
     const std::uint64_t late = 1'000'000'000'000'000'000;
-    CHECK(guard.spend(late) && guard.spend(late) && guard.spend(late) && !guard.spend(late));
-    guard.earn();
-    CHECK(guard.spend(late) && !guard.spend(late));
+    CHECK(guard.take_token(late) && guard.take_token(late) && guard.take_token(late) && !guard.take_token(late));
+    guard.add_token();
+    CHECK(guard.take_token(late) && !guard.take_token(late));
     FloodGuard never(1, 0);
-    CHECK(never.spend(late) && !never.spend(2 * late));
+    CHECK(never.take_token(late) && !never.take_token(2 * late));
 }
 
 void what_no_peer_may_be_told_is_refused() {

@@ -73,14 +73,14 @@ void test_batch() {
     http2::Buffer batch;
     char* const value = kvproto::commands::raw_put(batch, kContext, {"k", "1"}, 2);
     std::memcpy(value, "v1", 2);
-    kvproto::commands::raw_key(batch, kvproto::Command::raw_get, kContext, {"", "k1"});
+    kvproto::commands::raw_get_or_delete(batch, kvproto::Command::raw_get, kContext, {"", "k1"});
     kvproto::commands::close(batch, {0, 1});
     const std::string golden = from_hex(
         "0a1e7a1c0a1208021204080110011a040803100170b0ea0112026b311a0276310a1a6a180a1208021204080110011a0408031001"
         "70b0ea0112026b3112020001");
     CHECK(text(batch) == golden);
     http2::Buffer others;
-    kvproto::commands::raw_key(others, kvproto::Command::raw_delete, "", {"t:", "k"});
+    kvproto::commands::raw_get_or_delete(others, kvproto::Command::raw_delete, "", {"t:", "k"});
     kvproto::commands::raw_scan(others, "", {"t:", "a"}, 300, "t;");
     kvproto::commands::close(others, {1ULL << 40});
     CHECK(text(others) == from_hex("0a0a8a01070a001203743a6b"
@@ -95,11 +95,11 @@ void test_options() {
     const std::vector<kvproto::SplitKey> keys{{"t:", "a"}, {"t:", "b"}};
     const auto key_at = [&](std::size_t i) { return keys[i]; };
     const std::string values[] = {"v1", ""};
-    kvproto::commands::raw_batch_keys(batch, kvproto::Command::raw_batch_get, "", 2, key_at, options);
+    kvproto::commands::raw_batch_get_or_delete(batch, kvproto::Command::raw_batch_get, "", 2, key_at, options);
     kvproto::commands::raw_batch_put(
         batch, "", 2, key_at, [&](std::size_t i) { return values[i].size(); },
         [&](std::size_t i, char* out) { return std::copy(values[i].begin(), values[i].end(), out); }, options);
-    kvproto::commands::raw_batch_keys(batch, kvproto::Command::raw_batch_delete, "", 1, key_at, options);
+    kvproto::commands::raw_batch_get_or_delete(batch, kvproto::Command::raw_batch_delete, "", 1, key_at, options);
     *kvproto::commands::raw_put(batch, "", keys[0], 1, options) = 'v';
     kvproto::commands::close(batch, {1});
     CHECK(text(batch) == from_hex("0a1472120a001203743a611203743a621a046c6f636b"
@@ -205,12 +205,12 @@ void test_pairs() {
     kvproto::Response response;
     CHECK(kvproto::read_response_body(19, std::string_view(body).substr(0, body.size() - 4), response));
     std::string seen;
-    CHECK(kvproto::each_pair(response, [&](const kvproto::Pair& pair) {
+    CHECK(kvproto::for_each_pair(response, [&](const kvproto::Pair& pair) {
         seen += std::string(pair.key) + "=" + std::string(pair.value) + (pair.has_error ? "!" : "") + " ";
     }));
     CHECK(seen == "k1=v1 k2=! ");
     CHECK(kvproto::read_response_body(19, body, response));
-    CHECK(!kvproto::each_pair(response, [](const kvproto::Pair&) {}));
+    CHECK(!kvproto::for_each_pair(response, [](const kvproto::Pair&) {}));
 }
 
 void test_region_errors() {
@@ -242,20 +242,20 @@ void test_region_errors() {
 
 void test_verdicts() {
     using enum kvproto::RegionErrorKind;
-    CHECK(tikv::judge(raft_entry_too_large).guarantee == tikv::ApplyGuarantee::always_rejected);
-    CHECK(tikv::judge(not_leader).guarantee == tikv::ApplyGuarantee::attempt_dead);
-    CHECK(tikv::judge(stale_command).guarantee == tikv::ApplyGuarantee::nothing);
-    CHECK(tikv::judge(undetermined_result).guarantee == tikv::ApplyGuarantee::nothing);
-    CHECK(tikv::judge(server_is_busy).next == tikv::Next::long_pause);
+    CHECK(tikv::verdict_for(raft_entry_too_large).guarantee == tikv::ApplyGuarantee::always_rejected);
+    CHECK(tikv::verdict_for(not_leader).guarantee == tikv::ApplyGuarantee::not_applied);
+    CHECK(tikv::verdict_for(stale_command).guarantee == tikv::ApplyGuarantee::nothing);
+    CHECK(tikv::verdict_for(undetermined_result).guarantee == tikv::ApplyGuarantee::nothing);
+    CHECK(tikv::verdict_for(server_is_busy).next == tikv::RetryAction::long_pause);
     CHECK(tikv::store_error("max key size exceeded, size: 9000, limit: 8192").name == "key_too_large");
     CHECK(tikv::store_error("oh").name == "store_error");
-    CHECK(tikv::busy_pause_ns(30, 1, 0) == 30'000'000 && tikv::busy_pause_ns(30, 1, 15'000'000) == 45'000'000);
-    CHECK(tikv::busy_pause_ns(0, 1, 7) == tikv::pause_ns(tikv::Pause::busy, 1, 7));
-    CHECK(tikv::busy_pause_ns(~std::uint64_t{0}, 1, ~std::uint64_t{0}) >= 3'600'000'000'000);
-    CHECK(tikv::busy_pause_ns(1, 20, 0) ==
-          tikv::pause_ns(tikv::Pause::region, 20, 0));  // the store suggested a shorter pause
+    CHECK(tikv::busy_backoff_ns(30, 1, 0) == 30'000'000 && tikv::busy_backoff_ns(30, 1, 15'000'000) == 45'000'000);
+    CHECK(tikv::busy_backoff_ns(0, 1, 7) == tikv::pause_ns(tikv::BackoffKind::busy, 1, 7));
+    CHECK(tikv::busy_backoff_ns(~std::uint64_t{0}, 1, ~std::uint64_t{0}) >= 3'600'000'000'000);
+    CHECK(tikv::busy_backoff_ns(1, 20, 0) ==
+          tikv::pause_ns(tikv::BackoffKind::region, 20, 0));  // the store suggested a shorter pause
     for (std::uint32_t attempt = 1; attempt < 70; ++attempt) {
-        for (const tikv::Pause kind : {tikv::Pause::region, tikv::Pause::busy}) {
+        for (const tikv::BackoffKind kind : {tikv::BackoffKind::region, tikv::BackoffKind::busy}) {
             const std::int64_t least = tikv::pause_ns(kind, attempt, 0);
             const std::int64_t most = tikv::pause_ns(kind, attempt, static_cast<std::uint64_t>(least));
             CHECK(least > 0 && most == 2 * least && most <= 10'000'000'000);
@@ -301,20 +301,20 @@ void test_row_update() {
     CHECK(changed(std::string(1, '\0'), {{0, 0, 1}}) == row_of({{0, "N"}}));
 
     const auto with_named = [&](std::string_view row, const std::string& given) {
-        const std::vector<ValuePlan> plans{{0, row::kNamed, static_cast<std::uint32_t>(given.size())}};
+        const std::vector<ValuePlan> plans{{0, row::kFirstNamedColumn, static_cast<std::uint32_t>(given.size())}};
         const engine::RowUpdate update(row, layout, plans, given);
         std::vector<char> out(update.size());
         update.write(out.data(), [&](const ValuePlan&, char* place) { return std::ranges::copy(given, place).out; });
         return std::string(out.begin(), out.end());
     };
-    constexpr int kNamed = row::kNamed;
+    constexpr int kFirstNamedColumn = row::kFirstNamedColumn;
     const auto named = [](const char* name, const char* value) {
         return name + (row::kEndOfName + std::string(value));
     };
-    const std::string cart = row_of({{0, named("car", "in a column")}, {kNamed + 7, named("cart", "old")}});
+    const std::string cart = row_of({{0, named("car", "in a column")}, {kFirstNamedColumn + 7, named("cart", "old")}});
     CHECK(with_named(cart, named("cart", "new")) ==
-          row_of({{0, named("car", "in a column")}, {kNamed + 7, named("cart", "new")}}));
-    CHECK(with_named(cart, named("car", "new")) == cart + row_of({{kNamed + 8, named("car", "new")}}));
+          row_of({{0, named("car", "in a column")}, {kFirstNamedColumn + 7, named("cart", "new")}}));
+    CHECK(with_named(cart, named("car", "new")) == cart + row_of({{kFirstNamedColumn + 8, named("car", "new")}}));
 }
 
 /// Check that a row has the same problem, and gets the same update, whichever row was read before it.
@@ -323,10 +323,10 @@ void check_row_after(std::string_view earlier, std::string_view later) {
     const std::string_view row(exact.data(), exact.size());
     engine::RowLayout fresh;
     engine::RowLayout used;
-    static_cast<void>(engine::row_problem(earlier, used));
-    const std::string problem = engine::row_problem(row, fresh);
-    CHECK(engine::row_problem(row, used) == problem);
-    CHECK(engine::row_problem(row, used) == problem);  // and after itself
+    static_cast<void>(engine::row_decode_error(earlier, used));
+    const std::string problem = engine::row_decode_error(row, fresh);
+    CHECK(engine::row_decode_error(row, used) == problem);
+    CHECK(engine::row_decode_error(row, used) == problem);  // and after itself
     if (problem.empty()) {
         CHECK(changed_row(row, used, {{0, 1, 3}}) == changed_row(row, fresh, {{0, 1, 3}}));
     }
@@ -335,8 +335,8 @@ void check_row_after(std::string_view earlier, std::string_view later) {
 void test_row_layout() {
     const std::string usual = row_of({{0, "zero"}, {1, std::string(64, 'x')}, {2, "last"}});
     engine::RowLayout layout;
-    CHECK(engine::row_problem(usual, layout).empty());
-    CHECK(engine::row_problem(usual.substr(0, 8) + '\x09' + usual.substr(9), layout) ==
+    CHECK(engine::row_decode_error(usual, layout).empty());
+    CHECK(engine::row_decode_error(usual.substr(0, 8) + '\x09' + usual.substr(9), layout) ==
           "row: no a column's number (0x08), at byte 8");
 
     const std::string short_end = row_of({{0, "zero"}, {1, "a"}});

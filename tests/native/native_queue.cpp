@@ -80,7 +80,7 @@ class Trial {
 
   private:
     struct Client : PhaseClient {
-        OperationHead head;
+        OperationHeader head;
     };
 
     void fill() {
@@ -111,18 +111,18 @@ class Trial {
         for (std::uint32_t running = kClients; running != 0;) {
             std::vector<std::uint32_t> may_begin;
             if (without_operation.empty()) {
-                while (!reader.has_news()) {
+                while (!reader.has_wakeup()) {
                     sleep_until_readable(reader.waker().fd());
                     reader.waker().take();
                 }
-                may_begin = reader.take_news();
+                may_begin = reader.take_unblocked();
                 without_operation.swap(idle);
             }
             for (const std::uint32_t index : without_operation) {
-                const OperationQueue::Taken taken = reader.take(clients[index], index, clients[index].head);
-                if (taken == OperationQueue::Taken::none_left) {
+                const OperationQueue::TakeResult taken = reader.take(clients[index], index, clients[index].head);
+                if (taken == OperationQueue::TakeResult::none_left) {
                     --running;
-                } else if (taken == OperationQueue::Taken::none_yet) {
+                } else if (taken == OperationQueue::TakeResult::none_yet) {
                     idle.push_back(index);
                 } else if (!reader.must_wait(index)) {
                     may_begin.push_back(index);

@@ -18,14 +18,14 @@
 #include "tikv/regions/region_map.hpp"
 
 using namespace ycsbpy;
-using tikv::LedRegion;
 using tikv::RegionMap;
 using tikv::RegionReader;
+using tikv::RegionWithLeader;
 
 namespace {
 
-LedRegion region(std::uint64_t id, std::string_view start, std::string_view end, std::uint64_t version,
-                 std::uint64_t conf_ver = 1, std::uint64_t store_id = 1) {
+RegionWithLeader region(std::uint64_t id, std::string_view start, std::string_view end, std::uint64_t version,
+                        std::uint64_t conf_ver = 1, std::uint64_t store_id = 1) {
     return {{id, std::string(start), std::string(end), {conf_ver, version}, {}}, {id * 10, store_id, {}, false}};
 }
 
@@ -42,30 +42,30 @@ std::uint64_t revision(const RegionMap& map, std::string_view key) {
 void what_is_newer_stays() {
     RegionMap map(30000, 0);
     CHECK(holder(map, "a") == 0);
-    CHECK(!map.learn({{region(1, "", "", 1).region, {}}}));  // there is no leader
-    CHECK(map.learn({region(1, "", "", 1)}));
-    CHECK(!map.learn({region(1, "", "", 1)}));  // no news
+    CHECK(!map.update_regions({{region(1, "", "", 1).region, {}}}));  // there is no leader
+    CHECK(map.update_regions({region(1, "", "", 1)}));
+    CHECK(!map.update_regions({region(1, "", "", 1)}));  // no news
     CHECK(holder(map, "") == 1 && holder(map, "zzz") == 1);
-    CHECK(map.learn({region(2, "", "m", 2)}));  // a split: the rest is not known
+    CHECK(map.update_regions({region(2, "", "m", 2)}));  // a split: the rest is not known
     CHECK(holder(map, "a") == 2 && holder(map, "m") == 0);
     CHECK((map.latest().first->gap_around("x") == tikv::KeyRange{"m", ""}));
-    CHECK(map.learn({region(1, "m", "", 2)}));
+    CHECK(map.update_regions({region(1, "m", "", 2)}));
     CHECK(holder(map, "l") == 2 && holder(map, "m") == 1);
-    CHECK(!map.learn({region(1, "", "", 1)}));      // from before the split
-    CHECK(!map.learn({region(1, "m", "", 2, 0)}));  // from before a change of peers
-    CHECK(map.learn({region(3, "c", "d", 9), region(4, "b", "e", 3)}) && holder(map, "c") == 3 &&
+    CHECK(!map.update_regions({region(1, "", "", 1)}));      // from before the split
+    CHECK(!map.update_regions({region(1, "m", "", 2, 0)}));  // from before a change of peers
+    CHECK(map.update_regions({region(3, "c", "d", 9), region(4, "b", "e", 3)}) && holder(map, "c") == 3 &&
           holder(map, "b") == 0);
 }
 
 void a_change_is_for_what_was_known() {
     RegionMap map(30000, 0);
-    map.learn({region(1, "", "m", 1), region(2, "m", "", 1)});
+    map.update_regions({region(1, "", "m", 1), region(2, "m", "", 1)});
     const std::uint64_t before = revision(map, "x");
     CHECK(map.set_leader("x", before, {21, 7, {}, false}));
     CHECK(RegionReader(map).find("x")->store_id == 7 && RegionReader(map).find("a")->store_id == 1);
     CHECK(!map.set_leader("x", before, {22, 8, {}, false}) && !map.forget("x", before));
     CHECK(holder(map, "x") == 2);
-    CHECK((map.latest().first->led_by(7) == std::vector<tikv::KeyRange>{{"m", ""}}));
+    CHECK((map.latest().first->ranges_led_by(7) == std::vector<tikv::KeyRange>{{"m", ""}}));
     CHECK(map.forget("x", revision(map, "x")) && holder(map, "x") == 0 && holder(map, "a") == 1);
     CHECK(map.forget("a", revision(map, "a")) && holder(map, "a") == 0);
     RegionReader reader(map);
@@ -83,16 +83,16 @@ void only_news_is_copied() {
                       i + 1 == kRegions ? "" : std::to_string(kRegions + i + 1), version);
     };
     RegionMap map(30000, 0);
-    std::vector<LedRegion> all;
+    std::vector<RegionWithLeader> all;
     for (std::uint64_t i = 0; i < kRegions; ++i) {
         all.push_back(reported(i, 1));
     }
-    map.learn(all);
+    map.update_regions(all);
     const auto before = map.latest();
-    CHECK(!map.learn(all) && map.latest() == before);
+    CHECK(!map.update_regions(all) && map.latest() == before);
     all.front() = reported(0, 2);
     all.back() = reported(kRegions - 1, 2);
-    CHECK(map.learn(all));
+    CHECK(map.update_regions(all));
     const auto after = map.latest().first;
     const auto& old = before.first->leaves();
     const auto copied = std::ranges::count_if(
@@ -104,9 +104,9 @@ void only_news_is_copied() {
 void keys_of_a_keyspace_are_decoded() {
     RegionMap map(30000, 2, 7);
     const std::string start = tikv::memcomparable("r...m");
-    CHECK(map.learn({region(1, start, "", 2)}));
+    CHECK(map.update_regions({region(1, start, "", 2)}));
     CHECK(holder(map, "r...l") == 0 && holder(map, "r...m") == 1);
-    CHECK(!map.learn({region(2, "r...a", start, 3)}));
+    CHECK(!map.update_regions({region(2, "r...a", start, 3)}));
     CHECK(holder(map, "r...b") == 0);
     CHECK(RegionReader(map).find("r...m")->context().ends_with("\xa8\x01\x02\x80\x02\x07"));
 }
@@ -116,7 +116,7 @@ void contexts_of_any_size_are_kept() {
     constexpr std::uint64_t kLarge = std::uint64_t{1} << 60;
     RegionMap map(30000, 0);
     for (const std::uint64_t number : {std::uint64_t{3}, kLarge}) {
-        CHECK(map.learn({region(number, "", "", number, number, number)}));
+        CHECK(map.update_regions({region(number, "", "", number, number, number)}));
         const kvproto::ContextSpec spec{number, {number, number}, {number * 10, number, {}, false}, 30000};
         CHECK(RegionReader(map).find("k")->context() == kvproto::encode_context(spec));
         CHECK(map.set_leader("k", revision(map, "k"), {5, 6, {}, false}));
@@ -127,12 +127,12 @@ void contexts_of_any_size_are_kept() {
 
 /// A simple model of the map.
 struct Model {
-    std::map<std::string, LedRegion> known;
+    std::map<std::string, RegionWithLeader> known;
 
     static bool overlap(const kvproto::Region& a, const kvproto::Region& b) {
         return (a.end.empty() || b.start < a.end) && (b.end.empty() || a.start < b.end);
     }
-    void learn(const LedRegion& reported) {
+    void update_regions(const RegionWithLeader& reported) {
         const kvproto::Region& region = reported.region;
         for (const auto& [start, other] : known) {
             const auto& [conf_ver, version] = other.region.epoch;
@@ -162,23 +162,25 @@ std::string key_of(std::uint64_t number, std::size_t spread) {
 
 void it_does_what_the_model_does() {
     constexpr std::uint64_t kKeys = 3000;
-    SplitMix64 chance(7, kGolden);
+    SplitMix64 random_bits(7, kGoldenGamma);
     for (const std::size_t spread : {0, 2, 6}) {
         RegionMap map(1, 0);
         Model model;
         for (std::uint64_t step = 1; step <= 300; ++step) {
-            std::vector<LedRegion> reported;
-            for (std::uint64_t at = chance.next() % kKeys, i = 0; i < (step % 3 == 0 ? 200 : 1) && at < kKeys; ++i) {
-                const std::uint64_t end = at + 1 + chance.next() % (step % 7 == 0 ? 500 : 9);
+            std::vector<RegionWithLeader> reported;
+            for (std::uint64_t at = random_bits.next() % kKeys, i = 0; i < (step % 3 == 0 ? 200 : 1) && at < kKeys;
+                 ++i) {
+                const std::uint64_t end = at + 1 + random_bits.next() % (step % 7 == 0 ? 500 : 9);
                 reported.push_back(region(step * 1000 + i, at == 0 ? "" : key_of(at, spread),
-                                          end >= kKeys ? "" : key_of(end, spread), 1 + step / 20 + chance.next() % 3));
-                at = end + chance.next() % 3;
+                                          end >= kKeys ? "" : key_of(end, spread),
+                                          1 + step / 20 + random_bits.next() % 3));
+                at = end + random_bits.next() % 3;
             }
-            for (const LedRegion& one : reported) {
-                model.learn(one);
+            for (const RegionWithLeader& one : reported) {
+                model.update_regions(one);
             }
-            map.learn(reported);
-            const std::string key = key_of(chance.next() % kKeys, spread);
+            map.update_regions(reported);
+            const std::string key = key_of(random_bits.next() % kKeys, spread);
             if (step % 5 == 0 && model.holder(key) != 0) {
                 CHECK(map.forget(key, revision(map, key)));
                 model.known.erase(std::prev(model.known.upper_bound(key)));
@@ -238,11 +240,11 @@ void threads_read_while_others_write() {
     for (std::uint64_t thread = 0; thread < 2; ++thread) {
         threads.emplace_back([&, thread] {
             for (std::uint64_t version = 1; version <= kRounds; ++version) {
-                std::vector<LedRegion> some;
+                std::vector<RegionWithLeader> some;
                 for (std::uint64_t i = thread; i < kRegions; i += 2) {
                     some.push_back(reported(i, version));
                 }
-                map.learn(std::move(some));
+                map.update_regions(std::move(some));
                 map.set_address(thread, std::to_string(version));
             }
         });
@@ -253,7 +255,7 @@ void threads_read_while_others_write() {
     for (std::size_t i = 0; i < 3; ++i) {
         threads[i].join();
     }
-    CHECK(map.latest().first->led_by(kRounds).size() == 1);
+    CHECK(map.latest().first->ranges_led_by(kRounds).size() == 1);
 }
 
 }  // namespace

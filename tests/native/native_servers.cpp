@@ -23,13 +23,13 @@ class ByteSession final : public servers::Session {
   public:
     explicit ByteSession(std::string kind) : _kind(std::move(kind)) {}
 
-    [[nodiscard]] bool takes_call() const noexcept override {
+    [[nodiscard]] bool accepts_call() const noexcept override {
         return _kind == "shared" || (_kind == "own" && _calls.empty());
     }
     void begin(Call& call) override {
         _calls.push_back(&call);
         if (call.writes()) {
-            Call::writing(call.rows);
+            Call::mark_write_sent(call.rows);
         }
         out.byte('?');
     }
@@ -182,7 +182,7 @@ void outcomes_are_true() {
         CHECK(errors_of(OpKind::read, kind, std::string(400'000, '.'), 600'000) == "1 failed bad_reply");
     }
     Phase phase(OpKind::update, 1, 2, 2, 20);
-    phase.engine.set_problem(0, "nothing listens there");
+    phase.engine.set_connect_error(0, "nothing listens there");
     phase.start();
     CHECK(phase.errors() == "2 failed no_connection" && phase.engine.errors()[0].example == "nothing listens there");
 }

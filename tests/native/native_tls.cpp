@@ -127,7 +127,7 @@ void wait_for(int fd, short events) {
 }
 
 loop::Wire wire_to(const std::string& address, const loop::TlsContext& context) {
-    return {loop::connect_to(loop::endpoints_of(address).front()), &context, loop::split_address(address).host};
+    return {loop::connect_to(loop::resolve_endpoints(address).front()), &context, loop::split_address(address).host};
 }
 
 /// Complete the handshake and return its result.

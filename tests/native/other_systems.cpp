@@ -29,7 +29,7 @@ std::size_t events_without_pwait2(unsigned error) {
     ycsbpy::loop::Poller poller;
     const ycsbpy::loop::Waker nudge;
     poller.add(nudge.fd(), ycsbpy::loop::kReadable, 1);
-    nudge.give();
+    nudge.notify();
     ycsbpy::loop::Event events[2];
     return poller.wait(events, 1'000'000'000);
 }

@@ -59,7 +59,7 @@ inline std::string result_of(std::unique_ptr<sql::StatementCodec>& codec, const 
         }
     } catch (const servers::BadReply&) {
         result = "bad reply";
-    } catch (const servers::Lost&) {
+    } catch (const servers::ConnectionLost&) {
         result = "lost";
     } catch (const sql::TooLarge&) {
         result = "too large";

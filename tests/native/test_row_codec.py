@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ycsbpy._native.workload import RowResults, decode_row, encode_row
+from ycsbpy._native.workload import ReadResultDecoder, decode_row, encode_row
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -177,8 +177,8 @@ def test_what_cannot_be_encoded() -> None:
 
 def test_the_result_of_a_read_is_the_named_tuple():
     found, row = Result(Outcome.OK, detail="kept"), dict.fromkeys(NAMES, b"value")
-    results = RowResults(NAMES, found=found, missing=None, bad_row=None)
-    result = results.of(encode_row(row, COLUMNS), None)
+    results = ReadResultDecoder(NAMES, found=found, missing=None, bad_row=None)
+    result = results.to_result(encode_row(row, COLUMNS), None)
     assert type(result) is Result
     assert result == (Outcome.OK, row, None, "", "kept", None)
     assert result._replace(row=None) == found

@@ -90,7 +90,7 @@ def test_a_full_queue_makes_them_wait_and_nothing_is_lost() -> None:
     recorder.flush_samples()
     found = first + lines(samples.take(NO_WAIT))
     assert found == [f"READ,{number},0" for number in range(wanted)]
-    assert samples.held_up_ns > 0
+    assert samples.blocked_ns > 0
 
 
 def test_a_closed_queue_lets_everybody_go() -> None:

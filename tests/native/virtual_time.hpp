@@ -81,7 +81,7 @@ class Traffic {
 inline Traffic traffic;
 
 /// Answers questions to PD by updating the map of Regions. The first question has one range without bounds.
-using Directory = std::function<void(engine::Shared&, const engine::Wanted&)>;
+using Directory = std::function<void(engine::Shared&, const engine::PdQueries&)>;
 
 /// A time in which the stores do not respond, in nanoseconds.
 struct Stall {
@@ -127,7 +127,7 @@ class World {
     void run(engine::Shared& shared, engine::Worker& worker, Directory directory) {
         _shared = &shared;
         _directory = std::move(directory);
-        engine::Wanted everything;
+        engine::PdQueries everything;
         everything.ranges.emplace_back();
         _directory(shared, everything);
         worker.run();
@@ -180,7 +180,7 @@ class World {
     }
 
     [[nodiscard]] bool question_was_answered() {
-        engine::Wanted wanted = _shared->take_due_pd_queries(0);
+        engine::PdQueries wanted = _shared->take_due_pd_queries(0);
         if (wanted.empty()) {
             return false;
         }

@@ -66,7 +66,7 @@ def test_late_operations_start_at_once_or_paced_or_never() -> None:
         assert burst.start_ns(number, due, now) == due
         assert paced.start_ns(number, due, now) == now - LATE_NS + number * 10**8 // 2
         assert none.start_ns(number, due, now) is None
-    assert none.given_up == 9
+    assert none.dropped == 9
     for dispenser in (paced, none):
         assert dispenser.start_ns(20, now - LATE_NS, now) == now - LATE_NS
 

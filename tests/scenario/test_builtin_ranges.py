@@ -60,8 +60,8 @@ def test_tpcc_uses_all_warehouses_and_districts(operation, is_random, clients):
 def test_tpcc_uses_all_remote_warehouses_and_all_skewed_keys():
     tpcc = configured(["tpcc"]).scenario.operations["payment"].function.__globals__
     for home in (1, 2, 3):
-        assert_uniform([tpcc["sometimes_remote"](draw, 1, home, 3) for draw in draws()], sorted({1, 2, 3} - {home}))
-    assert {tpcc["skewed"](draw, 1023, 259, 7) for draw in draws()} == set(range(1, 8))
+        assert_uniform([tpcc["home_or_remote"](draw, 1, home, 3) for draw in draws()], sorted({1, 2, 3} - {home}))
+    assert {tpcc["nurand"](draw, 1023, 259, 7) for draw in draws()} == set(range(1, 8))
 
 
 @pytest.mark.parametrize("test", ["point_select", "read_only", "update_index", "update_non_index", "delete"])

@@ -39,11 +39,11 @@ def test_each_test_has_its_name_in_sysbench():
 )
 def test_the_share_of_draws_in_a_range(properties, first, last, share):
     keys, draw = keys_for(properties), DrawSource(1, Phase.RUN).draw(0)
-    drawn = [keys.one(draw) for _ in range(10_000)]
+    drawn = [keys.next_key(draw) for _ in range(10_000)]
     assert 1 <= min(drawn) <= max(drawn) <= 1000
     assert sum(first <= key <= last for key in drawn) / len(drawn) == pytest.approx(share, abs=0.015)
-    assert keys_for(f"{properties} recordcount=1").one(draw) == 1
-    assert all(250 <= keys.of_client(draw, 1, 4) <= 500 for _ in range(100))
+    assert keys_for(f"{properties} recordcount=1").next_key(draw) == 1
+    assert all(250 <= keys.client_key(draw, 1, 4) <= 500 for _ in range(100))
 
 
 @pytest.mark.parametrize(

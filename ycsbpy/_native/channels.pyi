@@ -10,7 +10,7 @@ from typing import Any, Self, final
 from ycsbpy._native.engine import Wire
 from ycsbpy.drivers.access import Transaction
 
-class Statement:
+class StatementCounter:
     """Execution counts and latencies of one SQL statement or Redis command."""
 
     count: int
@@ -51,7 +51,7 @@ class Rows(list[tuple[Any, ...]]):
     _bytes_written: int
 
 @final
-class Guard:
+class TransactionGuard:
     """Stops a transaction from sending more statements after one has failed.
 
     The server may have ended the transaction at the ``failure``, and each later statement would then autocommit.
@@ -93,7 +93,7 @@ class SqlStatement:
         order: Sequence[int],
         returns_changed: bool,
         plain_value: Callable[[object], object],
-        counts: Statement,
+        counts: StatementCounter,
         types: object = None,
         origins: Sequence[int] = (),
         shapes: object = None,
@@ -101,7 +101,7 @@ class SqlStatement:
     ) -> Self: ...
 
 @final
-class Request:
+class SqlRequest:
     """One execution of an SQL statement. Await it to get the rows."""
     def __await__(self) -> Generator[Any, None, Rows]: ...
     def fail(self, error: BaseException) -> None:
@@ -136,7 +136,7 @@ class SqlChannel(Channel):
     def is_busy(self) -> bool: ...
     @property
     def is_in_transaction(self) -> bool: ...
-    def submit(self, request: Request) -> None: ...
+    def submit(self, request: SqlRequest) -> None: ...
     def prepare(self, statement: SqlStatement, values: tuple[object, ...], seconds: float) -> Awaitable[object]:
         """Prepare a statement without executing it, unless the statement cache is full.
 
@@ -154,7 +154,7 @@ class SqlSender:
     """
 
     sessions: Any
-    guard: Guard | None
+    guard: TransactionGuard | None
     _channel: SqlChannel | None
     _connecting: Task[None] | None
     _has_committed: bool
@@ -177,7 +177,7 @@ class SqlSender:
     ) -> Transaction: ...
     def check_ended(self) -> None: ...
     def release(self) -> None: ...
-    def _let_go(self) -> SqlChannel | None:
+    def _detach_channel(self) -> SqlChannel | None:
         """Detach the connection from this session. Return the connection if it can be reused."""
 
 class TransactionSender(SqlSender):
@@ -205,10 +205,10 @@ class TransactionSender(SqlSender):
     def _ensure_begun(self) -> None:
         """Begin the transaction on the server if necessary. Raises if the transaction cannot accept statements."""
 
-    def _steer(self, text: str) -> Awaitable[Rows]:
+    def _send_control(self, text: str) -> Awaitable[Rows]:
         """Send an internal transaction control statement, such as ``ROLLBACK``."""
 
-class Insert:
+class BufferedInsert:
     """An ``INSERT`` statement whose rows can be buffered and sent in bulk. The native base class of ``MergeableInsert``."""
 
     placeholder_count: int
@@ -217,11 +217,11 @@ class Insert:
     """The target table, or ``None`` if the rows must not be reordered with rows for other tables."""
     follows: frozenset[str] | None
     """The tables whose earlier rows must be sent before the rows of this insert."""
-    knows_table: bool
+    has_table_info: bool
     """Whether the table's definition was fetched from the server. Until then, ``try_add`` accepts no row."""
 
 @final
-class Batch:
+class InsertBatch:
     """Buffered rows of one ``INSERT`` statement, with all their values in one flat list."""
 
     insert: Any
@@ -229,12 +229,12 @@ class Batch:
     rows: int
 
 @final
-class WaitingRows:
+class InsertBuffer:
     """Buffers the rows that a load inserts, so that they can be sent in bulk."""
 
     def __init__(self, inserts: dict[str, Any], max_bytes: int) -> None: ...
     @property
-    def of_record(self) -> list[tuple[Any, tuple[object, ...]]]:
+    def current_record_rows(self) -> list[tuple[Any, tuple[object, ...]]]:
         """The current record's (insert, values) pairs, which are not in a batch yet. The caller may change the list."""
 
     @property
@@ -245,7 +245,7 @@ class WaitingRows:
         Return ``None`` if the statement is not in ``inserts``, a value has an uncommon type, or the buffer is full.
         """
 
-    def add(self, insert: Insert, values: tuple[object, ...], size: int) -> None:
+    def add(self, insert: BufferedInsert, values: tuple[object, ...], size: int) -> None:
         """Buffer a row of the record that is being loaded."""
 
     def close(self) -> None:
@@ -254,17 +254,19 @@ class WaitingRows:
     def end_record(self) -> None:
         """Put the rows of the current record into batches."""
 
-    def take_batches(self) -> list[Batch]:
+    def take_batches(self) -> list[InsertBatch]:
         """Remove and return all batches, in the order in which they must be sent."""
 
-def insert_text(batch: Batch, first: int, single: SqlStatement, head: bytes, max_bytes: int) -> tuple[bytes, int]:
+def build_multirow_insert(
+    batch: InsertBatch, first: int, single: SqlStatement, head: bytes, max_bytes: int
+) -> tuple[bytes, int]:
     """Build a multi-row MySQL ``INSERT`` that starts at row ``first``. Return its text and its number of rows.
 
     It stops before a row that exceeds ``max_bytes`` or cannot be written as literals. ``single`` is the single-row
     statement, and ``head`` is its text before the row's values.
     """
 
-def copy_data(batch: Batch, fields: list[tuple[int, object, Any]]) -> bytes | None:
+def encode_copy_data(batch: InsertBatch, fields: list[tuple[int, object, Any]]) -> bytes | None:
     """Encode the rows in the text format of PostgreSQL's ``COPY``. Return ``None`` if a value cannot be encoded.
 
     Each of the ``fields`` is (placeholder index or -1, the constant to use for -1, encoders by value type).
@@ -273,11 +275,11 @@ def copy_data(batch: Batch, fields: list[tuple[int, object, Any]]) -> bytes | No
 def encode_argument(word: object) -> bytes:
     """Encode one argument of a Redis command. Raises ``TypeError`` unless it is a string, bytes or a number."""
 
-def packed_command(words: Iterable[object]) -> bytes:
+def encode_command(words: Iterable[object]) -> bytes:
     """Encode a command in the Redis protocol. Raises ``TypeError`` as ``encode_argument`` does."""
 
 @final
-class Exchange:
+class RedisRequest:
     """Redis commands that are sent together. Awaiting it returns their replies, or raises if the connection is lost."""
 
     def __await__(self) -> Generator[Any, None, list[Any]]: ...
@@ -298,7 +300,7 @@ class RedisChannel(Channel):
     """
 
     def __init__(self, wire: Wire, fd: int, server: str, *, seconds: float, max_bytes: int, errors: Any) -> None: ...
-    def send_commands(self, commands: bytes, count: int) -> Exchange:
+    def send_commands(self, commands: bytes, count: int) -> RedisRequest:
         """Queue ``count`` encoded commands (at least one), and return an awaitable for their replies."""
 
     def close_when_idle(self) -> None: ...

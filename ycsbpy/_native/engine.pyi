@@ -197,7 +197,7 @@ class Engine(PhaseEngine):
         txn_timestamps: int = 1,
         **general: Any,
     ) -> None: ...
-    def learn(self, response: bytes, field: int) -> tuple[int, bytes]:
+    def update_regions(self, response: bytes, field: int) -> tuple[int, bytes]:
         """Add the Regions in a response from PD. ``field`` is the number of the field that has them: 4 in a
         ``ScanRegionsResponse``, 2 in a ``BatchScanRegionsResponse``. Returns the number of Regions, and the end key of
         the last one as PD encodes it. Raises ``ValueError`` if the response is invalid."""
@@ -218,7 +218,7 @@ class Engine(PhaseEngine):
     def on_response(self, problem: str = "") -> None:
         """Notify the engine that its last PD queries are complete.
 
-        Pass the results to ``Engine.learn``, ``set_address`` and ``set_pd_leader`` first. ``problem`` is the error
+        Pass the results to ``Engine.update_regions``, ``set_address`` and ``set_pd_leader`` first. ``problem`` is the error
         message if PD did not respond.
         """
 
@@ -237,7 +237,7 @@ class Engine(PhaseEngine):
 
     def complete_lock_query(
         self,
-        ticket: tuple[int, int, int, int],
+        lock_ticket: tuple[int, int, int, int],
         state: int | None,
         *,
         pause_ns: int = 0,
@@ -322,8 +322,8 @@ class ServerEngine(PhaseEngine):
         max_message_bytes: int,
         **general: Any,
     ) -> None: ...
-    def add(self, thread: int, pool: int, ticket: int, wire: Wire, login: Sequence[bytes | str | int]) -> None:
-        """Hand a connection to an engine thread. ``take_lost`` returns ``ticket`` if the connection is lost."""
+    def add(self, thread: int, pool: int, slot_id: int, wire: Wire, login: Sequence[bytes | str | int]) -> None:
+        """Hand a connection to an engine thread. ``take_lost`` returns ``slot_id`` if the connection is lost."""
 
     def lost_fd(self) -> int:
         """Return a file descriptor that becomes readable when a connection is lost."""
@@ -336,10 +336,10 @@ class ServerEngine(PhaseEngine):
         forced stop.
         """
 
-    def set_problem(self, pool: int, problem: str) -> None:
+    def set_connect_error(self, pool: int, problem: str) -> None:
         """Set the reason why a pool cannot connect, to be reported by calls that time out. Empty clears it."""
 
-    def broadcast(self, news: Sequence[bytes | str | int]) -> None:
+    def broadcast(self, update: Sequence[bytes | str | int]) -> None:
         """Send a message to the protocol codec of every engine thread."""
 
     def statement_counts(self) -> list[dict[str, Any]]:

@@ -136,7 +136,7 @@ class SampleQueue:
         """Close the queue when no more samples will be recorded."""
 
     @property
-    def held_up_ns(self) -> int:
+    def blocked_ns(self) -> int:
         """The total time for which recorders were blocked because the queue was full."""
 
 @final

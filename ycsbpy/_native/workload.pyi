@@ -4,7 +4,7 @@
 ``drawing.md`` there). `Schedule` computes when each one is due (``ext/common/pacing``). `StrictData` checks that no
 write was lost (``ext/common/integrity``).
 
-`Turns`, `ClientLoop`, `StepSource`, `StepCall` and `DbCalls` are the fast path of clients that run as coroutines. Each
+`DispenserBase`, `ClientLoop`, `OperationChooser`, `OperationCaller` and `DbCalls` are the fast path of clients that run as coroutines. Each
 has a Python subclass for the uncommon cases.
 
 This module does no network I/O. Objects are not thread-safe. Each thread needs its own copy of an `OperationSource`,
@@ -132,17 +132,17 @@ class OperationSource:
         """The number of records that the load has written, up to the first failed or pending insert."""
 
     @property
-    def settled_loads(self) -> int:
+    def finished_load_inserts(self) -> int:
         """The number of load inserts that have finished, successfully or not, up to the first pending one."""
 
     def failed_loads(self, start: int, stop: int) -> list[range]:
         """Return the ranges of failed load inserts within [`start`, `stop`).
 
-        This shard's inserts are numbered from 0. Below `settled_loads`, the result is final.
+        This shard's inserts are numbered from 0. Below `finished_load_inserts`, the result is final.
         """
 
     @property
-    def settled_inserts(self) -> int:
+    def finished_inserts(self) -> int:
         """The number of this shard's run and warm-up inserts that have finished, up to the first pending one."""
 
     def failed_inserts(self, start: int, stop: int) -> list[range]:
@@ -152,7 +152,7 @@ class OperationSource:
         """Return the record numbers that this shard's inserts [`start`, `stop`) write, including future inserts."""
 
     @property
-    def chosen_holes(self) -> int:
+    def failed_insert_hits(self) -> int:
         """The number of operations that targeted a record whose insert had failed, because no other record was
         found."""
 
@@ -345,7 +345,7 @@ class StrictData:
         """
 
 @final
-class RowResults(Generic[_Item]):
+class ReadResultDecoder(Generic[_Item]):
     """Decodes stored values into the results of reads.
 
     A result is a copy of ``found`` with the decoded row. ``bad_row`` receives the error if a value cannot be decoded.
@@ -354,10 +354,10 @@ class RowResults(Generic[_Item]):
 
     def __new__(
         cls, names: Iterable[str], *, found: _Item, missing: _Item, bad_row: Callable[[ValueError], _Item]
-    ) -> RowResults[_Item]: ...
-    def of(self, value: bytes | None, fields: Sequence[str] | None) -> _Item: ...
+    ) -> ReadResultDecoder[_Item]: ...
+    def to_result(self, value: bytes | None, fields: Sequence[str] | None) -> _Item: ...
 
-class Turns:
+class DispenserBase:
     """Hands out operation numbers to the clients of a phase. The native base of ``runner.dispenser.Dispenser``."""
 
     count: Final[int | None]
@@ -366,7 +366,7 @@ class Turns:
     deadline_ns: Final[int | None]
     taken: int
     begun: int
-    given_up: int
+    dropped: int
     """The number of operations that were dropped because they were late."""
     stopped_by: Final[str]
     stopped_ns: Final[int]
@@ -386,7 +386,7 @@ class Turns:
     def stop(self, reason: str, now_ns: int) -> None:
         """Let no more operations begin. Only the first reason is kept. No-op if no operation is left."""
 
-def record_calls(
+def bind_driver_methods(
     table: str,
     read: Callable[..., Any],
     update: Callable[..., Any],
@@ -398,7 +398,7 @@ def record_calls(
     """Wrap each driver method in a function that takes an ``Operation`` and passes on its key, fields and values."""
 
 @final
-class Shortcut(Coroutine[Any, Any, None]):
+class DirectResumeCoroutine(Coroutine[Any, Any, None]):
     """Wraps a task's coroutine so that native responses resume it directly, without the overhead of an asyncio step.
 
     The coroutine behaves as it would without the wrapper.
@@ -440,14 +440,14 @@ class ClientLoop:
         waits (``memory``) would block the progress display and Ctrl-C.
         """
 
-class StepSource:
+class OperationChooser:
     """Chooses a scenario's operations at random by their ``weights``. Their kinds are numbered from ``first_kind``."""
 
     def __init__(self, seed: int, weights: Iterable[float], first_kind: int) -> None: ...
     def draw(self, phase: int, number: int) -> Operation: ...
 
 @final
-class Tally:
+class CallCounters:
     """Counters for the database calls of one scenario operation. ``measure.call_counts`` explains the sums."""
 
     sums: Final[dict[str, int]]
@@ -460,12 +460,12 @@ class Tally:
     def count_retried_statement(self, backoff_ns: int) -> None: ...
 
 @final
-class Client:
+class ClientContext:
     """Holds the ``db`` of the operation that a client is running. Tasks that the client starts share this object."""
 
     db: DbCalls | None
 
-class StepCall:
+class OperationCaller:
     """Runs the function of a scenario operation, with a new ``db_type`` object and a ``Draw`` each time.
 
     ``mode`` has the arguments of ``begin``, or is ``None`` to run without a transaction. During the call, the context
@@ -473,7 +473,7 @@ class StepCall:
     after an exception.
     """
 
-    tally: Final[Tally]
+    tally: Final[CallCounters]
 
     def __init__(
         self,
@@ -483,13 +483,13 @@ class StepCall:
         mode: dict[str, object] | None,
         *,
         db_type: type[DbCalls],
-        client: ContextVar[Client | None],
+        client: ContextVar[ClientContext | None],
         done: object,
     ) -> None: ...
     async def execute(self, operation: Operation) -> Any: ...
 
 @final
-class RecordLoop:
+class RecordLoadLoop:
     """Calls a scenario's load function for each record of a non-empty batch, within the batch's transaction.
 
     It stops early after ``blocks.most_in_transaction`` records. Awaiting it returns the number of records loaded.
@@ -503,12 +503,12 @@ class DbCalls:
 
     _table: Any
     _calls: Any
-    _tally: Tally | None
+    _tally: CallCounters | None
     _outer: DbCalls | None
-    _open: int
+    _pending_calls: int
     _writes: int
     _failure: Any
-    _forgotten: Exception | None
+    _unawaited_error: Exception | None
     _events: dict[str, int] | None
     _expected: dict[str, int] | None
 
@@ -543,12 +543,12 @@ class DbCalls:
         Return the rows as a list of tuples. The list's ``changed`` is the number of rows inserted, updated or
         deleted."""
 
-    def _with_reply(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
-    def _scanned(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
-    def _combined(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
+    def _track_command(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
+    def _track_scan(self, call: Awaitable[_Item]) -> Coroutine[Any, Any, _Item]: ...
+    def _track_composite(self, calls: Awaitable[_Item], writes: int) -> Coroutine[Any, Any, _Item]:
         """Track a call that consists of several database calls, each of which is counted separately."""
 
-    async def _committed(
+    async def _run_transaction(
         self, work: Callable[..., Awaitable[_Item]], arguments: tuple[object, ...], mode: dict[str, object]
     ) -> _Item:
         """Run ``work`` in a transaction, retrying after conflicts. Raises ``AccessError`` if a call or the commit

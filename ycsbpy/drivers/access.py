@@ -174,7 +174,7 @@ class Access(KeyValueCalls, Protocol):
     def begin(self, *, pessimistic: bool = False) -> Transaction:
         """Begin a transaction. Nothing is sent yet."""
 
-    def counted_as(self, kind: int) -> Access:
+    def for_operation_kind(self, kind: int) -> Access:
         """Return a view of this table whose call timings, if the driver collects any, are attributed to the given
         operation kind."""
         return self

@@ -10,7 +10,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Self
 
-from ycsbpy._native.channels import Statement
+from ycsbpy._native.channels import StatementCounter
 from ycsbpy.config.masking import safe_data
 from ycsbpy.drivers.access import Access, AccessError
 from ycsbpy.drivers.catalog import UNMEASURED_S
@@ -67,7 +67,7 @@ class StatementError(AccessError):
         self.may_have_written = outcome == Outcome.UNKNOWN
 
 
-class StatementTally(dict[str, Statement]):
+class StatementTally(dict[str, StatementCounter]):
     """Per-statement statistics for one operation kind, keyed by statement text.
 
     Statements beyond the first 200 share one entry. For this limit, the same statement on numbered tables counts once.
@@ -79,14 +79,14 @@ class StatementTally(dict[str, Statement]):
         """The scenario's source lines that sent each statement."""
         self._groups: set[str] = set()
 
-    def counts_of(self, text: str) -> Statement:
+    def counts_of(self, text: str) -> StatementCounter:
         name = safe_data(name_of(text))
         if name not in self:
             if OTHER_STATEMENTS not in self:  # skip the cost of grouping once the limit is reached
                 self._groups.add(group_key(name))
             if len(self._groups) > _MAX_STATEMENT_GROUPS or len(self) >= _MAX_STATEMENTS:
                 name = OTHER_STATEMENTS
-        counts = self.setdefault(name, Statement())
+        counts = self.setdefault(name, StatementCounter())
         if counts.count < MAX_CALL_SITE_SAMPLES:
             record_call_site(self.call_sites.setdefault(name, set()))
         return counts
@@ -182,7 +182,7 @@ class SessionFactory(ABC):
         ``Session.begin``). This is called before a job writes anything."""
 
     @abstractmethod
-    def counted_as(self, kind: int) -> Self:
+    def for_operation_kind(self, kind: int) -> Self:
         """Return a copy that shares the connections, but has separate statement statistics."""
 
     @abstractmethod

@@ -52,9 +52,9 @@ class RawLines:
         self._thread = WritingThread(chain([self.queue.header.encode()], lines), self._file)
 
     @property
-    def held_up_ns(self) -> int:
+    def blocked_ns(self) -> int:
         """The total time that clients were blocked because the output was too slow."""
-        return self.queue.held_up_ns
+        return self.queue.blocked_ns
 
     def give_up(self) -> None:
         """Make ``close`` stop waiting for a blocked pipe."""

@@ -102,8 +102,8 @@ class Recording:
                 write(summary, done)
             except RunError as error:
                 done.problems.append(str(error))
-        if self._raw is not None and self._raw.held_up_ns > _WORTH_SAYING_NS:
-            seconds = self._raw.held_up_ns / NS_PER_SECOND
+        if self._raw is not None and self._raw.blocked_ns > _WORTH_SAYING_NS:
+            seconds = self._raw.blocked_ns / NS_PER_SECOND
             done.warnings.append(
                 f"clients waited {seconds:.1f} s for raw lines to be written, which is included in the results"
             )

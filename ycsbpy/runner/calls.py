@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy._native.workload import record_calls
+from ycsbpy._native.workload import bind_driver_methods
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
@@ -42,7 +42,7 @@ def method_table(driver: Driver | SyncDriver, workload: Workload) -> Methods:
     if isinstance(workload, BatchedWorkload):
         return _batch_methods(driver, workload)
     update = driver.insert if workload.blind_updates else driver.update
-    methods = record_calls(
+    methods = bind_driver_methods(
         workload.table, driver.read, update, driver.insert, driver.scan, driver.read_modify_write, driver.delete
     )
     return tuple(_checked_scan(driver, call) if kind == OpKind.SCAN else call for kind, call in enumerate(methods))

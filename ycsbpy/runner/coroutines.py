@@ -10,7 +10,7 @@ import asyncio
 from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import ClientLoop, Shortcut, StepCall
+from ycsbpy._native.workload import ClientLoop, DirectResumeCoroutine, OperationCaller
 from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_custom_calls
 from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
 from ycsbpy.runner.python_delays import DelayWatch
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 __all__ = ["run_coroutines"]
 
 _NEEDED_BY_SHORTCUT = ("_enter_task", "_leave_task")
-"""The private asyncio functions that ``Shortcut`` needs. Without them, each scenario call takes slightly more CPU
+"""The private asyncio functions that ``DirectResumeCoroutine`` needs. Without them, each scenario call takes slightly more CPU
 time."""
 
 
@@ -43,7 +43,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     with counting_clients(plan.all_clients or plan.clients):
         methods = with_custom_calls(driver_methods, driver, phase.workload, plan.phase)
     for kind, method in enumerate(methods):
-        if isinstance(step := getattr(method, "__self__", None), StepCall):
+        if isinstance(step := getattr(method, "__self__", None), OperationCaller):
             phase.tallies[phase.workload.kind_names[kind]] = step.tally
     if phase.retries is not None:
         custom_kinds = {kind for kind, method in enumerate(methods) if method not in driver_methods}
@@ -90,11 +90,11 @@ class _Clients(ClientLoop):
                 task.cancel()
 
     def start(self, number: int) -> asyncio.Task[None]:
-        """Start one client's task. A scenario's client is wrapped in ``Shortcut``, which makes awaiting native engine
+        """Start one client's task. A scenario's client is wrapped in ``DirectResumeCoroutine``, which makes awaiting native engine
         calls cheaper."""
         client = self.run_one(number)
         if self._phase.tallies and all(hasattr(asyncio, name) for name in _NEEDED_BY_SHORTCUT):
-            return asyncio.create_task(Shortcut(client))
+            return asyncio.create_task(DirectResumeCoroutine(client))
         return asyncio.create_task(client)
 
     async def run_one(self, number: int) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy._native.workload import Turns
+from ycsbpy._native.workload import DispenserBase
 from ycsbpy.config.shard import UNSHARDED, Shard
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ class NotBegun(NamedTuple):
     not_started: int
 
 
-class Dispenser(Turns):
+class Dispenser(DispenserBase):
     """Hands out operation numbers to clients: ``count`` of them, or without limit if that is ``None``.
 
     If several load generators share the phase, only the numbers of one ``shard`` are handed out. ``schedule`` covers
@@ -55,7 +55,7 @@ class Dispenser(Turns):
 
     def not_begun(self) -> NotBegun:
         """Count the operations that did not begin. Call this after the end of the phase."""
-        due = self.begun + self.given_up
+        due = self.begun + self.dropped
         if self.schedule is not None and self.stopped_by:
             due = max(due, self.shard.local_count(self.schedule.due_before(self.stopped_ns)))
             if self.count is not None:
@@ -70,5 +70,5 @@ class Dispenser(Turns):
         """
         if self.schedule is None:
             return ()
-        numbers = self.shard.global_numbers(self.begun + self.given_up, self.not_begun().dropped - self.given_up)
+        numbers = self.shard.global_numbers(self.begun + self.dropped, self.not_begun().dropped - self.dropped)
         return self.schedule.waits(numbers, self.stopped_ns)

@@ -113,12 +113,12 @@ class EngineCounts(NamedTuple):
 class EngineResult(NamedTuple):
     """The result of a phase in the engine.
 
-    ``given_up`` counts operations that were too late to start. ``stopped_by`` is empty if the phase was not stopped.
+    ``dropped`` counts operations that were too late to start. ``stopped_by`` is empty if the phase was not stopped.
     """
 
     clients: ClientsResult
     begun: int
-    given_up: int
+    dropped: int
     stopped_by: str
     stopped_ns: int
 
@@ -199,8 +199,8 @@ class ReadyEngine(CountingEngine):
         if not stopped_by and deadline_ns is not None:
             stopped_by, stopped_ns = "time limit", deadline_ns
         totals = engine.totals()
-        begun, given_up = int(totals["begun"]), int(totals["dropped"])
-        return EngineResult(_clients_result(engine, origin_ns), begun, given_up, stopped_by, stopped_ns)
+        begun, dropped = int(totals["begun"]), int(totals["dropped"])
+        return EngineResult(_clients_result(engine, origin_ns), begun, dropped, stopped_by, stopped_ns)
 
 
 def _clients_result(engine: PhaseEngine, origin_ns: int) -> ClientsResult:

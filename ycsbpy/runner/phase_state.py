@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ycsbpy._native.recording import Recorder
-    from ycsbpy._native.workload import Client, Tally
+    from ycsbpy._native.workload import CallCounters, ClientContext
     from ycsbpy.clock import Clock
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.sinks import Sinks
@@ -92,9 +92,9 @@ class PhaseState:
         """Records the reads and updates inside of read-modify-writes."""
         self.errors = ErrorLog(self.workload.kind_names)
         self.checks = ResultChecker(self.errors)
-        self.tallies: dict[str, Tally] = {}
+        self.tallies: dict[str, CallCounters] = {}
         """The database call statistics of each scenario operation, by operation name."""
-        self.scenario_clients: list[Client] = []
+        self.scenario_clients: list[ClientContext] = []
         self.retries: InsertRetries | None = None
         if plan.insert_retries.limit or plan.insert_retries.backoff:
             self.retries = InsertRetries(plan, workload, clock, deadline)
@@ -125,7 +125,7 @@ class PhaseState:
             self.inner_recorder.record_dropped(OpKind.UPDATE, due_ns, now_ns)
 
 
-def _counts_of(tally: Tally) -> CallCounts:
+def _counts_of(tally: CallCounters) -> CallCounts:
     locations = getattr(tally.statements, "call_sites", {})
     statements = {text: _frozen(each, locations.get(text, ())) for text, each in tally.statements.items() if each.count}
     key_calls = {name: _frozen(each, each.places) for name, each in tally.key_calls.items() if each.count}
@@ -135,7 +135,7 @@ def _counts_of(tally: Tally) -> CallCounts:
     return CallCounts(**_sums_of(tally), events=events, expected=expected, statements=statements, key_calls=key_calls)
 
 
-def _sums_of(tally: Tally) -> dict[str, Any]:
+def _sums_of(tally: CallCounters) -> dict[str, Any]:
     """Return an operation's counters, including the keys and bytes that its statements and commands counted
     separately."""
     sums = dict(tally.sums)

@@ -196,7 +196,7 @@ class _PhaseRun:
         state, look_ahead = self._state, self._connected.look_ahead
         running = partial(self._engine.run, state.origin_ns, state.dispenser.deadline_ns, state.clock)
         ended = await (running() if look_ahead is None else look_ahead.drawing_for(running, state))
-        state.dispenser.begun, state.dispenser.given_up = ended.begun, ended.given_up
+        state.dispenser.begun, state.dispenser.dropped = ended.begun, ended.dropped
         if look_ahead is not None and (reason := look_ahead.reason_for_python(state)):
             return await self._continue_in_python(reason, ended.clients)
         if ended.stopped_by:
@@ -207,7 +207,7 @@ class _PhaseRun:
         """Run the rest of the phase in Python, starting after the last operation that the native engine took."""
         self._collect_counts()
         self._engine, self._counting, self._where = None, None, "mixed"
-        self._dispenser.taken = self._dispenser.begun + self._dispenser.given_up
+        self._dispenser.taken = self._dispenser.begun + self._dispenser.dropped
         await self._connected.use_python(reason)
         self._counting = await self._connected.serving_engine()
         self._state.set_python_workload(self._connected.workload)

@@ -16,7 +16,7 @@ from contextvars import ContextVar
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy._native.workload import Client
+from ycsbpy._native.workload import ClientContext
 from ycsbpy.scenario.db import MissingAwaitError
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 __all__ = ["CLIENT", "noticing_awaits"]
 
 
-CLIENT: ContextVar[Client | None] = ContextVar("client", default=None)
+CLIENT: ContextVar[ClientContext | None] = ContextVar("client", default=None)
 
 _HOOK = "_warn_unawaited_coroutine"
 
@@ -62,9 +62,9 @@ _hook = _Hook()
 
 
 @contextmanager
-def noticing_awaits() -> Iterator[Client]:
+def noticing_awaits() -> Iterator[ClientContext]:
     """Detect missing ``await``s within the ``with`` block. The task must run one operation at a time."""
-    client = Client()
+    client = ClientContext()
     token = CLIENT.set(client)
     _hook.acquire()
     try:
@@ -85,4 +85,4 @@ def _on_unawaited_coroutine(warn: Callable[[object], None], coroutine: Coroutine
     if not str(frame.f_globals.get("__name__")).startswith(("ycsbpy.", "asyncio.")):  # else the function has returned
         line = frame.f_code.co_filename, frame.f_lineno
     forgotten = MissingAwaitError(f"the call of {coroutine.__name__} has no await", line)
-    client.db._forgotten = client.db._forgotten or forgotten  # noqa: SLF001  hidden from users
+    client.db._unawaited_error = client.db._unawaited_error or forgotten  # noqa: SLF001  hidden from users

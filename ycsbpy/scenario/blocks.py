@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
-from ycsbpy._native.workload import DrawSource, RecordLoop
+from ycsbpy._native.workload import DrawSource, RecordLoadLoop
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.skipped_records import SKIPPED_RECORDS
@@ -68,7 +68,7 @@ def _with_merged_inserts(load_batch: Function) -> Function:
             return
         session.merge_inserts()
         await load_batch(db, draw)
-        await db._with_reply(session.send_merged())
+        await db._track_command(session.send_merged())
 
     return with_merged_inserts
 
@@ -119,7 +119,7 @@ class BatchLoader:
             retries, attempts.count = attempts.count, attempts.count + 1
             batch, log, max_records = self._batch_records(draw.number), self.log, self.size
             if retries and log is not None:
-                log = await db._with_reply(self._read_settled_log(db._calls, log, attempts.last_start))
+                log = await db._track_command(self._read_settled_log(db._calls, log, attempts.last_start))
                 max_records = max(1, self.size >> min(retries, _MAX_HALVINGS))
             for missing in self._missing_parts(batch, log):
                 rest = missing
@@ -128,7 +128,7 @@ class BatchLoader:
                     attempt = partial(
                         self._attempt_transaction, function, source, rest[:max_records], itertools.count()
                     )
-                    rest = rest[await db._combined(db._committed(attempt, (), mode), 1) :]
+                    rest = rest[await db._track_composite(db._run_transaction(attempt, (), mode), 1) :]
             del self._unfinished[draw.number]
             if skipped := len(batch) - sum(map(len, self._missing_parts(batch, self.log))):
                 db.count(SKIPPED_RECORDS, skipped)
@@ -137,7 +137,9 @@ class BatchLoader:
             is_transaction = bool(step.transaction) and not table.is_raw
             for number in self._batch_records(draw.number):
                 if is_transaction:
-                    await db._combined(db._committed(load_record, (number,), table.mode(step.transaction)), 1)
+                    await db._track_composite(
+                        db._run_transaction(load_record, (number,), table.mode(step.transaction)), 1
+                    )
                 else:
                     await load_record(db, number)
                 check_calls(db)
@@ -164,8 +166,8 @@ class BatchLoader:
             if self.log is not None:
                 transaction.sql(*self.log.begin_entry(self.offset + records.start)).close()
                 transaction.end_record()
-            count = await RecordLoop(db, function, source, records, self)
-            await db._with_reply(self._finish(transaction, _moved(records[:count], self.offset)))
+            count = await RecordLoadLoop(db, function, source, records, self)
+            await db._track_command(self._finish(transaction, _moved(records[:count], self.offset)))
         except Exception as error:
             transaction.attach_source_line(db._failure or error)
             raise

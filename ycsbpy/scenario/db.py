@@ -130,12 +130,12 @@ class Db(DbCalls):
         ``reverse`` starts at the last key. With ``keys_only``, the values are empty. Scans take no locks."""
         start, end = _range(start, end, prefix)
         if limit is None:
-            return self._combined(_as_list(self.iterate(start, end, reverse=reverse, keys_only=keys_only)), 0)
+            return self._track_composite(_as_list(self.iterate(start, end, reverse=reverse, keys_only=keys_only)), 0)
         if limit < 0:
             raise ValueError(f"limit must be 0 or more, not {limit}")
         if not limit or (end and start >= end):
-            return self._combined(asyncio.sleep(0, []), 0)
-        return self._scanned(self._calls.scan(start, end, limit, reverse=reverse, keys_only=keys_only))
+            return self._track_composite(asyncio.sleep(0, []), 0)
+        return self._track_scan(self._calls.scan(start, end, limit, reverse=reverse, keys_only=keys_only))
 
     async def iterate(
         self,
@@ -167,7 +167,7 @@ class Db(DbCalls):
             raise NotSupportedError(f"{database} has no commands; db.command needs Redis or MongoDB") from None
         if self._failure is not None and _is_expected(self, self._failure):
             raise aborted_transaction_error(self._failure)
-        return self._with_reply(command(words))
+        return self._track_command(command(words))
 
     def transaction(
         self,
@@ -182,7 +182,7 @@ class Db(DbCalls):
         On an SQL server, ``isolation`` sets the isolation level, such as ``"serializable"``."""
         table = self._table
         if hasattr(self._calls, "end_record"):  # a load's batch is already one transaction
-            return self._combined(_without_rollback(work(self, *arguments)), 0)
+            return self._track_composite(_without_rollback(work(self, *arguments)), 0)
         if self._outer is not None:
             raise UsageError("transactions cannot be nested")
         if isolation and isolation not in ISOLATION_LEVELS:
@@ -190,10 +190,10 @@ class Db(DbCalls):
         if not table.is_raw:
             kind = "pessimistic" if pessimistic else "optimistic"
             mode = table.mode(isolation or pessimistic is None or kind)
-            return self._combined(self._committed(work, arguments, mode), 1)
+            return self._track_composite(self._run_transaction(work, arguments, mode), 1)
         if not table.has_transactions:
             raise UsageError("db.transaction needs transactional data; write Scenario(…, transactions=True)")
-        return self._combined(_without_rollback(work(self, *arguments)), 0)
+        return self._track_composite(_without_rollback(work(self, *arguments)), 0)
 
     def count(self, event: str, amount: int = 1) -> None:
         """Increment a custom counter of this operation, such as ``"out of stock"``. Do not await this call. A retried
@@ -292,17 +292,17 @@ def check_calls(db: Db) -> None:
     """Raise an error if a scenario's function swallowed a failed database call or did not await a call."""
     if db._failure is not None:
         raise _unexpected_failure(db) or aborted_transaction_error(db._failure)
-    if db._open:
-        dropped = (db._outer or db)._forgotten
+    if db._pending_calls:
+        dropped = (db._outer or db)._unawaited_error
         line = dropped.line if isinstance(dropped, MissingAwaitError) else None
         raise MissingAwaitError("a call of db has no await", line, is_of_db=True)
-    if db._forgotten is not None:
-        raise db._forgotten
+    if db._unawaited_error is not None:
+        raise db._unawaited_error
 
 
 def ends_as_expected(db: Db, error: BaseException) -> bool:
     """Whether an exception is an expected outcome, so that the operation still counts as successful."""
-    if _unexpected_failure(db) or (db._outer or db)._forgotten is not None:
+    if _unexpected_failure(db) or (db._outer or db)._unawaited_error is not None:
         return False
     return all(_is_expected(db, leaf) for leaf in leaves_of(error))
 
@@ -317,7 +317,7 @@ async def _roll_back_all(db: Db, error: BaseException) -> None:
     catches that error."""
     if reason := await db._calls.checked_rollback():
         failure = UsageError(f"the transaction was not rolled back: {reason}").with_traceback(error.__traceback__)
-        (db._outer or db)._forgotten = failure
+        (db._outer or db)._unawaited_error = failure
         raise failure
 
 

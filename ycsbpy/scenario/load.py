@@ -233,7 +233,7 @@ class ScenarioLoad(ScenarioWorkload):
             table = IdempotentTable.of(table, self._is_idempotent)
         calls: dict[int, Callable[[Operation], Awaitable[Result]]] = {}
         for task in self._tasks:
-            counted = replace(table, access=table.access.counted_as(task.kind))
+            counted = replace(table, access=table.access.for_operation_kind(task.kind))
             function = with_parameters(task.step, self.scenario, self.config)
             seed = self.scenario._seed_of(task.step, self.seed)  # noqa: SLF001  hidden from users
             if self.scenario.loads_in_blocks:

@@ -94,7 +94,7 @@ class IdempotentDb(Db):
         if not hasattr(self._calls, "command"):
             return super().command(*words)
         self._check_idempotent(words, "command")
-        return self._with_reply(self._calls.command(words))  # MongoDB's session records the caller's line
+        return self._track_command(self._calls.command(words))  # MongoDB's session records the caller's line
 
     def _check_idempotent(self, call: object, noun: str) -> None:
         if not self._table.is_idempotent(call):

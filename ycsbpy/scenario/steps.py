@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import Draw, DrawSource, StepCall
+from ycsbpy._native.workload import Draw, DrawSource, OperationCaller
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
@@ -124,7 +124,7 @@ def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
     return names
 
 
-class Performer(StepCall):
+class Performer(OperationCaller):
     """Executes the operations of one scenario step and counts their database calls. ``function`` has its parameters
     bound."""
 

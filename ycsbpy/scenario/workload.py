@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
-from ycsbpy._native.workload import DrawSource, StepSource
+from ycsbpy._native.workload import DrawSource, OperationChooser
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
@@ -44,7 +44,7 @@ _SAMPLE_FOR_KEYS = 20_000
 _SAMPLE_FOR_SIZE = 200
 
 
-class ScenarioWorkload(StepSource, Workload):
+class ScenarioWorkload(OperationChooser, Workload):
     """Adapts a scenario to the ``Workload`` interface.
 
     Each step is an operation kind. The load steps are the last kinds, and only the subclass ``ScenarioLoad`` executes
@@ -86,7 +86,7 @@ class ScenarioWorkload(StepSource, Workload):
         table = table_of(self.scenario, self.config, driver)
         calls = {}
         for kind, step in enumerate(self.scenario.operations.values(), _FIRST_KIND):
-            counted = replace(table, access=table.access.counted_as(kind))
+            counted = replace(table, access=table.access.for_operation_kind(kind))
             if table.has_sessions:
                 counted.access.only_counts_rows = self._identity in ONLY_COUNTING_ROWS
             function = with_parameters(step, self.scenario, self.config, self._lookup_results)

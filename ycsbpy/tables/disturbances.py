@@ -74,7 +74,7 @@ class FailoverWatch:
     def _position(self) -> int:
         """Return the number of the first record whose insert has not finished."""
         workload = self._workload
-        ended = workload.source.settled_loads if _counts_natively(workload) else workload.loaded_operations()
+        ended = workload.source.finished_load_inserts if _counts_natively(workload) else workload.loaded_operations()
         return min(self._part.end, self._part.record_at(ended))
 
     def acknowledged(self) -> list[range]:
@@ -82,7 +82,7 @@ class FailoverWatch:
         part, workload = self._part, self._workload
         edges = [0, workload.loaded_operations()]
         if _counts_natively(workload):
-            ended = workload.source.settled_loads
+            ended = workload.source.finished_load_inserts
             failed = workload.source.failed_loads(0, ended)
             edges = [0, *(edge for run in failed for edge in (run.start, run.stop)), ended]
         records = [min(part.end, part.record_at(edge)) for edge in edges]

@@ -78,7 +78,7 @@ def _misses_in_gaps(workload: CoreWorkload) -> int:
     results = insert_results(workload)
     results.update()
     passed_gaps = results.current_job_gaps().within(range(next_to_delete(workload)))
-    return workload.source.chosen_holes + sum(gap.max_missing for gap in passed_gaps)
+    return workload.source.failed_insert_hits + sum(gap.max_missing for gap in passed_gaps)
 
 
 async def _unexplained_misses(

@@ -67,7 +67,7 @@ class InsertResults:
 
     def update(self) -> None:
         """Fetch the results of the inserts that have ended since the last call."""
-        source, settled = self.source, self.source.settled_inserts
+        source, settled = self.source, self.source.finished_inserts
         if settled == self.settled:
             return
         failed = source.failed_inserts(self.settled, settled)

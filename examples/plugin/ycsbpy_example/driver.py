@@ -18,20 +18,20 @@ if TYPE_CHECKING:
 
     from ycsbpy import Config
 
-PATH = Property("sqlite.path", Kind.PATH, "example.sqlite", "The file that holds the records.")
+PATH_PROPERTY = Property("sqlite.path", Kind.PATH, "example.sqlite", "The file that holds the records.")
 
 
 class SqliteDriver(SyncDriver):
     """A SQLite driver. Usage: ``ycsbpy run example-sqlite -p sqlite.path=FILE``."""
 
     name: ClassVar[str] = "example-sqlite"
-    properties: ClassVar[Sequence[Property]] = (PATH,)
+    properties: ClassVar[Sequence[Property]] = (PATH_PROPERTY,)
 
     def __init__(self, path: str, fields: Sequence[str]) -> None:
         self._path = path
         self._fields = list(fields)
         self._local = threading.local()
-        self._opened: list[sqlite3.Connection] = []
+        self._connections: list[sqlite3.Connection] = []
 
     @classmethod
     def from_config(cls, config: Config) -> Self:
@@ -49,8 +49,8 @@ class SqliteDriver(SyncDriver):
             raise DriverError(f"{self._path}: {error}") from error
 
     def close(self) -> None:
-        while self._opened:
-            self._opened.pop().close()
+        while self._connections:
+            self._connections.pop().close()
         self._local = threading.local()
 
     def describe(self) -> Mapping[str, str]:
@@ -61,27 +61,30 @@ class SqliteDriver(SyncDriver):
         try:
             stored = self._connection().execute(query, (table, key)).fetchone()
         except sqlite3.Error as error:
-            return _failed(error)
-        return Result(Outcome.NOT_FOUND) if stored is None else Result(Outcome.OK, row=self._row(stored[0], fields))
+            return _failed_result(error)
+        return (
+            Result(Outcome.NOT_FOUND) if stored is None else Result(Outcome.OK, row=self._decode_row(stored[0], fields))
+        )
 
     def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         query = "SELECT key, value FROM records WHERE place = ? AND key >= ? ORDER BY key LIMIT ?"
         try:
             stored = self._connection().execute(query, (table, start_key, max(0, count))).fetchall()
         except sqlite3.Error as error:
-            return _failed(error)
-        rows = [self._row(value, fields) for _, value in stored]
+            return _failed_result(error)
+        rows = [self._decode_row(value, fields) for _, value in stored]
         return Result(Outcome.OK, rows=rows, keys=[key for key, _ in stored])
 
     def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        return self._write("INSERT OR REPLACE INTO records VALUES (?, ?, ?)", (table, key, _text(values)))
+        return self._write("INSERT OR REPLACE INTO records VALUES (?, ?, ?)", (table, key, _encode_row(values)))
 
     def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         read = self.read(table, key, None)
         if read.row is None:
             return read
         return self._write(
-            "UPDATE records SET value = ? WHERE place = ? AND key = ?", (_text({**read.row, **values}), table, key)
+            "UPDATE records SET value = ? WHERE place = ? AND key = ?",
+            (_encode_row({**read.row, **values}), table, key),
         )
 
     def delete(self, table: str, key: bytes) -> Result:
@@ -93,7 +96,7 @@ class SqliteDriver(SyncDriver):
             with self._connection() as connection:
                 connection.execute(statement, arguments)
         except sqlite3.Error as error:
-            return _failed(error)
+            return _failed_result(error)
         return Result(Outcome.OK)
 
     def _connection(self) -> sqlite3.Connection:
@@ -105,18 +108,18 @@ class SqliteDriver(SyncDriver):
             # With this setting, commits survive a crash of the process, but not a power failure.
             connection.execute("PRAGMA synchronous = NORMAL")
             self._local.connection = connection
-            self._opened.append(connection)
+            self._connections.append(connection)
         return connection
 
-    def _row(self, text: str, fields: Sequence[str] | None) -> dict[str, bytes]:
+    def _decode_row(self, text: str, fields: Sequence[str] | None) -> dict[str, bytes]:
         values = json.loads(text)
         wanted = [name for name in self._fields if name in values and (fields is None or name in fields)]
         return {name: values[name].encode("latin-1") for name in wanted}
 
 
-def _text(values: Mapping[str, bytes]) -> str:
+def _encode_row(values: Mapping[str, bytes]) -> str:
     return json.dumps({name: value.decode("latin-1") for name, value in values.items()})
 
 
-def _failed(error: sqlite3.Error) -> Result:
+def _failed_result(error: sqlite3.Error) -> Result:
     return Result(Outcome.FAILED, error=type(error).__name__.lower(), detail=str(error))

@@ -10,7 +10,7 @@ from ycsbpy import Operation, OpKind, Phase
 if TYPE_CHECKING:
     from typing import Self
 
-STEPS = 5
+OPERATIONS_PER_SESSION = 5
 """The number of operations per session."""
 
 
@@ -26,7 +26,7 @@ class Sessions(ycsbpy.Workload):
         return cls(config.text("table"), b"x" * config.integer("fieldlength"))
 
     def draw(self, phase: Phase, number: int) -> Operation:
-        session, step = divmod(number, STEPS)
+        session, step = divmod(number, OPERATIONS_PER_SESSION)
         key = b"session%012d" % session
         if step == 0 or phase == Phase.LOAD:
             return Operation(number, OpKind.INSERT, key, values={"field0": self._value})

@@ -33,14 +33,14 @@ namespace ycsbpy {
 
 /// Issues insert offsets from 0, and tracks the prefix of completed inserts. All methods are thread-safe.
 template <std::size_t kWords>
-class AcknowledgedCounterOf {
+class BasicAcknowledgedCounter {
     static_assert(std::has_single_bit(kWords));
 
   public:
     /// Start with `issued` offsets already issued.
-    explicit AcknowledgedCounterOf(std::uint64_t issued = 0) : _issued(issued) {}
-    AcknowledgedCounterOf(const AcknowledgedCounterOf&) = delete;
-    AcknowledgedCounterOf& operator=(const AcknowledgedCounterOf&) = delete;
+    explicit BasicAcknowledgedCounter(std::uint64_t issued = 0) : _issued(issued) {}
+    BasicAcknowledgedCounter(const BasicAcknowledgedCounter&) = delete;
+    BasicAcknowledgedCounter& operator=(const BasicAcknowledgedCounter&) = delete;
 
     /// Return the next offset.
     std::uint64_t issue() noexcept { return _issued.fetch_add(1, std::memory_order_relaxed); }
@@ -60,7 +60,7 @@ class AcknowledgedCounterOf {
             add_failed(offset);  // before the bit, so that readers see the failure when the prefix passes it
         }
         const std::uint64_t word = offset / 64;
-        if (fits(word)) {
+        if (fits_in_ring(word)) {
             set_completed(word, bit_of(offset));
         } else {
             spill(offset);
@@ -77,13 +77,13 @@ class AcknowledgedCounterOf {
     }
 
     /// The offsets start ≤ offset < stop whose inserts have failed. Below `prefix()`, the result is final.
-    [[nodiscard]] Runs failed_runs(std::uint64_t start, std::uint64_t stop) const {
-        Runs runs;
+    [[nodiscard]] IntegerRanges failed_ranges(std::uint64_t start, std::uint64_t stop) const {
+        IntegerRanges runs;
         const std::shared_lock lock(_failed_mutex);
         for (auto word = _failed.lower_bound(start / 64); word != _failed.end() && word->first <= stop / 64; ++word) {
             for (std::uint64_t bits = word->second; bits != 0; bits &= bits - 1) {
                 const std::uint64_t offset = word->first * 64 + static_cast<std::uint64_t>(std::countr_zero(bits));
-                append_run(runs, std::max(offset, start), std::min(offset + 1, stop));
+                append_range(runs, std::max(offset, start), std::min(offset + 1, stop));
             }
         }
         return runs;
@@ -93,14 +93,16 @@ class AcknowledgedCounterOf {
     [[nodiscard]] static constexpr std::uint64_t bit_of(std::uint64_t offset) noexcept {
         return std::uint64_t{1} << (offset % 64);
     }
-    [[nodiscard]] static constexpr bool ends_are_ones(std::uint64_t word) noexcept { return (word / kWords) % 2 == 0; }
+    [[nodiscard]] static constexpr bool completed_bits_are_ones(std::uint64_t word) noexcept {
+        return (word / kWords) % 2 == 0;
+    }
 
     /// Whether a word's slot in the ring is free: all offsets of the word one lap earlier must have completed.
-    [[nodiscard]] bool fits(std::uint64_t word) const noexcept { return word < _prefix.load() / 64 + kWords; }
+    [[nodiscard]] bool fits_in_ring(std::uint64_t word) const noexcept { return word < _prefix.load() / 64 + kWords; }
 
     void set_completed(std::uint64_t word, std::uint64_t bits) noexcept {
         std::atomic<std::uint64_t>& slot = _ring[word % kWords];
-        if (ends_are_ones(word)) {
+        if (completed_bits_are_ones(word)) {
             slot.fetch_or(bits);
         } else {
             slot.fetch_and(~bits);
@@ -108,10 +110,10 @@ class AcknowledgedCounterOf {
     }
 
     /// Count the consecutive completed offsets from `prefix` to the end of its 64-bit word.
-    [[nodiscard]] std::uint64_t ended_from(std::uint64_t prefix) const noexcept {
+    [[nodiscard]] std::uint64_t count_completed_from(std::uint64_t prefix) const noexcept {
         const std::uint64_t word = prefix / 64;
         const std::uint64_t bits = _ring[word % kWords].load();
-        const std::uint64_t ended = ends_are_ones(word) ? bits : ~bits;
+        const std::uint64_t ended = completed_bits_are_ones(word) ? bits : ~bits;
         return static_cast<std::uint64_t>(std::countr_one(ended >> (prefix % 64)));  // the shift fills with zeros
     }
 
@@ -121,7 +123,7 @@ class AcknowledgedCounterOf {
                 drain();
             }
             std::uint64_t prefix = _prefix.load();
-            const std::uint64_t ended = ended_from(prefix);
+            const std::uint64_t ended = count_completed_from(prefix);
             if (ended == 0) {
                 return;
             }
@@ -132,7 +134,7 @@ class AcknowledgedCounterOf {
     void spill(std::uint64_t offset) {
         const std::lock_guard lock(_spill_mutex);
         const std::uint64_t word = offset / 64;
-        if (fits(word)) {
+        if (fits_in_ring(word)) {
             set_completed(word, bit_of(offset));
             return;
         }
@@ -145,7 +147,7 @@ class AcknowledgedCounterOf {
 
     void drain() {
         const std::lock_guard lock(_spill_mutex);
-        while (!_spill.empty() && fits(_spill.begin()->first)) {
+        while (!_spill.empty() && fits_in_ring(_spill.begin()->first)) {
             set_completed(_spill.begin()->first, _spill.begin()->second);
             _spill.erase(_spill.begin());
             _spilled_words.fetch_sub(1);
@@ -171,6 +173,6 @@ class AcknowledgedCounterOf {
 };
 
 /// The counter's default size, in which up to 65,536 inserts in flight need no mutex.
-using AcknowledgedCounter = AcknowledgedCounterOf<1024>;
+using AcknowledgedCounter = BasicAcknowledgedCounter<1024>;
 
 }  // namespace ycsbpy

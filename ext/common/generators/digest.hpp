@@ -26,9 +26,9 @@
 
 namespace ycsbpy {
 
-class Digester {
+class OperationDigester {
   public:
-    explicit Digester(const OperationSource& source) : _source(source) {}
+    explicit OperationDigester(const OperationSource& source) : _source(source) {}
 
     /// Generate `count` operations from number `first` on and return their digest. Inserts are acknowledged at once.
     [[nodiscard]] std::uint64_t run(Domain domain, std::uint64_t first, std::uint64_t count, bool row) {

@@ -19,12 +19,12 @@ namespace ycsbpy {
 class ZipfCache {
   public:
     [[nodiscard]] const ExactZipf& of(std::uint64_t n, double exponent) noexcept {
-        for (const ExactZipf& zipf : _known) {
+        for (const ExactZipf& zipf : _cached) {
             if (zipf.ranks() == n && zipf.exponent() == exponent) {
                 return zipf;
             }
         }
-        ExactZipf& zipf = _known[_replaced++ % _known.size()];
+        ExactZipf& zipf = _cached[_replaced++ % _cached.size()];
         if (zipf.exponent() != exponent) {
             zipf = ExactZipf(exponent);
         }
@@ -33,14 +33,14 @@ class ZipfCache {
     }
 
   private:
-    std::array<ExactZipf, 8> _known;
+    std::array<ExactZipf, 8> _cached;
     std::size_t _replaced = 0;
 };
 
 class Draws {
   public:
     void start(std::uint64_t seed, Domain domain, std::uint64_t number) noexcept {
-        _rng = StreamFamily(seed, domain).stream(number);
+        _rng = RngFactory(seed, domain).stream(number);
     }
 
     [[nodiscard]] std::uint64_t word() noexcept { return _rng.next(); }
@@ -82,7 +82,7 @@ class Draws {
     }
 
   private:
-    SplitMix64 _rng{0, kGolden};
+    SplitMix64 _rng{0, kGoldenGamma};
 };
 
 }  // namespace ycsbpy

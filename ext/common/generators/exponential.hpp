@@ -24,7 +24,7 @@ class TruncatedExponential {
         if (n != _n) {
             _n = n;
             const double length = _rate * static_cast<double>(n);
-            _mass = length < kWhole ? 1 - portable::exp(-length) : 1;
+            _mass = length < kFullMassThreshold ? 1 - portable::exp(-length) : 1;
         }
         const double x = -portable::log(1 - unit(draw) * _mass) / _rate;
         if (x >= 0x1p62) {
@@ -35,7 +35,7 @@ class TruncatedExponential {
     }
 
   private:
-    static constexpr double kWhole = 64;  ///< from here on, the mass is exactly 1 in double precision
+    static constexpr double kFullMassThreshold = 64;  ///< from here on, the mass is exactly 1 in double precision
 
     double _rate;
     double _mass = 0;

@@ -1,5 +1,5 @@
 // Chooses the record of an operation according to `requestdistribution`. Definition: drawing.md, section 4.
-#pragma once
+#pragma sample_once
 
 #include <algorithm>
 #include <cstdint>
@@ -23,38 +23,38 @@ class KeyChooser {
     explicit KeyChooser(const WorkloadSpec& spec) noexcept
         : _distribution(spec.requestdistribution),
           _slots(spec),
-          _hashed(_slots.count()),
+          _slot_modulo(_slots.count()),
           _loaded(spec.insertcount),
-          _hot(hot_records(spec)),
+          _hot_count(hot_records(spec)),
           _hot_op_fraction(spec.hotspotopnfraction),
           _exact_zipf(spec.zipfian_exponent),
-          _permuted(permuted_ranks()),
-          _exponential(exponential_of(spec)) {}
+          _permutation(permuted_ranks()),
+          _exponential(make_exponential(spec)) {}
 
     /// Choose the record position for operation `number`. If it hits a failed insert (a hole), sample again up to
-    /// `kTries` times, and then fall back to a loaded record, if one is left.
+    /// `kMaxAttempts` times, and then fall back to a loaded record, if one is left.
     [[nodiscard]] std::uint64_t position(SplitMix64& rng, std::uint64_t number, LiveKeys& keys) {
         const LiveKeys::Range live = keys.range();
         if (live.size() == 0) {
             return live.front;
         }
-        std::uint64_t position = once(rng, number, live);
-        if (keys.any_holes()) [[unlikely]] {
-            for (int tries = 0; tries < kTries && keys.is_hole(position); ++tries) {
-                position = once(rng, ++number, live);  // only `sequential` uses the number
+        std::uint64_t position = sample_once(rng, number, live);
+        if (keys.has_failed_inserts()) [[unlikely]] {
+            for (int tries = 0; tries < kMaxAttempts && keys.is_failed_insert(position); ++tries) {
+                position = sample_once(rng, ++number, live);  // only `sequential` uses the number
             }
-            if (keys.is_hole(position)) {
+            if (keys.is_failed_insert(position)) {
                 if (live.front < _loaded) {
                     return uniform(rng, loaded(live));
                 }
-                keys.count_chosen_hole();
+                keys.count_failed_insert_hit();
             }
         }
         return position;
     }
 
   private:
-    static constexpr int kTries = 100;
+    static constexpr int kMaxAttempts = 100;
 
     [[nodiscard]] static std::uint64_t floor(double x) noexcept {
         return static_cast<std::uint64_t>(portable::floor_to_integer(x));
@@ -66,7 +66,7 @@ class KeyChooser {
                    : 0;
     }
 
-    [[nodiscard]] static TruncatedExponential exponential_of(const WorkloadSpec& spec) noexcept {
+    [[nodiscard]] static TruncatedExponential make_exponential(const WorkloadSpec& spec) noexcept {
         if (spec.requestdistribution != RequestDistribution::exponential) {
             return {0.5, 1};  // not used
         }
@@ -74,14 +74,14 @@ class KeyChooser {
         return {spec.exponential_percentile / 100, spec.exponential_frac * loaded};
     }
 
-    [[nodiscard]] std::uint64_t once(SplitMix64& rng, std::uint64_t number, LiveKeys::Range live) noexcept {
+    [[nodiscard]] std::uint64_t sample_once(SplitMix64& rng, std::uint64_t number, LiveKeys::Range live) noexcept {
         switch (_distribution) {
             case RequestDistribution::uniform:
                 return uniform(rng, loaded(live));
             case RequestDistribution::zipfian:
-                return scrambled(rng, live);
+                return sample_scrambled_zipfian(rng, live);
             case RequestDistribution::zipfian_exact:
-                return scattered(rng, live);
+                return sample_exact_zipfian(rng, live);
             case RequestDistribution::latest:
                 return live.limit - _exact_zipf.rank(rng, live.size());
             case RequestDistribution::hotspot:
@@ -105,17 +105,17 @@ class KeyChooser {
     }
 
     /// Choose a record by sampling a rank from YCSB's Zipfian distribution and hashing it to a slot.
-    [[nodiscard]] std::uint64_t scrambled(SplitMix64& rng, LiveKeys::Range live) noexcept {
+    [[nodiscard]] std::uint64_t sample_scrambled_zipfian(SplitMix64& rng, LiveKeys::Range live) noexcept {
         resize_slots(live);
-        return until_live(live, [&] { return _hashed.of(fnv64(_ycsb_zipfian.rank(rng.next()))); });
+        return sample_until_live(live, [&] { return _slot_modulo.of(fnv64(_ycsb_zipfian.rank(rng.next()))); });
     }
 
     /// Choose a record by sampling a rank from the exact Zipf distribution. No two ranks share a slot.
-    [[nodiscard]] std::uint64_t scattered(SplitMix64& rng, LiveKeys::Range live) noexcept {
+    [[nodiscard]] std::uint64_t sample_exact_zipfian(SplitMix64& rng, LiveKeys::Range live) noexcept {
         resize_slots(live);
-        return until_live(live, [&] {
+        return sample_until_live(live, [&] {
             const std::uint64_t rank = _exact_zipf.rank(rng, _slots.count()) - 1;
-            return rank < permuted_ranks() ? _permuted.of(rank) : rank;
+            return rank < permuted_ranks() ? _permutation.of(rank) : rank;
         });
     }
 
@@ -127,16 +127,16 @@ class KeyChooser {
 
     void resize_slots(LiveKeys::Range live) noexcept {
         if (_slots.fit(live.size())) [[unlikely]] {
-            _hashed = Modulo(_slots.count());
-            _permuted = Permutation(permuted_ranks());
+            _slot_modulo = Modulo(_slots.count());
+            _permutation = Permutation(permuted_ranks());
         }
     }
 
-    /// Sample slots until one has a live record. After `kTries` attempts, map the last slot to a live record.
+    /// Sample slots until one has a live record. After `kMaxAttempts` attempts, map the last slot to a live record.
     template <class SampleSlot>
-    [[nodiscard]] std::uint64_t until_live(LiveKeys::Range live, SampleSlot&& sample_slot) const noexcept {
+    [[nodiscard]] std::uint64_t sample_until_live(LiveKeys::Range live, SampleSlot&& sample_slot) const noexcept {
         std::uint64_t slot = 0;
-        for (int tries = 0; tries < kTries; ++tries) {
+        for (int tries = 0; tries < kMaxAttempts; ++tries) {
             slot = sample_slot();
             const std::uint64_t position = _slots.position_from(live.front, slot);
             if (position < live.limit) [[likely]] {
@@ -147,7 +147,7 @@ class KeyChooser {
     }
 
     [[nodiscard]] std::uint64_t hotspot(SplitMix64& rng, LiveKeys::Range range) const noexcept {
-        const std::uint64_t hot = std::min(_hot, range.size());
+        const std::uint64_t hot = std::min(_hot_count, range.size());
         const LiveKeys::Range cold{range.front + hot, range.limit};
         const double u = unit(rng.next());
         if ((u < _hot_op_fraction && hot > 0) || cold.size() == 0) {
@@ -158,13 +158,13 @@ class KeyChooser {
 
     RequestDistribution _distribution;
     PopularitySlots _slots;
-    Modulo _hashed;
+    Modulo _slot_modulo;
     std::uint64_t _loaded;
-    std::uint64_t _hot;
+    std::uint64_t _hot_count;
     double _hot_op_fraction;
     YcsbZipfian _ycsb_zipfian;
     ExactZipf _exact_zipf;
-    Permutation _permuted;
+    Permutation _permutation;
     TruncatedExponential _exponential;
 };
 

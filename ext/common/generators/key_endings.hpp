@@ -13,9 +13,9 @@
 
 namespace ycsbpy {
 
-class KeyEndings {
+class KeySuffixes {
   public:
-    explicit KeyEndings(const WorkloadSpec& spec) noexcept
+    explicit KeySuffixes(const WorkloadSpec& spec) noexcept
         : _min(spec.minkeylength), _max(spec.maxkeylength), _is_zipfian(spec.zipfian_key_lengths) {
         _zipf.set_ranks(_max - _min + 1);
     }
@@ -23,12 +23,12 @@ class KeyEndings {
     /// Number of bytes that `append` may overwrite after the key.
     [[nodiscard]] std::size_t room() const noexcept { return _max + sizeof(std::uint64_t); }
 
-    [[nodiscard]] bool has_any(std::uint64_t record) const noexcept { return _max != 0 || is_absent(record); }
+    [[nodiscard]] bool needs_suffix(std::uint64_t record) const noexcept { return _max != 0 || is_absent(record); }
 
     /// Append the suffix to a key of `size` bytes, and return the new length. The suffix does not depend on the seed,
     /// so that every run finds the records of a load.
     [[nodiscard]] std::size_t append(std::uint64_t record, char* key, std::size_t size) const noexcept {
-        SplitMix64 rng(mix64(record & ~kAbsent), kGolden);
+        SplitMix64 rng(mix64(record & ~kAbsentKeyFlag), kGoldenGamma);
         const std::size_t length = _min + (_is_zipfian ? _zipf.rank(rng) - 1 : below(rng.next(), _zipf.ranks()));
         for (std::size_t at = size; at < length; at += 8) {
             bytes::store64(key + at, (rng.next() & 0x0F0F0F0F0F0F0F0F) + 0x6161616161616161);  // a to p

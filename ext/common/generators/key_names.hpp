@@ -84,11 +84,11 @@ class Digits {
     char* write(char* out) const noexcept {
         const unsigned lead = static_cast<unsigned>(8 * (0 - _count) % 64);  // bits of leading zeros in the first word
         if (_count > 16) {
-            put(out, joined(_high, _middle, lead));
-            put(out + 8, joined(_middle, _low, lead));
+            put(out, shift_across(_high, _middle, lead));
+            put(out + 8, shift_across(_middle, _low, lead));
             put(out + 16, _low >> lead);
         } else if (_count > 8) {
-            put(out, joined(_middle, _low, lead));
+            put(out, shift_across(_middle, _low, lead));
             put(out + 8, _low >> lead);
         } else {
             put(out, _low >> lead);
@@ -99,8 +99,8 @@ class Digits {
   private:
     /// Eight bytes, starting `lead` bits into `first`. Uses registers, because a load that spans two recent stores is
     /// slow.
-    [[nodiscard]] static constexpr std::uint64_t joined(std::uint64_t first, std::uint64_t next,
-                                                        unsigned lead) noexcept {
+    [[nodiscard]] static constexpr std::uint64_t shift_across(std::uint64_t first, std::uint64_t next,
+                                                              unsigned lead) noexcept {
         return (first >> lead) | ((next << 1) << (63 - lead));
     }
     static void put(char* out, std::uint64_t digits) noexcept { bytes::store64(out, digits | 0x3030'3030'3030'3030); }
@@ -118,19 +118,20 @@ class KeyNames {
   public:
     KeyNames(std::string prefix, std::size_t zeropadding, KeyOrder order)
         : _prefix(std::move(prefix)), _padding(zeropadding), _order(order) {
-        std::copy_n(_prefix.begin(), std::min(_prefix.size(), kShort), _short_prefix.begin());
+        std::copy_n(_prefix.begin(), std::min(_prefix.size(), kShortPrefixBytes), _short_prefix.begin());
     }
 
     /// Number of bytes that `write` may overwrite. The key may be shorter.
     [[nodiscard]] std::size_t room() const noexcept {
-        return std::max(_prefix.size(), kShort) + _padding + decimal::kBufferBytes;
+        return std::max(_prefix.size(), kShortPrefixBytes) + _padding + decimal::kBufferBytes;
     }
 
     /// Write the key of a record; returns its length.
     [[nodiscard]] std::size_t write(std::uint64_t record, char* out) const noexcept {
         char* const start = out;
-        if (_prefix.size() <= kShort) [[likely]] {
-            std::memcpy(out, _short_prefix.data(), kShort);  // the fixed length lets this compile to one move
+        if (_prefix.size() <= kShortPrefixBytes) [[likely]] {
+            std::memcpy(out, _short_prefix.data(),
+                        kShortPrefixBytes);  // the fixed length lets this compile to one move
         } else {
             std::memcpy(out, _prefix.data(), _prefix.size());
         }
@@ -151,10 +152,10 @@ class KeyNames {
         return _order == KeyOrder::hashed ? fnv64(record) : fnv64_big_endian(record);
     }
 
-    static constexpr std::size_t kShort = 16;
+    static constexpr std::size_t kShortPrefixBytes = 16;
 
     std::string _prefix;
-    std::array<char, kShort> _short_prefix{};
+    std::array<char, kShortPrefixBytes> _short_prefix{};
     std::size_t _padding;
     KeyOrder _order;
 };

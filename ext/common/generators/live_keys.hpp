@@ -49,23 +49,26 @@ class LiveKeys {
     [[nodiscard]] std::uint64_t loaded() const noexcept { return _loaded; }
 
     [[nodiscard]] std::uint64_t record_at(std::uint64_t position) {
-        return position < _loaded ? loaded_record_at(position) : _firstinsert + _numbers.overall(position - _loaded);
+        return position < _loaded ? loaded_record_at(position)
+                                  : _firstinsert + _numbers.global_number(position - _loaded);
     }
 
     /// The oldest live record, which the next delete removes.
     [[nodiscard]] std::uint64_t oldest() { return record_at(_front.load(std::memory_order_acquire)); }
 
-    [[nodiscard]] bool any_holes() const noexcept { return _inserts.any_failed(); }
-    [[nodiscard]] bool is_hole(std::uint64_t position) const {
+    [[nodiscard]] bool has_failed_inserts() const noexcept { return _inserts.any_failed(); }
+    [[nodiscard]] bool is_failed_insert(std::uint64_t position) const {
         return position >= _loaded && _inserts.failed(position - _loaded);
     }
 
     /// Count an operation that targets a record whose insert failed, because no other record was found.
-    void count_chosen_hole() noexcept { _chosen_holes.fetch_add(1, std::memory_order_relaxed); }
-    [[nodiscard]] std::uint64_t chosen_holes() const noexcept { return _chosen_holes.load(std::memory_order_relaxed); }
+    void count_failed_insert_hit() noexcept { _failed_insert_hits.fetch_add(1, std::memory_order_relaxed); }
+    [[nodiscard]] std::uint64_t failed_insert_hits() const noexcept {
+        return _failed_insert_hits.load(std::memory_order_relaxed);
+    }
 
     /// Allocate the record number for the next insert.
-    [[nodiscard]] std::uint64_t take_insert() { return _firstinsert + _numbers.overall(_inserts.issue()); }
+    [[nodiscard]] std::uint64_t take_insert() { return _firstinsert + _numbers.global_number(_inserts.issue()); }
 
     /// The record for the next delete: the oldest live record, which is removed from the range. If there is none,
     /// returns the next record to be inserted and leaves the range unchanged.
@@ -94,17 +97,17 @@ class LiveKeys {
     [[nodiscard]] std::uint64_t settled() const noexcept { return _inserts.prefix(); }
 
     /// The ranges of failed inserts within [start, stop).
-    [[nodiscard]] Runs failed(std::uint64_t start, std::uint64_t stop) const {
-        return _inserts.failed_runs(start, stop);
+    [[nodiscard]] IntegerRanges failed(std::uint64_t start, std::uint64_t stop) const {
+        return _inserts.failed_ranges(start, stop);
     }
 
     /// The record numbers that the inserts [start, stop) write, including inserts that are not issued yet.
-    [[nodiscard]] Runs records_of(std::uint64_t start, std::uint64_t stop) {
-        Runs records;
+    [[nodiscard]] IntegerRanges records_of(std::uint64_t start, std::uint64_t stop) {
+        IntegerRanges records;
         while (start < stop) {
-            const std::uint64_t record = _firstinsert + _numbers.overall(start);
+            const std::uint64_t record = _firstinsert + _numbers.global_number(start);
             const std::uint64_t count = std::min(stop - start, _numbers.consecutive_from(start));
-            append_run(records, record, record + count);
+            append_range(records, record, record + count);
             start += count;
         }
         return records;
@@ -130,7 +133,7 @@ class LiveKeys {
     std::uint64_t _firstinsert;
     std::vector<AfterGap> _after_gaps;
     alignas(64) std::atomic<std::uint64_t> _front{0};
-    std::atomic<std::uint64_t> _chosen_holes{0};
+    std::atomic<std::uint64_t> _failed_insert_hits{0};
     AcknowledgedCounter _inserts;
     ShardInserts _numbers;
 };

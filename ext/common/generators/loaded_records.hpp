@@ -38,8 +38,8 @@ class LoadedRecords {
     [[nodiscard]] std::uint64_t settled() const noexcept { return _written.prefix(); }
 
     /// The ranges of failed inserts within [start, stop). This shard's inserts are numbered from 0.
-    [[nodiscard]] Runs failed(std::uint64_t start, std::uint64_t stop) const {
-        return _written.failed_runs(start, stop);
+    [[nodiscard]] IntegerRanges failed(std::uint64_t start, std::uint64_t stop) const {
+        return _written.failed_ranges(start, stop);
     }
 
   private:

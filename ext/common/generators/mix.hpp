@@ -9,10 +9,10 @@
 
 namespace ycsbpy {
 
-class KindMix {
+class OperationMix {
   public:
     /// `proportions` are in the order of `OpKind` and may have any positive total.
-    explicit KindMix(const std::array<double, kOpKinds>& proportions) noexcept {
+    explicit OperationMix(const std::array<double, kOpKinds>& proportions) noexcept {
         double total = 0.0;
         for (const double p : proportions) {
             total += p;

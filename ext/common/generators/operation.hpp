@@ -21,14 +21,14 @@ inline constexpr std::size_t kOpKinds = 6;
 inline constexpr std::int32_t kAllFields = -1;
 
 /// A flag in a record number. It selects a key that sorts next to the record's key and is never written.
-inline constexpr std::uint64_t kAbsent = std::uint64_t{1} << 63;
+inline constexpr std::uint64_t kAbsentKeyFlag = std::uint64_t{1} << 63;
 [[nodiscard]] constexpr bool is_absent(std::uint64_t record) noexcept {
-    return record >= kAbsent;
+    return record >= kAbsentKeyFlag;
 }
 
 /// A value to write: its field, its length, and the generator state from which its bytes are drawn.
 struct ValuePlan {
-    std::uint64_t state;  ///< in an external operation: the value's offset in `given`
+    std::uint64_t state;  ///< in an external operation: the value's offset in `external_bytes`
     std::uint32_t field;
     std::uint32_t length;
 };
@@ -43,25 +43,26 @@ struct Operation {
     std::uint64_t scan_length = 0;
     std::vector<ValuePlan> values;  ///< the values to write; in field order, except in an external operation
 
-    bool is_given = false;
-    std::vector<char> given;  ///< an external operation's key, followed by its values
+    bool is_external = false;
+    std::vector<char> external_bytes;  ///< an external operation's key, followed by its values
     std::size_t key_size = 0;
-    std::vector<std::uint32_t> given_fields;  ///< the fields that an external operation reads; replaces `read_field`
-    std::uint64_t ttl = 0;                    ///< time to live of a TiKV insert, in seconds; 0: the phase's default
+    std::vector<std::uint32_t>
+        external_read_fields;  ///< the fields that an external operation reads; replaces `read_field`
+    std::uint64_t ttl = 0;     ///< time to live of a TiKV insert, in seconds; 0: the phase's default
 
-    [[nodiscard]] std::string_view given_key() const noexcept { return {given.data(), key_size}; }
+    [[nodiscard]] std::string_view external_key() const noexcept { return {external_bytes.data(), key_size}; }
 
     /// The numbers of the fields to read. An empty span means all fields.
     [[nodiscard]] std::span<const std::uint32_t> fields_to_read() const noexcept {
         if (read_field == kAllFields) {
-            return given_fields;
+            return external_read_fields;
         }
         return {reinterpret_cast<const std::uint32_t*>(&read_field), 1};
     }
 
     /// Whether the operation writes exactly the first `count` fields, in order.
-    [[nodiscard]] bool writes_just(std::size_t count) const noexcept {
-        for (std::size_t index = 0; is_given && index < values.size(); ++index) {
+    [[nodiscard]] bool writes_exactly_first(std::size_t count) const noexcept {
+        for (std::size_t index = 0; is_external && index < values.size(); ++index) {
             if (values[index].field != index) {
                 return false;
             }

@@ -33,7 +33,7 @@
 namespace ycsbpy {
 
 /// The field names and example operations of a workload that is generated in Python.
-struct GivenOutline {
+struct ExternalWorkloadInfo {
     std::vector<std::string> field_names;  ///< the configured ones come first
     std::vector<Operation> examples;       ///< one early operation for each kind and set of fields
 };
@@ -42,7 +42,7 @@ class OperationSource {
   public:
     /// Throws std::invalid_argument if the parameters are invalid or inconsistent.
     explicit OperationSource(const WorkloadSpec& spec)
-        : _spec(checked(spec)),
+        : _spec(validated_copy(spec)),
           _keys(std::make_shared<LiveKeys>(spec)),
           _loaded(std::make_shared<LoadedRecords>(spec)),
           _load(spec.seed, Domain::load),
@@ -53,11 +53,11 @@ class OperationSource {
           _scan_lengths(spec),
           _field_lengths(spec),
           _names(spec.keyprefix, spec.zeropadding, spec.key_order),
-          _endings(spec) {}
+          _suffixes(spec) {}
 
     /// Create a source that only serialises the keys and values of operations generated in Python.
-    [[nodiscard]] static OperationSource for_given(std::vector<std::string> fields, bool blind_updates,
-                                                   std::shared_ptr<const GivenOutline> outline) {
+    [[nodiscard]] static OperationSource for_external(std::vector<std::string> fields, bool blind_updates,
+                                                      std::shared_ptr<const ExternalWorkloadInfo> outline) {
         WorkloadSpec spec;
         spec.recordcount = spec.insertcount = spec.firstinsert = 1;
         spec.proportions[0] = 1;
@@ -69,7 +69,7 @@ class OperationSource {
     }
 
     /// The fields and examples of the operations from Python; null if this source generates its own.
-    [[nodiscard]] const GivenOutline* outline() const noexcept { return _outline.get(); }
+    [[nodiscard]] const ExternalWorkloadInfo* outline() const noexcept { return _outline.get(); }
 
     /// The name of each field by its number. Operations from Python may use more fields than are configured.
     [[nodiscard]] const std::vector<std::string>& field_names() const noexcept {
@@ -84,11 +84,11 @@ class OperationSource {
         if (domain == Domain::load) {
             const std::uint64_t record = _spec->insertstart + number;
             SplitMix64 rng = _load.stream(record);
-            decide_insert(rng, record, op);
+            generate_insert(rng, record, op);
             return;
         }
         SplitMix64 rng = (domain == Domain::run ? _run : _warmup).stream(number);
-        decide(_mix.choose(rng.next()), rng, number, op);
+        generate_of_kind(_mix.choose(rng.next()), rng, number, op);
     }
 
     /// Generate operation `number` with the given kind instead of a random one. Used for batches, where all rows have
@@ -102,29 +102,29 @@ class OperationSource {
         op.values.clear();
         SplitMix64 rng = (domain == Domain::run ? _run : _warmup).stream(number);
         rng.skip(1);  // the draw that would choose the kind
-        decide(kind, rng, number, op);
+        generate_of_kind(kind, rng, number, op);
     }
 
-    [[nodiscard]] std::size_t key_buffer_size() const noexcept { return _names.room() + _endings.room(); }
+    [[nodiscard]] std::size_t key_buffer_size() const noexcept { return _names.room() + _suffixes.room(); }
 
     /// Write a record's key and return its length. `out` must have `key_buffer_size()` bytes; all of them may be
     /// overwritten.
     [[nodiscard]] std::size_t write_key(std::uint64_t record, char* out) const noexcept {
-        const std::size_t size = _names.write(record & ~kAbsent, out);
-        return _endings.has_any(record) ? _endings.append(record, out, size) : size;
+        const std::size_t size = _names.write(record & ~kAbsentKeyFlag, out);
+        return _suffixes.needs_suffix(record) ? _suffixes.append(record, out, size) : size;
     }
 
     /// Return the key of an operation. It may be written to `room`, which must have `key_buffer_size()` bytes.
     [[nodiscard]] std::string_view key_of(const Operation& op, char* room) const noexcept {
-        return op.is_given ? op.given_key() : std::string_view(room, write_key(op.record, room));
+        return op.is_external ? op.external_key() : std::string_view(room, write_key(op.record, room));
     }
 
     /// Write exactly `plan.length` bytes and return their end. The key is used only with `dataintegrity`.
     /// A call for each field would add 4 % to the instructions of a load.
     [[gnu::always_inline]] char* write_value(const Operation& op, const ValuePlan& plan, std::string_view key,
                                              char* out) const noexcept {
-        if (op.is_given) {
-            return std::copy_n(op.given.data() + plan.state, plan.length, out);
+        if (op.is_external) {
+            return std::copy_n(op.external_bytes.data() + plan.state, plan.length, out);
         }
         if (_spec->dataintegrity) [[unlikely]] {
             return values::fill_deterministic(key, _spec->fieldnames[plan.field], out, plan.length,
@@ -173,14 +173,14 @@ class OperationSource {
     [[nodiscard]] const WorkloadSpec& spec() const noexcept { return *_spec; }
 
   private:
-    [[nodiscard]] static std::shared_ptr<const WorkloadSpec> checked(const WorkloadSpec& spec) {
+    [[nodiscard]] static std::shared_ptr<const WorkloadSpec> validated_copy(const WorkloadSpec& spec) {
         validate(spec);
         return std::make_shared<const WorkloadSpec>(spec);
     }
 
-    void decide(OpKind kind, SplitMix64& rng, std::uint64_t number, Operation& op) {
+    void generate_of_kind(OpKind kind, SplitMix64& rng, std::uint64_t number, Operation& op) {
         if (kind == OpKind::insert) {
-            decide_insert(rng, _keys->take_insert(), op);
+            generate_insert(rng, _keys->take_insert(), op);
             return;
         }
         op.kind = kind;
@@ -197,29 +197,29 @@ class OperationSource {
         }
         if (kind != OpKind::update) {
             op.reads = true;
-            op.read_field = _spec->readallfields ? kAllFields : static_cast<std::int32_t>(any_field(rng));
+            op.read_field = _spec->readallfields ? kAllFields : static_cast<std::int32_t>(random_field(rng));
         }
         if (kind == OpKind::update || kind == OpKind::read_modify_write) {
-            decide_values(rng, _spec->writeallfields || _spec->writes_blindly(kind), op);
+            plan_values(rng, _spec->writeallfields || _spec->writes_blindly(kind), op);
         } else if (_spec->absentreadfraction > 0 && kind == OpKind::read) {
-            op.record |= unit(rng.next()) < _spec->absentreadfraction ? kAbsent : 0;
+            op.record |= unit(rng.next()) < _spec->absentreadfraction ? kAbsentKeyFlag : 0;
         }
     }
 
-    void decide_insert(SplitMix64& rng, std::uint64_t record, Operation& op) {
+    void generate_insert(SplitMix64& rng, std::uint64_t record, Operation& op) {
         op.kind = OpKind::insert;
         op.record = record;
         op.gamma = rng.gamma();
         op.scan_length = 0;
         op.reads = false;
-        decide_values(rng, true, op);
+        plan_values(rng, true, op);
     }
 
-    void decide_values(SplitMix64& rng, bool all, Operation& op) {
+    void plan_values(SplitMix64& rng, bool all, Operation& op) {
         std::uint32_t first = 0;
         auto last = static_cast<std::uint32_t>(_spec->fieldnames.size());
         if (!all) {
-            first = any_field(rng);
+            first = random_field(rng);
             last = first + 1;
         }
         op.values.resize(last - first);
@@ -240,24 +240,24 @@ class OperationSource {
         }
     }
 
-    [[nodiscard]] std::uint32_t any_field(SplitMix64& rng) const noexcept {
+    [[nodiscard]] std::uint32_t random_field(SplitMix64& rng) const noexcept {
         return static_cast<std::uint32_t>(below(rng.next(), _spec->fieldnames.size()));
     }
 
     std::shared_ptr<const WorkloadSpec> _spec;
     std::shared_ptr<LiveKeys> _keys;
     std::shared_ptr<LoadedRecords> _loaded;
-    StreamFamily _load;
-    StreamFamily _run;
-    StreamFamily _warmup;
-    KindMix _mix;
+    RngFactory _load;
+    RngFactory _run;
+    RngFactory _warmup;
+    OperationMix _mix;
     KeyChooser _chooser;
     ScanLengths _scan_lengths;
     FieldLengths _field_lengths;
     KeyNames _names;
-    KeyEndings _endings;
+    KeySuffixes _suffixes;
     std::uint64_t _value_offset = 0;
-    std::shared_ptr<const GivenOutline> _outline;
+    std::shared_ptr<const ExternalWorkloadInfo> _outline;
 };
 
 }  // namespace ycsbpy

@@ -37,7 +37,7 @@ class Permutation {
         std::uint64_t left = x >> _half_bits;
         std::uint64_t right = x & _mask;
         for (std::uint64_t round = 1; round <= kRounds; ++round) {
-            const std::uint64_t mixed = left ^ (mix64(right + round * kGolden) & _mask);
+            const std::uint64_t mixed = left ^ (mix64(right + round * kGoldenGamma) & _mask);
             left = right;
             right = mixed;
         }

@@ -17,8 +17,8 @@ namespace ycsbpy {
 class PopularitySlots {
   public:
     explicit PopularitySlots(const WorkloadSpec& spec) noexcept
-        : _at_first(std::max<std::uint64_t>(1, spec.insertcount + expected_inserts(spec) + always_free(spec))),
-          _count(_at_first) {}
+        : _initial_count(std::max<std::uint64_t>(1, spec.insertcount + expected_inserts(spec) + extra_slots(spec))),
+          _count(_initial_count) {}
 
     [[nodiscard]] std::uint64_t count() const noexcept { return _count; }
 
@@ -27,11 +27,11 @@ class PopularitySlots {
         if (live <= _count && live >= _min_live_records) [[likely]] {
             return false;
         }
-        _count = _at_first;
+        _count = _initial_count;
         while (_count < live) {
             _count *= 2;
         }
-        _min_live_records = _count == _at_first ? 0 : _count / 2 + 1;
+        _min_live_records = _count == _initial_count ? 0 : _count / 2 + 1;
         return true;
     }
 
@@ -48,7 +48,7 @@ class PopularitySlots {
 
     /// The number of extra slots. YCSB's zipfian distribution has one, which is needed to make the same records
     /// popular.
-    [[nodiscard]] static std::uint64_t always_free(const WorkloadSpec& spec) noexcept {
+    [[nodiscard]] static std::uint64_t extra_slots(const WorkloadSpec& spec) noexcept {
         return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
     }
 
@@ -63,7 +63,7 @@ class PopularitySlots {
         return std::min(inserts, (kMaxSlotsPerRecord - 1) * spec.insertcount);
     }
 
-    std::uint64_t _at_first;
+    std::uint64_t _initial_count;
     std::uint64_t _count;
     std::uint64_t _min_live_records = 0;  ///< with fewer live records, a doubled count must be reduced
 };

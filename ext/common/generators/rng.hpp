@@ -11,7 +11,7 @@
 
 namespace ycsbpy {
 
-inline constexpr std::uint64_t kGolden = 0x9E3779B97F4A7C15;
+inline constexpr std::uint64_t kGoldenGamma = 0x9E3779B97F4A7C15;
 
 __extension__ using Uint128 = unsigned __int128;
 
@@ -90,15 +90,15 @@ class SplitMix64 {
 enum class Domain : std::uint8_t { load = 1, run = 2, warmup = 3 };
 
 /// Derives a random generator for each operation from a seed and a phase.
-class StreamFamily {
+class RngFactory {
   public:
-    constexpr StreamFamily(std::uint64_t seed, Domain domain) noexcept
-        : _root(mix64(seed ^ mix64(static_cast<std::uint64_t>(domain) * kGolden))) {}
+    constexpr RngFactory(std::uint64_t seed, Domain domain) noexcept
+        : _root(mix64(seed ^ mix64(static_cast<std::uint64_t>(domain) * kGoldenGamma))) {}
 
     /// The generator for operation `i` (in a load: for record `i`).
     [[nodiscard]] constexpr SplitMix64 stream(std::uint64_t i) const noexcept {
-        const std::uint64_t first = _root + (2 * i + 1) * kGolden;
-        return {mix64(first), mix_gamma(first + kGolden)};
+        const std::uint64_t first = _root + (2 * i + 1) * kGoldenGamma;
+        return {mix64(first), mix_gamma(first + kGoldenGamma)};
     }
 
   private:

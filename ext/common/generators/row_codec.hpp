@@ -20,7 +20,7 @@ inline constexpr char kEmptyRow = 0;
 inline constexpr std::size_t kMaxVarint = 10;
 /// The first column number for fields that are not configured. Their values begin with the field's name and
 /// `kEndOfName`, a byte that never occurs in UTF-8.
-inline constexpr std::uint32_t kNamed = 1 << 25;
+inline constexpr std::uint32_t kFirstNamedColumn = 1 << 25;
 inline constexpr char kEndOfName = '\xff';
 
 [[nodiscard]] constexpr std::uint64_t zigzag(std::int64_t x) noexcept {
@@ -84,17 +84,17 @@ class Reader {
         // Fast path for columns below 64 and lengths below 8192, because decoding rows is the main cost of reads. All
         // other fields, and errors, are handled by `next_slowly`.
         const unsigned char* const at = _row.data() + _at;
-        if (_row.size() - _at > kShortHeader) [[likely]] {
+        if (_row.size() - _at > kFastPathHeaderBytes) [[likely]] {
             const std::uint32_t head = std::uint32_t{at[0]} | std::uint32_t{at[1]} << 8 | std::uint32_t{at[2]} << 16 |
                                        std::uint32_t{at[3]} << 24;
             std::size_t length = head >> 25;
-            std::size_t header = kShortHeader - 1;
+            std::size_t header = kFastPathHeaderBytes - 1;
             if (at[3] >= 0x80) {
                 length = (length & 0x3F) | std::size_t{at[4]} << 6;
-                header = kShortHeader;
+                header = kFastPathHeaderBytes;
             }
             const std::size_t end = _at + header + length;
-            if ((head & kHeadMask) == kHead && length < kShortLengths && end <= _row.size()) [[likely]] {
+            if ((head & kHeadMask) == kHead && length < kFastPathLengthLimit && end <= _row.size()) [[likely]] {
                 _at = end;
                 return {at[1] >> 1, {at + header, length}};
             }
@@ -106,8 +106,8 @@ class Reader {
     }
 
   private:
-    static constexpr std::size_t kShortHeader = 5;
-    static constexpr std::size_t kShortLengths = 8192;
+    static constexpr std::size_t kFastPathHeaderBytes = 5;
+    static constexpr std::size_t kFastPathLengthLimit = 8192;
     /// Mask and pattern for the fast path. They match a field's first four bytes (little-endian) if it has both flags,
     /// a one-byte column and no negative number.
     static constexpr std::uint32_t kHeadMask = 0x01FF81FF;

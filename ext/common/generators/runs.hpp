@@ -8,10 +8,10 @@
 namespace ycsbpy {
 
 /// Sorted half-open ranges [start, stop). They are pairs so that Cython converts them.
-using Runs = std::vector<std::pair<std::uint64_t, std::uint64_t>>;
+using IntegerRanges = std::vector<std::pair<std::uint64_t, std::uint64_t>>;
 
 /// Add the numbers start ≤ n < stop, which come after all numbers in `runs`.
-inline void append_run(Runs& runs, std::uint64_t start, std::uint64_t stop) {
+inline void append_range(IntegerRanges& runs, std::uint64_t start, std::uint64_t stop) {
     if (start >= stop) {
         return;
     }

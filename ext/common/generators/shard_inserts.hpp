@@ -24,18 +24,18 @@ namespace ycsbpy {
 /// Converts between shard-local and global insert numbers. Both count from 0. All methods are thread-safe.
 class ShardInserts {
   public:
-    static constexpr std::uint64_t kOther = ~std::uint64_t{0};
+    static constexpr std::uint64_t kOtherShard = ~std::uint64_t{0};
 
     explicit ShardInserts(const WorkloadSpec& spec)
         : _shards(spec.proportions[static_cast<std::size_t>(OpKind::insert)] > 0 ? spec.shards : 1),
           _shard(spec.shard),
           _batch(spec.batchsize),
           _rows(spec.operationcount),
-          _inserts(KindMix(spec.proportions).interval_of(OpKind::insert)),
+          _inserts(OperationMix(spec.proportions).interval_of(OpKind::insert)),
           _run(spec.seed, Domain::run) {}
 
     /// Convert a shard-local insert number to the global number across all shards.
-    [[nodiscard]] std::uint64_t overall(std::uint64_t local) {
+    [[nodiscard]] std::uint64_t global_number(std::uint64_t local) {
         if (_shards == 1) [[likely]] {
             return local;
         }
@@ -43,11 +43,11 @@ class ShardInserts {
             count_until(local);
         }
         const Block& block = at(last_block([local](const Block& each) { return each.local <= local; }));
-        return block.overall + (local - block.local);
+        return block.global_number + (local - block.local);
     }
 
-    /// How many of this shard's inserts from `local` on are known to have consecutive numbers. Call `overall(own)`
-    /// first.
+    /// How many of this shard's inserts from `local` on are known to have consecutive numbers. Call
+    /// `global_number(own)` first.
     [[nodiscard]] std::uint64_t consecutive_from(std::uint64_t local) {
         if (_shards == 1) {
             return ~std::uint64_t{0};
@@ -57,30 +57,31 @@ class ShardInserts {
         return (next == _blocks.load() ? _counted.load() : at(next).local) - local;
     }
 
-    /// Convert a global insert number to the shard-local one. Returns `kOther` if another shard inserts this record, or
-    /// if it was not counted yet.
-    [[nodiscard]] std::uint64_t local(std::uint64_t overall) const noexcept {
+    /// Convert a global insert number to the shard-local one. Returns `kOtherShard` if another shard inserts this
+    /// record, or if it was not counted yet.
+    [[nodiscard]] std::uint64_t local(std::uint64_t global_number) const noexcept {
         if (_shards == 1) [[likely]] {
-            return overall;
+            return global_number;
         }
         const std::uint64_t counted = _counted.load(std::memory_order_acquire);
-        if (counted == 0 || overall < at(0).overall) {
-            return kOther;
+        if (counted == 0 || global_number < at(0).global_number) {
+            return kOtherShard;
         }
-        const std::size_t index = last_block([overall](const Block& each) { return each.overall <= overall; });
-        const std::uint64_t local = at(index).local + (overall - at(index).overall);
+        const std::size_t index =
+            last_block([global_number](const Block& each) { return each.global_number <= global_number; });
+        const std::uint64_t local = at(index).local + (global_number - at(index).global_number);
         const bool is_last = index + 1 == _blocks.load(std::memory_order_acquire);
-        return local < (is_last ? counted : at(index + 1).local) ? local : kOther;
+        return local < (is_last ? counted : at(index + 1).local) ? local : kOtherShard;
     }
 
   private:
     /// The first insert of this shard in a block of operations. Blocks without such an insert are left out.
     struct Block {
         std::uint64_t local;
-        std::uint64_t overall;
+        std::uint64_t global_number;
     };
 
-    static constexpr std::uint64_t kOperations = 512;  ///< operations per shard in a block
+    static constexpr std::uint64_t kBlockOperationsPerShard = 512;  ///< operations per shard in a block
     /// blocks in the first chunk; each further chunk has twice as many
     static constexpr std::size_t kFirstChunk = 64;
 
@@ -93,7 +94,7 @@ class ShardInserts {
     }
 
     void count_block() {
-        std::uint64_t end = _next + kOperations * _shards;
+        std::uint64_t end = _next + kBlockOperationsPerShard * _shards;
         const std::uint64_t operations = _rows / _batch + (_rows % _batch != 0 ? 1 : 0);
         if (_next < operations) {
             end = std::min(end, operations);  // so that a complete run leaves no number out
@@ -123,9 +124,9 @@ class ShardInserts {
         }
         const std::uint64_t counted = _counted.load(std::memory_order_relaxed);
         if (local != 0) {
-            append({counted, _overall + before});
+            append({counted, _global_count + before});
         }
-        _overall += all;
+        _global_count += all;
         _counted.store(counted + local, std::memory_order_release);
     }
 
@@ -173,14 +174,14 @@ class ShardInserts {
     const std::uint64_t _shard;
     const std::uint64_t _batch;
     const std::uint64_t _rows;  ///< rows of the whole run; 0: it has no planned end
-    const KindMix::Interval _inserts;
-    const StreamFamily _run;
+    const OperationMix::Interval _inserts;
+    const RngFactory _run;
     std::array<std::unique_ptr<Block[]>, 56> _chunks;
     std::atomic<std::size_t> _blocks{0};
     std::atomic<std::uint64_t> _counted{0};  ///< inserts of this shard in the blocks
     std::mutex _mutex;                       ///< for counting further blocks
     std::uint64_t _next = 0;                 ///< the first operation that has not been counted
-    std::uint64_t _overall = 0;              ///< inserts of all shards before `_next`
+    std::uint64_t _global_count = 0;         ///< inserts of all shards before `_next`
 };
 
 }  // namespace ycsbpy

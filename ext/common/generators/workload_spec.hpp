@@ -56,7 +56,7 @@ struct WorkloadSpec : WorkloadNumbers {
     /// The first record that the run inserts. Greater than recordcount if earlier runs have inserted records.
     std::uint64_t firstinsert = 0;
     /// Records from `insertstart` on that a run skips. They do not count in `insertcount`.
-    Runs gaps;
+    IntegerRanges gaps;
     /// The part of the run that this load generator does: operations `shard`, `shard + shards`, …
     std::uint64_t shard = 0;
     std::uint64_t shards = 1;

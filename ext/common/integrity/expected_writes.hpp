@@ -41,13 +41,14 @@ class SavedLog {
         }
         const std::uint64_t rest = size - sizeof _header;
         const std::uint64_t entries = _header.records * sizeof(LastWrite);
-        if (_header.records > rest / sizeof(LastWrite) || _header.others > rest / sizeof(OtherWrite) ||
-            entries + _header.others * sizeof(OtherWrite) != rest) {
+        if (_header.records > rest / sizeof(LastWrite) || _header.others > rest / sizeof(CandidateWrite) ||
+            entries + _header.others * sizeof(CandidateWrite) != rest) {
             throw std::runtime_error("it is not complete");
         }
         _records.resize(_header.records);
         _others.resize(_header.others);
-        if (!read(file, _records.data(), entries) || !read(file, _others.data(), _others.size() * sizeof(OtherWrite))) {
+        if (!read(file, _records.data(), entries) ||
+            !read(file, _others.data(), _others.size() * sizeof(CandidateWrite))) {
             throw std::runtime_error("it cannot be read");
         }
     }
@@ -60,8 +61,8 @@ class SavedLog {
         const std::uint64_t index = record - _header.first;  // too large if the record is before the first one
         return index < _records.size() ? _records[index] : LastWrite();
     }
-    [[nodiscard]] std::span<const OtherWrite> others(std::uint64_t record) const {
-        const auto range = std::ranges::equal_range(_others, record, {}, &OtherWrite::record);
+    [[nodiscard]] std::span<const CandidateWrite> others(std::uint64_t record) const {
+        const auto range = std::ranges::equal_range(_others, record, {}, &CandidateWrite::record);
         return {range.begin(), range.end()};
     }
 
@@ -72,7 +73,7 @@ class SavedLog {
 
     LogHeader _header;
     std::vector<LastWrite> _records;
-    std::vector<OtherWrite> _others;
+    std::vector<CandidateWrite> _others;
 };
 
 class ExpectedWrites {
@@ -92,13 +93,13 @@ class ExpectedWrites {
     }
 
     /// The writes whose value a record may hold.
-    struct Allowed {
+    struct AllowedWrites {
         std::vector<Stamp> writes;
         bool is_written = false;  ///< false if no logged run has certainly written the record
     };
 
-    [[nodiscard]] Allowed allowed(std::uint64_t record) const {
-        Allowed all;
+    [[nodiscard]] AllowedWrites allowed(std::uint64_t record) const {
+        AllowedWrites all;
         std::int64_t last_began = 0;  // the last run that has certainly written the record
         for (const SavedLog& log : _logs) {
             if (log.last(record).number() != 0) {
@@ -113,7 +114,7 @@ class ExpectedWrites {
             if (last.number() != 0 && !is_replaced) {
                 all.writes.push_back({run.writer, record, last.number()});
             }
-            for (const OtherWrite& other : log.others(record)) {
+            for (const CandidateWrite& other : log.others(record)) {
                 const bool is_last = other.number == last.number() && !is_replaced;  // sent again, then acknowledged
                 if (!is_last && (other.end == kNeverEnds || !is_replaced)) {
                     all.writes.push_back({run.writer, record, other.number});

@@ -84,7 +84,7 @@ namespace detail {
 
 /// Find the integrity stamp in a row. Returns null if the first field is too short for one. Throws
 /// std::invalid_argument if the first field cannot be decoded.
-[[nodiscard]] inline const char* stamp_in(std::string_view row) {
+[[nodiscard]] inline const char* find_stamp(std::string_view row) {
     row::Reader reader({reinterpret_cast<const unsigned char*>(row.data()), row.size()});
     if (reader.done()) {
         return nullptr;
@@ -106,7 +106,7 @@ namespace detail {
 /// Write the stamp into a complete row. The first field must have `kStampSize` bytes or more.
 inline void write_stamp(const Stamp& stamp, char* row, std::size_t size) {
     const std::string_view whole{row, size};
-    char* const address = row + (detail::stamp_in(whole) - row);
+    char* const address = row + (detail::find_stamp(whole) - row);
     bytes::store64(address, stamp.writer);
     bytes::store64(address + 8, stamp.record);
     bytes::store64(address + 16, stamp.number);
@@ -117,7 +117,7 @@ inline void write_stamp(const Stamp& stamp, char* row, std::size_t size) {
 [[nodiscard]] inline std::optional<Stamp> read_stamp(std::string_view value) {
     const char* address = nullptr;
     try {
-        address = detail::stamp_in(value);
+        address = detail::find_stamp(value);
     } catch (const std::invalid_argument&) {  // not a row
     }
     if (address == nullptr || bytes::load64(address + 24) != detail::checksum(value, address)) {

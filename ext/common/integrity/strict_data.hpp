@@ -71,7 +71,7 @@ class StrictData {
         if (_expected.empty()) {
             return value != nullptr ? Difference() : Difference{"a record", "no record", {}, false};
         }
-        const ExpectedWrites::Allowed allowed = _expected.allowed(record);
+        const ExpectedWrites::AllowedWrites allowed = _expected.allowed(record);
         const bool is_allowed =
             read ? std::ranges::any_of(allowed.writes, [&](const Stamp& one) { return one == *read; }) ||
                        (!allowed.is_written && !_expected.has_writer(read->writer))
@@ -109,7 +109,7 @@ class StrictData {
     }
 
     [[nodiscard]] std::string expected_text(std::uint64_t record) const {
-        const ExpectedWrites::Allowed allowed = _expected.allowed(record);
+        const ExpectedWrites::AllowedWrites allowed = _expected.allowed(record);
         std::string text;
         for (const Stamp& one : allowed.writes) {
             text += (text.empty() ? "" : " or ") + name(one);

@@ -44,13 +44,13 @@ class LastWrite {
 static_assert(sizeof(LastWrite) == 16);
 
 /// A write that may be a record's final value, because it overlapped the last write or has an unknown outcome.
-struct OtherWrite {
+struct CandidateWrite {
     std::uint64_t record = 0;
     std::uint64_t number = 0;
     std::uint64_t end = 0;  ///< `kNeverEnds` if the outcome is unknown
 };
 
-/// The header of a log file. One `LastWrite` per record from `first` on follows, and then each `OtherWrite`.
+/// The header of a log file. One `LastWrite` per record from `first` on follows, and then each `CandidateWrite`.
 struct LogHeader {
     static constexpr std::array<char, 16> kMagic{"ycsbpy acks 1\n"};
 
@@ -76,50 +76,50 @@ class WriteLog {
         const std::uint64_t index = record - _first;
         const std::uint64_t begin = since_origin(began_ns);
         const std::uint64_t end = std::min(since_origin(ended_ns) + 1, kTimeLimit);
-        Part& part = _parts[index % kParts];
-        const std::lock_guard lock(part.mutex);
-        if (part.records.size() <= index / kParts) {
-            part.records.resize(index / kParts + 1);
+        Stripe& stripe = _stripes[index % kStripes];
+        const std::lock_guard lock(stripe.mutex);
+        if (stripe.records.size() <= index / kStripes) {
+            stripe.records.resize(index / kStripes + 1);
         }
         if (!is_acknowledged) {
-            add_other(part, {record, number, kNeverEnds});
+            add_candidate(stripe, {record, number, kNeverEnds});
             return;
         }
-        LastWrite& last = part.records[index / kParts];
+        LastWrite& last = stripe.records[index / kStripes];
         if (last.number() == 0 || begin >= last.begin()) {
             if (last.number() != 0 && last.end() >= begin) {
-                add_other(part, {record, last.number(), last.end()});
+                add_candidate(stripe, {record, last.number(), last.end()});
             }
             last = {number, begin, end};
         } else if (end >= last.begin()) {
-            add_other(part, {record, number, end});
+            add_candidate(stripe, {record, number, end});
         }
     }
 
     /// Write the log into a file. No write may be added at the same time. Throws std::runtime_error with the reason.
     void save(const std::string& path, std::uint64_t writer, std::int64_t began_ns, std::int64_t ended_ns) {
-        std::vector<OtherWrite> others;
+        std::vector<CandidateWrite> others;
         std::uint64_t records = 0;
-        for (std::size_t i = 0; i != kParts; ++i) {
-            Part& part = _parts[i];
-            remove_old(part);
-            others.insert(others.end(), part.others.begin(), part.others.end());
-            if (!part.records.empty()) {
-                records = std::max<std::uint64_t>(records, (part.records.size() - 1) * kParts + i + 1);
+        for (std::size_t i = 0; i != kStripes; ++i) {
+            Stripe& stripe = _stripes[i];
+            prune_superseded(stripe);
+            others.insert(others.end(), stripe.others.begin(), stripe.others.end());
+            if (!stripe.records.empty()) {
+                records = std::max<std::uint64_t>(records, (stripe.records.size() - 1) * kStripes + i + 1);
             }
         }
-        std::ranges::stable_sort(others, {}, &OtherWrite::record);
+        std::ranges::stable_sort(others, {}, &CandidateWrite::record);
         errno = 0;
         std::ofstream file(path, std::ios::binary | std::ios::trunc);
         const LogHeader header{LogHeader::kMagic, writer, began_ns, ended_ns, _first, records, others.size()};
         file.write(reinterpret_cast<const char*>(&header), sizeof header);
         for (std::uint64_t index = 0; index != records; ++index) {
-            const std::vector<LastWrite>& part = _parts[index % kParts].records;
-            const LastWrite write = index / kParts < part.size() ? part[index / kParts] : LastWrite();
+            const std::vector<LastWrite>& stripe = _stripes[index % kStripes].records;
+            const LastWrite write = index / kStripes < stripe.size() ? stripe[index / kStripes] : LastWrite();
             file.write(reinterpret_cast<const char*>(&write), sizeof write);
         }
         file.write(reinterpret_cast<const char*>(others.data()),
-                   static_cast<std::streamsize>(others.size() * sizeof(OtherWrite)));
+                   static_cast<std::streamsize>(others.size() * sizeof(CandidateWrite)));
         file.close();
         if (!file) {
             throw std::runtime_error(errno != 0 ? std::strerror(errno) : "it cannot be written");
@@ -127,14 +127,14 @@ class WriteLog {
     }
 
   private:
-    static constexpr std::size_t kParts = 64;  ///< lock stripes, so that threads rarely wait for each other
-    static constexpr std::size_t kFewOthers = 1024;
+    static constexpr std::size_t kStripes = 64;  ///< lock stripes, so that threads rarely wait for each other
+    static constexpr std::size_t kMinPruneThreshold = 1024;
 
-    struct alignas(64) Part {
+    struct alignas(64) Stripe {
         std::mutex mutex;
         std::vector<LastWrite> records;
-        std::vector<OtherWrite> others;
-        std::size_t prune_threshold = kFewOthers;
+        std::vector<CandidateWrite> others;
+        std::size_t prune_threshold = kMinPruneThreshold;
     };
 
     [[nodiscard]] std::uint64_t since_origin(std::int64_t time_ns) const noexcept {
@@ -142,24 +142,24 @@ class WriteLog {
                         kTimeLimit);
     }
 
-    void add_other(Part& part, const OtherWrite& write) {
-        if (part.others.size() >= part.prune_threshold) {
-            remove_old(part);
-            part.prune_threshold = std::max(kFewOthers, 2 * part.others.size());
+    void add_candidate(Stripe& stripe, const CandidateWrite& write) {
+        if (stripe.others.size() >= stripe.prune_threshold) {
+            prune_superseded(stripe);
+            stripe.prune_threshold = std::max(kMinPruneThreshold, 2 * stripe.others.size());
         }
-        part.others.push_back(write);
+        stripe.others.push_back(write);
     }
 
     /// Remove the writes that a later acknowledged write has superseded.
-    void remove_old(Part& part) {
-        std::erase_if(part.others, [&](const OtherWrite& other) {
-            return other.end < part.records[(other.record - _first) / kParts].begin();
+    void prune_superseded(Stripe& stripe) {
+        std::erase_if(stripe.others, [&](const CandidateWrite& other) {
+            return other.end < stripe.records[(other.record - _first) / kStripes].begin();
         });
     }
 
     std::uint64_t _first;
     std::int64_t _origin_ns;
-    std::array<Part, kParts> _parts;
+    std::array<Stripe, kStripes> _stripes;
 };
 
 }  // namespace ycsbpy::integrity

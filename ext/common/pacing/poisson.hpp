@@ -62,8 +62,8 @@ namespace ycsbpy::pacing {
 }
 
 [[nodiscard]] inline std::uint64_t poisson(double mean, SplitMix64& random) noexcept {
-    constexpr double kLarge = 64;
-    return mean < kLarge ? small_poisson(mean, random) : large_poisson(mean, random);
+    constexpr double kLargeMean = 64;
+    return mean < kLargeMean ? small_poisson(mean, random) : large_poisson(mean, random);
 }
 
 }  // namespace ycsbpy::pacing

@@ -55,7 +55,7 @@ class Schedule {
             throw std::invalid_argument("a period has to be positive");
         }
         const double rate = static_cast<double>(denominator) / static_cast<double>(numerator) * 1e9;
-        _pieces.push_back({0, std::numeric_limits<double>::infinity(), 0, rate, 0});
+        _segments.push_back({0, std::numeric_limits<double>::infinity(), 0, rate, 0});
         _seconds = std::numeric_limits<std::int64_t>::max();
     }
 
@@ -69,7 +69,7 @@ class Schedule {
             }
             if (stage.seconds > 0) {
                 const double slope = (stage.to - stage.from) / stage.seconds;
-                _pieces.push_back({at, at + stage.seconds, _planned, stage.from, slope});
+                _segments.push_back({at, at + stage.seconds, _planned, stage.from, slope});
                 at += stage.seconds;
                 _planned += stage.seconds * (stage.from + stage.to) / 2;
             }
@@ -82,10 +82,10 @@ class Schedule {
     }
 
     /// Draw Poisson arrivals instead of uniform ones.
-    void arrive_randomly(std::uint64_t seed) {
+    void use_poisson_arrivals(std::uint64_t seed) {
         _exact = false;
         _random = true;
-        _seed = mix64(seed ^ mix64(kArrivals * kGolden));
+        _seed = mix64(seed ^ mix64(kArrivalsDomain * kGoldenGamma));
     }
 
     [[nodiscard]] std::int64_t due_ns(std::uint64_t number) {
@@ -133,20 +133,21 @@ class Schedule {
     /// The planned rate at a moment, in operations per second; 0 after the last stage.
     [[nodiscard]] double rate_at(std::int64_t offset_ns) const {
         const double at = static_cast<double>(std::max<std::int64_t>(offset_ns, 0)) / 1e9;
-        const Piece& piece = _pieces[piece_at(at)];
-        return at < piece.end ? piece.rate + piece.slope * (at - piece.begin) : 0;
+        const RateSegment& segment = _segments[segment_at(at)];
+        return at < segment.end ? segment.rate + segment.slope * (at - segment.begin) : 0;
     }
 
     /// The end of the last stage; `kNever` for a constant rate.
     [[nodiscard]] std::int64_t end_ns() const noexcept { return _end_ns; }
 
   private:
-    static constexpr std::uint64_t kFew = 24;  ///< a part of a second with more operations is split in half
+    static constexpr std::uint64_t kMaxUnsplitOperations =
+        24;  ///< a part of a second with more operations is split in half
     /// an extra `Domain`, so that arrivals have independent random numbers
-    static constexpr std::uint64_t kArrivals = 4;
+    static constexpr std::uint64_t kArrivalsDomain = 4;
 
     /// A time segment with a linear rate. Times are in seconds, and `planned` operations precede the segment.
-    struct Piece {
+    struct RateSegment {
         double begin;
         double end;
         double planned;
@@ -158,9 +159,9 @@ class Schedule {
         return static_cast<std::int64_t>(seconds * 1e9 + 0.5);
     }
 
-    [[nodiscard]] std::size_t piece_at(double at) const noexcept {
+    [[nodiscard]] std::size_t segment_at(double at) const noexcept {
         std::size_t i = 0;
-        while (i + 1 < _pieces.size() && _pieces[i + 1].begin <= at) {
+        while (i + 1 < _segments.size() && _segments[i + 1].begin <= at) {
             ++i;
         }
         return i;
@@ -168,39 +169,39 @@ class Schedule {
 
     /// The number of operations that are planned until a moment.
     [[nodiscard]] double planned_at(double at) const noexcept {
-        const Piece& piece = _pieces[piece_at(at)];
-        const double elapsed = std::min(at, piece.end) - piece.begin;
-        return piece.planned + elapsed * (piece.rate + piece.slope * elapsed / 2);
+        const RateSegment& segment = _segments[segment_at(at)];
+        const double elapsed = std::min(at, segment.end) - segment.begin;
+        return segment.planned + elapsed * (segment.rate + segment.slope * elapsed / 2);
     }
 
     /// The time by which `planned` operations are planned. During a pause, this is the end of the pause.
-    [[nodiscard]] std::int64_t when_planned(double planned) const noexcept {
+    [[nodiscard]] std::int64_t time_of_planned_ns(double planned) const noexcept {
         std::size_t i = 0;
-        while (i + 1 < _pieces.size() && _pieces[i + 1].planned <= planned) {
+        while (i + 1 < _segments.size() && _segments[i + 1].planned <= planned) {
             ++i;
         }
-        const Piece& piece = _pieces[i];
-        const double count = planned - piece.planned;
+        const RateSegment& segment = _segments[i];
+        const double count = planned - segment.planned;
         if (count <= 0) {
-            return nanoseconds(piece.begin);
+            return nanoseconds(segment.begin);
         }
-        const double rate = piece.rate;
+        const double rate = segment.rate;
         const double elapsed =
-            piece.slope == 0 ? count / rate
-                             : 2 * count / (rate + std::sqrt(std::max(0.0, rate * rate + 2 * piece.slope * count)));
-        return nanoseconds(std::min(piece.begin + elapsed, piece.end));
+            segment.slope == 0 ? count / rate
+                               : 2 * count / (rate + std::sqrt(std::max(0.0, rate * rate + 2 * segment.slope * count)));
+        return nanoseconds(std::min(segment.begin + elapsed, segment.end));
     }
 
     [[nodiscard]] std::int64_t planned_due_ns(std::uint64_t number) const noexcept {
         const auto planned = static_cast<double>(number);
-        return planned < _planned ? when_planned(planned) : kNever;
+        return planned < _planned ? time_of_planned_ns(planned) : kNever;
     }
 
     // ---- Poisson arrivals
 
     /// A part of a second: the whole second, or a half of another part. `id` is 1 for the second, and 2 * id and
     /// 2 * id + 1 for the halves of a part.
-    struct Part {
+    struct SecondPart {
         std::uint64_t first;  ///< number of its first operation
         std::uint64_t count;
         std::uint64_t id = 1;
@@ -228,17 +229,17 @@ class Schedule {
             }
             const auto behind = std::upper_bound(_before_second.begin(), _before_second.end(), number);
             open_second(behind - _before_second.begin() - 1);
-            _rest.assign(1, whole_second());
+            _later_parts.assign(1, whole_second());
         }
-        while (_rest.back().first + _rest.back().count <= number) {
-            _rest.pop_back();
+        while (_later_parts.back().first + _later_parts.back().count <= number) {
+            _later_parts.pop_back();
         }
-        Part part = _rest.back();
-        _rest.pop_back();
-        while (part.count > kFew) {
-            const auto [left, right] = halves(part);
+        SecondPart part = _later_parts.back();
+        _later_parts.pop_back();
+        while (part.count > kMaxUnsplitOperations) {
+            const auto [left, right] = split_in_half(part);
             if (number < right.first) {
-                _rest.push_back(right);
+                _later_parts.push_back(right);
                 part = left;
             } else {
                 part = right;
@@ -246,7 +247,7 @@ class Schedule {
         }
         _due = draw(part);
         _first = part.first;
-        _part_begin_ns = when(part.begin);
+        _part_begin_ns = time_at_fraction_ns(part.begin);
         return true;
     }
 
@@ -259,10 +260,10 @@ class Schedule {
         }
         Schedule other(*this);  // keeps the current part of this one
         other.open_second(second);
-        Part part = other.whole_second();
-        while (part.count > kFew) {
-            const auto [left, right] = other.halves(part);
-            part = offset_ns <= other.when(part.middle()) ? left : right;
+        SecondPart part = other.whole_second();
+        while (part.count > kMaxUnsplitOperations) {
+            const auto [left, right] = other.split_in_half(part);
+            part = offset_ns <= other.time_at_fraction_ns(part.middle()) ? left : right;
         }
         const std::vector<std::int64_t> due = other.draw(part);
         return part.first +
@@ -288,12 +289,12 @@ class Schedule {
         _second_end = _before_second[static_cast<std::size_t>(second) + 1];
     }
 
-    [[nodiscard]] Part whole_second() const {
+    [[nodiscard]] SecondPart whole_second() const {
         const std::uint64_t first = _before_second[static_cast<std::size_t>(_second)];
         return {first, _second_end - first};
     }
 
-    [[nodiscard]] std::pair<Part, Part> halves(const Part& part) const noexcept {
+    [[nodiscard]] std::pair<SecondPart, SecondPart> split_in_half(const SecondPart& part) const noexcept {
         SplitMix64 random = stream(_second, part.id);
         std::uint64_t left = 0;
         std::uint64_t bits = part.count;
@@ -307,31 +308,32 @@ class Schedule {
     }
 
     /// Generate the sorted due times of the operations in a part of a second.
-    [[nodiscard]] std::vector<std::int64_t> draw(const Part& part) const {
+    [[nodiscard]] std::vector<std::int64_t> draw(const SecondPart& part) const {
         SplitMix64 random = stream(_second, part.id);
         std::vector<std::int64_t> due(part.count);
         for (std::int64_t& each : due) {
-            each = when(part.begin + unit(random.next()) * part.size);
+            each = time_at_fraction_ns(part.begin + unit(random.next()) * part.size);
         }
         std::sort(due.begin(), due.end());
         return due;
     }
 
     /// The time at which this fraction of the current second's planned operations is reached.
-    [[nodiscard]] std::int64_t when(double position) const noexcept {
+    [[nodiscard]] std::int64_t time_at_fraction_ns(double position) const noexcept {
         const std::int64_t earliest = _second * kSecond;  // rounding must not move it to another second
-        return std::clamp(when_planned(_second_begin + position * _second_size), earliest, earliest + kSecond - 1);
+        return std::clamp(time_of_planned_ns(_second_begin + position * _second_size), earliest,
+                          earliest + kSecond - 1);
     }
 
     [[nodiscard]] SplitMix64 stream(std::int64_t second, std::uint64_t id) const noexcept {
-        return {mix64(_seed + ((static_cast<std::uint64_t>(second) << 32) + id) * kGolden), kGolden};
+        return {mix64(_seed + ((static_cast<std::uint64_t>(second) << 32) + id) * kGoldenGamma), kGoldenGamma};
     }
 
     std::uint64_t _numerator = 1;
     std::uint64_t _denominator = 1;
     bool _exact = true;  ///< a constant rate with uniform arrivals, computed with integers
     bool _random = false;
-    std::vector<Piece> _pieces;
+    std::vector<RateSegment> _segments;
     double _planned = 0;            ///< operations planned by all stages
     std::int64_t _end_ns = kNever;  ///< end of the last stage
     std::int64_t _seconds = 0;      ///< number of seconds that have operations
@@ -342,7 +344,7 @@ class Schedule {
     double _second_begin = 0;                      ///< operations planned before the current second
     double _second_size = 0;                       ///< operations planned in the current second
     std::uint64_t _second_end = 0;                 ///< number of the first operation after the current second
-    std::vector<Part> _rest;                       ///< stack of the later parts of the current second
+    std::vector<SecondPart> _later_parts;          ///< stack of the later parts of the current second
     std::uint64_t _first = 0;                      ///< number of the first operation of the current part
     std::int64_t _part_begin_ns = 0;
     std::vector<std::int64_t> _due;  ///< due times of the operations in the current part

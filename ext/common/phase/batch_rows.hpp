@@ -25,11 +25,11 @@ struct Batch {
     std::vector<std::uint32_t> parts;  ///< unfinished parts, as numbers of the worker's clients
     std::string_view error;            ///< error of the row with the worst outcome
     std::string detail;
-    Outcome error_of = Outcome::ok;
+    Outcome error_outcome = Outcome::ok;
     bool uncertain = false;  ///< an earlier attempt of a write may have been applied
 
-    void begin(std::size_t rows_of_it) {
-        count = rows_of_it;
+    void begin(std::size_t row_count) {
+        count = row_count;
         if (rows.size() < count) {
             rows.resize(count);
         }
@@ -39,7 +39,7 @@ struct Batch {
         }
         error = {};
         detail.clear();
-        error_of = Outcome::ok;
+        error_outcome = Outcome::ok;
         uncertain = false;
     }
 
@@ -53,10 +53,10 @@ struct Batch {
         for (const std::uint32_t row : some) {
             rows[row].outcome = outcome;
         }
-        if (!name.empty() && outcome > error_of) {
+        if (!name.empty() && outcome > error_outcome) {
             error = name;
             detail = why;
-            error_of = outcome;
+            error_outcome = outcome;
         }
     }
 

@@ -26,16 +26,16 @@
 
 namespace ycsbpy::engine {
 
-/// Base class of the workers (CRTP). `Client` extends `PhaseClient` with the state `wait`, which is `nothing`, `due` or
-/// a worker-specific value. `Shared` extends `SharedPhase` with a `plan`. A worker must implement:
+/// Base class of the workers (CRTP). `ClientContext` extends `PhaseClient` with the state `wait`, which is `nothing`,
+/// `due` or a worker-specific value. `Shared` extends `SharedPhase` with a `plan`. A worker must implement:
 ///
 ///     `begin_operation`: send the first request, and call `end_operation` later
 ///     `timed_out`: end the operation, or call `renew`
 ///     `interrupt`: end the operation
-///     `serve`: handle events, call `run_timers`, and send; call `queue_has_nudged` for `kQueueNews`
+///     `serve`: handle events, call `run_timers`, and send; call `drain_queue_waker` for `kQueueEventId`
 ///     `flush_all`: send buffered requests
 ///     `next_poll_ns`: return the latest time for the next pass
-///     `wind_up`: close the connections
+///     `shut_down`: close the connections
 template <class Worker, class Client, class Shared>
 class ClientLoop : public LoopThread {
   public:
@@ -47,7 +47,7 @@ class ClientLoop : public LoopThread {
         while (self().has_work()) {
             pass();
         }
-        self().wind_up();
+        self().shut_down();
         const loop::ThreadTimes after = loop::thread_times();
         const std::lock_guard lock(_counts_mutex);
         _load = {loop::now_ns() - began, after.cpu_ns - before.cpu_ns, after.waited_ns - before.waited_ns};
@@ -56,7 +56,7 @@ class ClientLoop : public LoopThread {
   protected:
     using Wait = decltype(Client::wait);
 
-    static constexpr std::uint64_t kQueueNews = ~std::uint64_t{0} - 2;
+    static constexpr std::uint64_t kQueueEventId = ~std::uint64_t{0} - 2;
 
     ClientLoop(Shared& shared, std::uint32_t number, const OperationSource& source, std::uint64_t clients)
         : LoopThread(shared, shared.plan),
@@ -72,7 +72,7 @@ class ClientLoop : public LoopThread {
         }
         if (_plan.queue != nullptr) {
             _queue = &_plan.queue->add_reader(clients);
-            _reactor.add(_queue->waker().fd(), loop::kReadable, kQueueNews);
+            _reactor.add(_queue->waker().fd(), loop::kReadable, kQueueEventId);
         }
     }
 
@@ -86,32 +86,32 @@ class ClientLoop : public LoopThread {
     /// Called once when the phase stops starting new operations.
     void stopping() {}
     /// Called when a timer that the worker set with `set_timer` expires.
-    void timer_rang(Client&, std::uint32_t, std::int64_t) {}
+    void on_timer(Client&, std::uint32_t, std::int64_t) {}
 
     // ---- the loop
 
     void pass() {
         wait_for_writer();
-        const auto events = self().wait_for_events(wake_at());
+        const auto events = self().wait_for_events(next_wakeup_ns());
         const std::lock_guard lock(_counts_mutex);
         self().serve(events);
     }
 
-    void queue_has_nudged() const noexcept { _queue->waker().take(); }
+    void drain_queue_waker() const noexcept { _queue->waker().take(); }
 
     void run_timers(std::int64_t now) {
         const bool forced = _shared.stop.load(std::memory_order_relaxed) == static_cast<int>(Stop::at_once);
         if (is_stopped(now) && !_is_stopping) {
             _is_stopping = true;
-            end_waiting();
+            end_waiting_clients();
             self().stopping();
         }
         if (forced && !_is_force_stopping) {
             _is_force_stopping = true;
             interrupt_all(now);
         }
-        if (has_queue_news()) {
-            use_queue_news();
+        if (has_queue_wakeup()) {
+            resume_queue_waiters();
         }
         while (!_timers.empty() && _timers.top().at <= now) {
             const Timer timer = _timers.top();
@@ -124,7 +124,7 @@ class ClientLoop : public LoopThread {
                 --_waiting_due;
                 begin(timer.client, now);
             } else {
-                self().timer_rang(client, timer.client, now);
+                self().on_timer(client, timer.client, now);
             }
         }
         while (_operations.oldest() != kNoClient && _clients[_operations.oldest()].deadline_ns <= now) {
@@ -206,8 +206,8 @@ class ClientLoop : public LoopThread {
         }
     }
 
-    [[nodiscard]] std::int64_t wake_at() noexcept {
-        std::int64_t at = has_queue_news() ? 0 : self().next_poll_ns();
+    [[nodiscard]] std::int64_t next_wakeup_ns() noexcept {
+        std::int64_t at = has_queue_wakeup() ? 0 : self().next_poll_ns();
         const auto earlier = [&at](std::int64_t other) { at = std::min(at, other); };
         if (!_timers.empty()) {
             earlier(_timers.top().at);
@@ -222,11 +222,11 @@ class ClientLoop : public LoopThread {
     }
 
     /// End all clients that wait to begin their next operation.
-    void end_waiting() {
+    void end_waiting_clients() {
         for (std::uint32_t index = 0; index < _clients.size(); ++index) {
             if (_clients[index].wait == Wait::due) {
                 --_waiting_due;
-                never_begun(_clients[index]);
+                end_unstarted_client(_clients[index]);
             }
         }
     }
@@ -264,7 +264,7 @@ class ClientLoop : public LoopThread {
     }
 
     /// Claim and generate the next operation. If none is left, end the client and return false.
-    [[nodiscard]] bool generate_next(Client& client, OperationHead& head) {
+    [[nodiscard]] bool generate_next(Client& client, OperationHeader& head) {
         head.number = _is_stopping ? kNoCount : _shared.take();
         if (head.number == kNoCount) {
             end_client(client);
@@ -275,19 +275,19 @@ class ClientLoop : public LoopThread {
     }
 
     /// Take the next operation from Python's queue. Returns false if the client has ended or must wait.
-    [[nodiscard, gnu::noinline]] bool take_given(Client& client, std::uint32_t index, OperationHead& head) {
-        using Taken = OperationQueue::Taken;
+    [[nodiscard, gnu::noinline]] bool take_from_queue(Client& client, std::uint32_t index, OperationHeader& head) {
+        using TakeResult = OperationQueue::TakeResult;
         const bool has_stopped = _is_stopping || _shared.stop.load(std::memory_order_relaxed) != 0;
-        const Taken taken = has_stopped ? Taken::none_left : _queue->take(client, index, head);
-        if (taken == Taken::none_left) {
+        const TakeResult taken = has_stopped ? TakeResult::none_left : _queue->take(client, index, head);
+        if (taken == TakeResult::none_left) {
             end_client(client);
-        } else if (taken == Taken::none_yet) {
-            wait_for_news(client);
+        } else if (taken == TakeResult::none_yet) {
+            wait_for_queue(client);
             _idle.push_back(index);
         } else if (client.batch != nullptr) {
             self().drawn(*client.batch);
         }
-        return taken == Taken::one;
+        return taken == TakeResult::one;
     }
 
     void end_client(Client& client) noexcept {
@@ -296,21 +296,21 @@ class ClientLoop : public LoopThread {
     }
 
     /// Suspend a client until the operation queue wakes it.
-    void wait_for_news(Client& client) noexcept {
+    void wait_for_queue(Client& client) noexcept {
         client.wait = Wait::due;
         ++client.turn;
         ++_waiting_due;
     }
 
-    [[nodiscard]] bool has_queue_news() const noexcept { return _queue != nullptr && _queue->has_news(); }
+    [[nodiscard]] bool has_queue_wakeup() const noexcept { return _queue != nullptr && _queue->has_wakeup(); }
 
     /// Resume the clients that waited for an earlier operation on their key, or for Python to fill the queue.
-    [[gnu::noinline]] void use_queue_news() {
-        const std::vector<std::uint32_t> in_turn = _queue->take_news();
-        if (_is_stopping) {  // `end_waiting` has ended these clients
+    [[gnu::noinline]] void resume_queue_waiters() {
+        const std::vector<std::uint32_t> unblocked = _queue->take_unblocked();
+        if (_is_stopping) {  // `end_waiting_clients` has ended these clients
             return;
         }
-        for (const std::uint32_t index : in_turn) {
+        for (const std::uint32_t index : unblocked) {
             --_waiting_due;
             begin(index, loop::now_ns());
         }
@@ -324,7 +324,7 @@ class ClientLoop : public LoopThread {
 
     [[nodiscard]] bool has_recorded_times() const noexcept { return _queue != nullptr && _plan.queue->has_times(); }
 
-    [[nodiscard]] std::int64_t start_ns(const OperationHead& head, std::int64_t due, std::int64_t now) {
+    [[nodiscard]] std::int64_t start_ns(const OperationHeader& head, std::int64_t due, std::int64_t now) {
         if (has_recorded_times()) {
             return _pacer.start_after([&head] { return head.gap_ns; }, due, now);
         }
@@ -333,9 +333,9 @@ class ClientLoop : public LoopThread {
 
     void take(std::uint32_t index) {
         Client& client = _clients[index];
-        OperationHead head;
+        OperationHeader head;
         for (std::uint64_t dropped = 0;; ++dropped) {
-            if (!(_queue == nullptr ? generate_next(client, head) : take_given(client, index, head))) {
+            if (!(_queue == nullptr ? generate_next(client, head) : take_from_queue(client, index, head))) {
                 return;
             }
             const std::int64_t now = loop::now_ns();
@@ -371,11 +371,11 @@ class ClientLoop : public LoopThread {
     void begin(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
         if (is_stopped(now)) {
-            never_begun(client);
+            end_unstarted_client(client);
             return;
         }
         if (_queue != nullptr && _queue->must_wait(index)) {
-            wait_for_news(client);
+            wait_for_queue(client);
             return;
         }
         if (client.failed_attempts == nullptr) [[likely]] {
@@ -393,7 +393,7 @@ class ClientLoop : public LoopThread {
     }
 
     /// End a client whose operation or retry had not started when the phase stopped.
-    void never_begun(Client& client) {
+    void end_unstarted_client(Client& client) {
         if (const auto failed = client.failed_attempts) {
             record_outcome(client, failed->outcome, failed->error, failed->detail, loop::now_ns());
         } else {
@@ -452,9 +452,9 @@ class ClientLoop : public LoopThread {
         acknowledge_all(client, outcome);
     }
 
-    void acknowledge(const Operation& op, bool is_there) {
-        if (op.kind == OpKind::insert && !op.is_given) {
-            _source.acknowledge(_plan.domain, op, is_there);
+    void acknowledge(const Operation& op, bool was_inserted) {
+        if (op.kind == OpKind::insert && !op.is_external) {
+            _source.acknowledge(_plan.domain, op, was_inserted);
         }
     }
 

@@ -13,7 +13,7 @@ namespace ycsbpy::engine {
 template <class Waiter>
 class KeyOrder {
     /// Operations that may run concurrently: one write, or consecutive reads.
-    struct Turn {
+    struct OperationGroup {
         bool reads;
         bool has_begun;
         std::uint64_t operations = 0;
@@ -24,12 +24,12 @@ class KeyOrder {
     /// An operation's position in the queue of its key.
     struct QueuePosition {
         std::uint64_t key = 0;
-        Turn* turn = nullptr;  ///< null: in no queue
+        OperationGroup* turn = nullptr;  ///< null: in no queue
     };
 
     /// Queue the next operation.
     [[nodiscard]] QueuePosition join(std::uint64_t key, bool reads) {
-        std::list<Turn>& turns = _turns[key];
+        std::list<OperationGroup>& turns = _turns[key];
         if (turns.empty() || !reads || !turns.back().reads) {
             turns.push_back({.reads = reads, .has_begun = turns.empty()});
         }
@@ -45,13 +45,13 @@ class KeyOrder {
     /// Remove a finished or skipped operation. Calls `wake(waiter)` for each client that this unblocks.
     template <class Wake>
     void leave(QueuePosition& position, Wake&& wake) {
-        Turn* const turn = position.turn;
+        OperationGroup* const turn = position.turn;
         position.turn = nullptr;
         if (turn == nullptr || --turn->operations != 0 || !turn->has_begun) {
             return;
         }
         const auto found = _turns.find(position.key);
-        std::list<Turn>& turns = found->second;
+        std::list<OperationGroup>& turns = found->second;
         while (!turns.empty() && turns.front().operations == 0) {
             turns.pop_front();
         }
@@ -66,7 +66,7 @@ class KeyOrder {
     }
 
   private:
-    std::unordered_map<std::uint64_t, std::list<Turn>> _turns;
+    std::unordered_map<std::uint64_t, std::list<OperationGroup>> _turns;
 };
 
 }  // namespace ycsbpy::engine

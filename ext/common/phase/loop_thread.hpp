@@ -23,10 +23,10 @@ class LoopThread {
     /// Run the phase. Returns when all clients have ended.
     virtual void run() = 0;
 
-    // ---- results; other threads may call these only inside `between_passes`
+    // ---- results; other threads may call these only inside `with_counts_locked`
 
     template <class Function>
-    void between_passes(Function&& function) {
+    void with_counts_locked(Function&& function) {
         const std::lock_guard lock(_counts_mutex);
         function();
     }

@@ -15,7 +15,7 @@
 namespace ycsbpy::engine {
 
 /// The metadata of an operation, shared by all rows of a batch.
-struct OperationHead {
+struct OperationHeader {
     std::uint64_t number = 0;
     std::int64_t due_ns = 0;  ///< traces only: the due time since the start of the phase
     std::int64_t gap_ns = 0;  ///< traces only: the time since the previous operation was due
@@ -44,7 +44,7 @@ class OperationBlock {
 
     /// Add a value of a TiKV row whose field has no column, as `row_codec.hpp` describes it.
     void add_named_value(std::string_view name, std::string_view value) {
-        add_value(row::kNamed + _rows.back().values, name);
+        add_value(row::kFirstNamedColumn + _rows.back().values, name);
         append({&row::kEndOfName, 1});
         append(value);
         _values.back().length += static_cast<std::uint32_t>(1 + value.size());
@@ -53,20 +53,20 @@ class OperationBlock {
     /// Put the values of the last row in the order of their fields.
     void sort_values() { std::ranges::sort(_values.end() - _rows.back().values, _values.end(), {}, &ValuePlan::field); }
 
-    void end_operation(const OperationHead& head) { _heads.push_back(head); }
+    void end_operation(const OperationHeader& head) { _heads.push_back(head); }
 
     [[nodiscard]] std::size_t operations() const noexcept { return _heads.size(); }
 
     /// The approximate memory usage in bytes.
     [[nodiscard]] std::size_t size() const noexcept {
-        return _heads.size() * sizeof(OperationHead) + _rows.size() * sizeof(Row) + _values.size() * sizeof(ValuePlan) +
-               _fields.size() * sizeof(std::uint32_t) + _bytes.size();
+        return _heads.size() * sizeof(OperationHeader) + _rows.size() * sizeof(Row) +
+               _values.size() * sizeof(ValuePlan) + _fields.size() * sizeof(std::uint32_t) + _bytes.size();
     }
 
     // ---- reading: `next_head`, and then `next_row` for each of its rows
 
     [[nodiscard]] bool is_read() const noexcept { return _read.heads == _heads.size(); }
-    [[nodiscard]] const OperationHead& next_head() noexcept { return _heads[_read.heads++]; }
+    [[nodiscard]] const OperationHeader& next_head() noexcept { return _heads[_read.heads++]; }
 
     void next_row(Operation& op) {
         const Row& row = _rows[_read.rows++];
@@ -74,11 +74,11 @@ class OperationBlock {
         op.scan_length = row.scan_length;
         op.ttl = row.ttl;
         op.key_size = row.key_size;
-        copy_next(_bytes, _read.bytes, row.bytes, op.given);
+        copy_next(_bytes, _read.bytes, row.bytes, op.external_bytes);
         copy_next(_values, _read.values, row.values, op.values);
-        copy_next(_fields, _read.fields, row.fields, op.given_fields);
-        op.is_given = true;
-        op.record = std::hash<std::string_view>()(op.given_key()) & ~kAbsent;
+        copy_next(_fields, _read.fields, row.fields, op.external_read_fields);
+        op.is_external = true;
+        op.record = std::hash<std::string_view>()(op.external_key()) & ~kAbsentKeyFlag;
     }
 
   private:
@@ -112,7 +112,7 @@ class OperationBlock {
         read += count;
     }
 
-    std::vector<OperationHead> _heads;
+    std::vector<OperationHeader> _heads;
     std::vector<Row> _rows;
     std::vector<ValuePlan> _values;
     std::vector<std::uint32_t> _fields;

@@ -35,7 +35,7 @@ struct QueueSettings {
 class OperationQueue {
   public:
     class Reader;
-    enum class Taken : std::uint8_t { one, none_yet, none_left };
+    enum class TakeResult : std::uint8_t { one, none_yet, none_left };
 
     /// The maximum number of field names beyond the configured ones.
     static constexpr std::size_t kMaxExtraFields = 4096;
@@ -43,8 +43,8 @@ class OperationQueue {
     explicit OperationQueue(QueueSettings settings)
         : _settings(std::move(settings)),
           _field_count(_settings.fields.size()),
-          _outline(std::make_shared<GivenOutline>()),
-          _source(OperationSource::for_given(_settings.fields, _settings.blind_updates, _outline)) {
+          _outline(std::make_shared<ExternalWorkloadInfo>()),
+          _source(OperationSource::for_external(_settings.fields, _settings.blind_updates, _outline)) {
         _outline->field_names = _settings.fields;
         _outline->field_names.resize(_field_count + kMaxExtraFields);
     }
@@ -132,16 +132,16 @@ class OperationQueue {
         Reader(OperationQueue& queue, std::size_t clients) : _queue(queue), _positions(clients) {}
 
         /// End the client's last operation, and give it the next one.
-        [[nodiscard]] Taken take(PhaseClient& client, std::uint32_t index, OperationHead& head) {
+        [[nodiscard]] TakeResult take(PhaseClient& client, std::uint32_t index, OperationHeader& head) {
             const std::lock_guard lock(_queue._mutex);
             ClientPosition& position = _positions[index];
             _queue._order.leave(position.in_order, [this](const Waiter& waiter) {
-                waiter.reader->_in_turn.push_back(waiter.client);
+                waiter.reader->_unblocked.push_back(waiter.client);
                 waiter.reader->wake(waiter.reader != this);
             });
             if (_queue._blocks.empty()) {
                 _is_idle = true;
-                return _queue.lack();
+                return _queue.on_empty();
             }
             head = _queue.read_next(client);
             if (_queue._settings.keeps_key_order) {
@@ -149,10 +149,11 @@ class OperationQueue {
                 position.in_order = _queue._order.join(client.op.record, reads);
                 position.may_have_to_wait = !Order::may_begin(position.in_order);
             }
-            return Taken::one;
+            return TakeResult::one;
         }
 
-        /// Whether an earlier operation on the same key blocks the client. If so, `take_news` returns the client later.
+        /// Whether an earlier operation on the same key blocks the client. If so, `take_unblocked` returns the client
+        /// later.
         [[nodiscard]] bool must_wait(std::uint32_t index) {
             ClientPosition& position = _positions[index];
             if (!std::exchange(position.may_have_to_wait, false)) [[likely]] {
@@ -168,16 +169,16 @@ class OperationQueue {
         }
 
         /// Whether a client was unblocked, or the empty queue was refilled or closed.
-        [[nodiscard]] bool has_news() const noexcept { return _has_news.load(std::memory_order_acquire); }
+        [[nodiscard]] bool has_wakeup() const noexcept { return _has_wakeup.load(std::memory_order_acquire); }
 
         /// Return the clients that are no longer blocked by an earlier operation on their key.
-        [[nodiscard]] std::vector<std::uint32_t> take_news() {
+        [[nodiscard]] std::vector<std::uint32_t> take_unblocked() {
             const std::lock_guard lock(_queue._mutex);
-            _has_news.store(false, std::memory_order_relaxed);
-            return std::exchange(_in_turn, {});
+            _has_wakeup.store(false, std::memory_order_relaxed);
+            return std::exchange(_unblocked, {});
         }
 
-        /// The waker that other threads signal when `has_news` becomes true.
+        /// The waker that other threads signal when `has_wakeup` becomes true.
         [[nodiscard]] const loop::Waker& waker() const noexcept { return _waker; }
 
       private:
@@ -189,16 +190,16 @@ class OperationQueue {
         };
 
         void wake(bool may_be_asleep) noexcept {
-            if (!_has_news.exchange(true, std::memory_order_release) && may_be_asleep) {
-                _waker.give();
+            if (!_has_wakeup.exchange(true, std::memory_order_release) && may_be_asleep) {
+                _waker.notify();
             }
         }
 
         OperationQueue& _queue;
         std::vector<ClientPosition> _positions;
-        std::vector<std::uint32_t> _in_turn;
+        std::vector<std::uint32_t> _unblocked;
         bool _is_idle = false;  ///< whether a client waits for the next block
-        std::atomic<bool> _has_news{false};
+        std::atomic<bool> _has_wakeup{false};
         loop::Waker _waker;
     };
 
@@ -209,7 +210,7 @@ class OperationQueue {
     void find_examples(OperationBlock block) {
         Operation op;
         const auto is_alike = [&op](const Operation& other) {
-            return other.kind == op.kind && other.given_fields == op.given_fields &&
+            return other.kind == op.kind && other.external_read_fields == op.external_read_fields &&
                    std::ranges::equal(other.values, op.values, {}, &ValuePlan::field, &ValuePlan::field);
         };
         std::vector<Operation>& examples = _outline->examples;
@@ -217,7 +218,7 @@ class OperationQueue {
             for (std::size_t rows = block.next_head().rows; rows != 0; --rows) {
                 block.next_row(op);
                 if (examples.size() < kMaxExamples && std::ranges::none_of(examples, is_alike)) {
-                    op.given = {};
+                    op.external_bytes = {};
                     examples.push_back(op);
                 }
             }
@@ -233,20 +234,20 @@ class OperationQueue {
     }
 
     /// Record that a client found the queue empty, and return whether more operations may arrive.
-    [[nodiscard]] Taken lack() noexcept {
+    [[nodiscard]] TakeResult on_empty() noexcept {
         if (_is_closed) {
             _is_used_up = true;
-            return Taken::none_left;
+            return TakeResult::none_left;
         }
         if (_empty_since_ns == 0) {
             _empty_since_ns = loop::now_ns();
         }
-        return Taken::none_yet;
+        return TakeResult::none_yet;
     }
 
-    [[nodiscard]] OperationHead read_next(PhaseClient& client) {
+    [[nodiscard]] OperationHeader read_next(PhaseClient& client) {
         OperationBlock& block = _blocks.front();
-        const OperationHead head = block.next_head();
+        const OperationHeader head = block.next_head();
         if (client.batch == nullptr) {
             block.next_row(client.op);
         } else {
@@ -254,7 +255,7 @@ class OperationQueue {
             for (std::size_t i = 0; i < head.rows; ++i) {
                 BatchRow& row = client.batch->rows[i];
                 block.next_row(row.op);
-                row.key = row.op.given_key();
+                row.key = row.op.external_key();
             }
             client.op = client.batch->rows[0].op;
         }
@@ -270,13 +271,13 @@ class OperationQueue {
         if (_producer_is_waiting && _bytes <= _settings.max_bytes / 4 * 3) {
             _producer_is_waiting = false;
             _was_space_signaled = true;
-            _space_waker.give();
+            _space_waker.notify();
         }
     }
 
     const QueueSettings _settings;
     std::size_t _field_count;
-    const std::shared_ptr<GivenOutline> _outline;
+    const std::shared_ptr<ExternalWorkloadInfo> _outline;
     const OperationSource _source;
     loop::Waker _space_waker;
 

@@ -12,7 +12,7 @@
 namespace ycsbpy::engine {
 
 struct PhaseEngine::Threads {
-    void need_workers(PhaseEngine& engine) {
+    void ensure_workers(PhaseEngine& engine) {
         if (workers.empty()) {
             workers = engine.make_workers();
         }
@@ -24,7 +24,7 @@ struct PhaseEngine::Threads {
         try {
             work();
         } catch (const std::exception& error) {
-            const std::lock_guard lock(broken_mutex);
+            const std::lock_guard lock(failure_mutex);
             broken = error.what();
             shared.request_stop(Stop::at_once);
         }
@@ -34,7 +34,7 @@ struct PhaseEngine::Threads {
     template <class Use>
     void for_each(Use&& use) {
         for (LoopThread* const worker : workers) {
-            worker->between_passes([&] { use(*worker); });
+            worker->with_counts_locked([&] { use(*worker); });
         }
     }
 
@@ -45,7 +45,7 @@ struct PhaseEngine::Threads {
         }
         for (LoopThread* const worker : workers) {
             Recorder taken(kinds, kOutcomes, paced);
-            worker->between_passes([&] {
+            worker->with_counts_locked([&] {
                 recorder_of(*worker).swap(taken);
                 recorder_of(*worker).flush_samples();
             });
@@ -55,7 +55,7 @@ struct PhaseEngine::Threads {
 
     std::vector<LoopThread*> workers;
     std::vector<std::thread> threads;
-    std::mutex broken_mutex;
+    std::mutex failure_mutex;
     std::string broken;
 };
 
@@ -71,7 +71,7 @@ PhaseEngine::PhaseEngine(const PhasePlan& plan, const OperationSource& source) :
 PhaseEngine::~PhaseEngine() = default;
 
 void PhaseEngine::connect(std::int64_t until) {
-    _threads->need_workers(*this);
+    _threads->ensure_workers(*this);
     for (LoopThread* const worker : _threads->workers) {
         _threads->threads.emplace_back(
             [this, worker, until] { _threads->guard(shared(), [&] { worker->connect(until); }); });
@@ -81,7 +81,7 @@ void PhaseEngine::connect(std::int64_t until) {
 }
 
 void PhaseEngine::start(std::int64_t origin_ns, std::int64_t deadline_ns) {
-    _threads->need_workers(*this);
+    _threads->ensure_workers(*this);
     plan().origin_ns = origin_ns;
     plan().deadline_ns = deadline_ns;
     shared().running.store(static_cast<std::uint32_t>(_threads->workers.size()));
@@ -89,7 +89,7 @@ void PhaseEngine::start(std::int64_t origin_ns, std::int64_t deadline_ns) {
         _threads->threads.emplace_back([this, worker] {
             _threads->guard(shared(), [&] { worker->run(); });
             if (shared().running.fetch_sub(1) == 1) {
-                all_ended();
+                on_all_threads_ended();
             }
         });
     }
@@ -100,7 +100,7 @@ bool PhaseEngine::is_running() const noexcept {
 }
 
 void PhaseEngine::stop(bool at_once) noexcept {
-    shared().request_stop(at_once ? Stop::at_once : Stop::gently);
+    shared().request_stop(at_once ? Stop::at_once : Stop::graceful);
 }
 
 void PhaseEngine::join() {
@@ -164,7 +164,7 @@ void PhaseEngine::merge_inner_into(Recorder& recorder) {
 }
 
 std::string PhaseEngine::broken() {
-    const std::lock_guard lock(_threads->broken_mutex);
+    const std::lock_guard lock(_threads->failure_mutex);
     return _threads->broken;
 }
 

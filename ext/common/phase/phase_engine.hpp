@@ -74,7 +74,7 @@ class PhaseEngine {
     /// Called once, by the first `connect` or `start`.
     [[nodiscard]] virtual std::vector<LoopThread*> make_workers() = 0;
     /// Called by the thread that ends last.
-    virtual void all_ended() {}
+    virtual void on_all_threads_ended() {}
 
     struct Threads;
     std::unique_ptr<Threads> _threads;

@@ -19,11 +19,11 @@ struct Totals {
     std::int64_t worst_lag_ns = 0;
 };
 
-/// How a thread spent its time, in nanoseconds. It was idle for the rest of `lived_ns`.
+/// How a thread spent its time, in nanoseconds. It was idle for the rest of `lifetime_ns`.
 struct ThreadLoad {
-    std::int64_t lived_ns = 0;   ///< total time
-    std::int64_t cpu_ns = 0;     ///< running on a CPU
-    std::int64_t waited_ns = 0;  ///< ready to run, but waiting for a CPU
+    std::int64_t lifetime_ns = 0;  ///< total time
+    std::int64_t cpu_ns = 0;       ///< running on a CPU
+    std::int64_t waited_ns = 0;    ///< ready to run, but waiting for a CPU
 };
 
 /// One row of the error report.

@@ -9,7 +9,7 @@
 
 namespace ycsbpy::engine {
 
-enum class Stop : int { no = 0, gently = 1, at_once = 2 };
+enum class Stop : int { no = 0, graceful = 1, at_once = 2 };
 
 class SharedPhase {
   public:

@@ -13,7 +13,7 @@ namespace ycsbpy::engine {
 inline constexpr std::string_view kNeverWritten = "there is a record that was never written";
 
 /// Return the violation message for a missing record; empty if the workload may have deleted the record.
-[[nodiscard]] inline std::string_view missing_record(const WorkloadSpec& spec) noexcept {
+[[nodiscard]] inline std::string_view missing_record_message(const WorkloadSpec& spec) noexcept {
     const bool deletes = spec.proportions[static_cast<std::size_t>(OpKind::remove)] > 0;
     return deletes ? "" : "the record is missing";
 }

@@ -22,14 +22,14 @@ namespace ycsbpy {
 
 namespace coarse {
 
-inline constexpr unsigned kJoinedBits = 6;
-inline constexpr std::size_t kCounts = hdr::kCounts >> kJoinedBits;
+inline constexpr unsigned kMergedBucketBits = 6;
+inline constexpr std::size_t kCounts = hdr::kCounts >> kMergedBucketBits;
 
 [[nodiscard]] constexpr std::size_t index_of(std::uint64_t value) noexcept {
-    return hdr::index_of(std::min(value, hdr::kHighest)) >> kJoinedBits;
+    return hdr::index_of(std::min(value, hdr::kHighest)) >> kMergedBucketBits;
 }
 [[nodiscard]] constexpr std::uint64_t lowest(std::size_t index) noexcept {
-    return hdr::lowest_equivalent(index << kJoinedBits);
+    return hdr::lowest_equivalent(index << kMergedBucketBits);
 }
 
 inline void write_number(std::string& out, std::uint64_t number) {
@@ -66,7 +66,7 @@ class Packed {
 
     /// Call `visit(index, count)` for each counter that is not zero, in order, until it returns false.
     template <class Visit>
-    void each(Visit&& visit) const {
+    void for_each_bucket(Visit&& visit) const {
         std::string_view rest = _rest;
         std::size_t index = 0;
         while (!rest.empty()) {
@@ -86,7 +86,7 @@ class Packed {
     /// Throw std::invalid_argument if the packed histogram is corrupt. The constructor reads only its header.
     void check() const {
         std::uint64_t total = 0;
-        each([&](std::size_t, std::uint64_t count) {
+        for_each_bucket([&](std::size_t, std::uint64_t count) {
             total += count;
             return true;
         });
@@ -101,7 +101,7 @@ class Packed {
         const std::uint64_t wanted = rank >= 1 ? std::min(static_cast<std::uint64_t>(rank), _total) : 1;
         std::uint64_t value = _max;
         std::uint64_t seen = 0;
-        each([&](std::size_t index, std::uint64_t count) {
+        for_each_bucket([&](std::size_t index, std::uint64_t count) {
             if (seen + count < wanted) {
                 seen += count;
                 return true;
@@ -121,7 +121,7 @@ class Packed {
         }
         const std::size_t last = index_of(value);
         std::uint64_t below = 0;
-        each([&](std::size_t index, std::uint64_t count) {
+        for_each_bucket([&](std::size_t index, std::uint64_t count) {
             if (index == last) {
                 const auto width = static_cast<double>(std::min(lowest(index + 1) - 1, _max) - lowest(index) + 1);
                 const double fraction = static_cast<double>(value - lowest(index) + 1) / width;
@@ -160,8 +160,9 @@ class CoarseCounts {
         const std::uint64_t* const counts = other.counts();
         const std::size_t last = coarse::index_of(other.max());
         for (std::size_t index = coarse::index_of(other.min()); index <= last; ++index) {
-            const std::uint64_t* const first = counts + (index << coarse::kJoinedBits);
-            _counts[index] += std::accumulate(first, first + (std::size_t{1} << coarse::kJoinedBits), std::uint64_t{0});
+            const std::uint64_t* const first = counts + (index << coarse::kMergedBucketBits);
+            _counts[index] +=
+                std::accumulate(first, first + (std::size_t{1} << coarse::kMergedBucketBits), std::uint64_t{0});
         }
         _total += other.total();
         add_sum(other.sum().high == 0 ? other.sum().low : kNoLimit);
@@ -178,7 +179,7 @@ class CoarseCounts {
     }
 
     void add(const coarse::Packed& other) {
-        other.each([this](std::size_t index, std::uint64_t count) {
+        other.for_each_bucket([this](std::size_t index, std::uint64_t count) {
             _counts[index] += count;
             _total += count;
             return true;

@@ -35,7 +35,8 @@ class Recorder {
         }
         ++_recorded;
         if (_samples != nullptr) {
-            put_down({intended, start, end, static_cast<std::uint16_t>(kind), static_cast<std::uint16_t>(outcome)});
+            buffer_sample(
+                {intended, start, end, static_cast<std::uint16_t>(kind), static_cast<std::uint16_t>(outcome)});
         }
     }
 
@@ -77,7 +78,7 @@ class Recorder {
     [[nodiscard]] std::uint64_t recorded() const noexcept { return _recorded; }
 
   private:
-    void put_down(const Sample& sample) {
+    void buffer_sample(const Sample& sample) {
         if (_block.capacity() == 0) [[unlikely]] {
             _block.reserve(SampleQueue::kBlock);
         }

@@ -17,7 +17,7 @@
 
 namespace ycsbpy {
 
-class SampleText {
+class SampleCsvFormatter {
   public:
     struct Name {
         std::string text;     ///< operation name for a kind and outcome; empty: omit these samples
@@ -28,8 +28,8 @@ class SampleText {
     /// `names` are sorted by kind, then outcome. `offset_ns` converts the recorder's clock to wall-clock time. `wide`
     /// adds columns for the response time (empty unless `paced`) and the outcome. `with_totals` repeats each line whose
     /// name has `in_total` under the name TOTAL, like go-ycsb.
-    SampleText(std::vector<Name> names, std::size_t outcomes, std::int64_t offset_ns, bool wide, bool paced,
-               bool with_totals)
+    SampleCsvFormatter(std::vector<Name> names, std::size_t outcomes, std::int64_t offset_ns, bool wide, bool paced,
+                       bool with_totals)
         : _names(std::move(names)),
           _outcomes(outcomes),
           _offset_ns(offset_ns),
@@ -53,9 +53,9 @@ class SampleText {
                 continue;
             }
             const Name& name = _names[cell];
-            at = line(at, name.text, name, sample);
+            at = write_line(at, name.text, name, sample);
             if (_with_totals && name.in_total) {
-                at = line(at, kTotal, name, sample);
+                at = write_line(at, kTotal, name, sample);
             }
         }
         text.resize(static_cast<std::size_t>(at - text.data()));
@@ -63,7 +63,7 @@ class SampleText {
 
   private:
     static inline const std::string kTotal = "TOTAL";
-    static constexpr std::size_t kDigits = 20;  ///< maximum length of a number, with its sign
+    static constexpr std::size_t kMaxDigits = 20;  ///< maximum length of a number, with its sign
     static constexpr std::int64_t kMicroseconds = 1'000'000;
 
     [[nodiscard]] std::size_t max_line_bytes() const {
@@ -71,19 +71,19 @@ class SampleText {
         for (const Name& name : _names) {
             longest = std::max(longest, name.text.size() + name.outcome.size());
         }
-        return longest + kTotal.size() + 3 * kDigits + 5;  // five separators
+        return longest + kTotal.size() + 3 * kMaxDigits + 5;  // five separators
     }
 
-    char* line(char* at, const std::string& title, const Name& name, const Sample& sample) {
+    char* write_line(char* at, const std::string& title, const Name& name, const Sample& sample) {
         at = put(at, title);
         *at++ = ',';
-        at = time(at, (sample.start + _offset_ns) / 1000);
+        at = write_timestamp(at, (sample.start + _offset_ns) / 1000);
         *at++ = ',';
-        at = number(at, (sample.end - sample.start) / 1000);
+        at = write_number(at, (sample.end - sample.start) / 1000);
         if (_wide) {
             *at++ = ',';
             if (_paced) {
-                at = number(at, (sample.end - sample.intended) / 1000);
+                at = write_number(at, (sample.end - sample.intended) / 1000);
             }
             *at++ = ',';
             at = put(at, name.outcome);
@@ -97,18 +97,19 @@ class SampleText {
         return at + text.size();
     }
 
-    static char* number(char* at, std::int64_t value) { return std::to_chars(at, at + kDigits, value).ptr; }
+    static char* write_number(char* at, std::int64_t value) { return std::to_chars(at, at + kMaxDigits, value).ptr; }
 
     /// Write a timestamp in microseconds. Reuses the previous line's digits for the seconds if they are the same.
-    char* time(char* at, std::int64_t us) {
+    char* write_timestamp(char* at, std::int64_t us) {
         if (us < kMicroseconds) {
-            return number(at, us);
+            return write_number(at, us);
         }
         const std::int64_t second = us / kMicroseconds;
         if (second != _second) {
             _second = second;
-            _second_text.assign(kDigits, ' ');
-            _second_text.resize(static_cast<std::size_t>(number(_second_text.data(), second) - _second_text.data()));
+            _second_text.assign(kMaxDigits, ' ');
+            _second_text.resize(
+                static_cast<std::size_t>(write_number(_second_text.data(), second) - _second_text.data()));
         }
         at = put(at, _second_text);
         auto rest = static_cast<std::uint32_t>(us - second * kMicroseconds);

@@ -2,7 +2,7 @@
 //
 // Each recorder fills its own block without a lock and puts full blocks into the queue. The writer takes all blocks at
 // once. Samples are never dropped. If the queue is full, the recording threads wait for the writer (back-pressure). The
-// waiting time is counted, because it slows the run down. Threads wait at most `kMoment` at a time, so that they can
+// waiting time is counted, because it slows the run down. Threads wait at most `kMaxWait` at a time, so that they can
 // still be stopped if the writer is blocked, for example by a pipe that nobody reads.
 #pragma once
 
@@ -31,10 +31,11 @@ class SampleQueue {
     using Block = std::vector<Sample>;
 
     static constexpr std::size_t kBlock = 4096;  ///< samples in a full block: 128 KiB
-    static constexpr std::size_t kBound = 256;   ///< blocks in a full queue: 32 MiB, a second at 1 million operations/s
-    static constexpr std::size_t kEnough = 16;   ///< blocks that wake the writer before its timeout
+    static constexpr std::size_t kMaxBlocks =
+        256;  ///< blocks in a full queue: 32 MiB, a second at 1 million operations/s
+    static constexpr std::size_t kWakeWriterBlocks = 16;  ///< blocks that wake the writer before its timeout
 
-    static constexpr std::chrono::milliseconds kMoment{10};
+    static constexpr std::chrono::milliseconds kMaxWait{10};
 
     /// Add a block to the queue. Never blocks. Empty blocks are ignored.
     void put(Block&& block) {
@@ -46,31 +47,32 @@ class SampleQueue {
             const std::lock_guard lock(_mutex);
             _blocks.push_back(std::move(block));
             waiting = _blocks.size();
-            _full.store(waiting >= kBound && !_closed, std::memory_order_relaxed);
+            _full.store(waiting >= kMaxBlocks && !_closed, std::memory_order_relaxed);
         }
-        if (waiting == kEnough) {
-            _some.notify_one();
+        if (waiting == kWakeWriterBlocks) {
+            _not_empty.notify_one();
         }
     }
 
     /// Whether recording threads should wait for the writer.
     [[nodiscard]] bool is_full() const noexcept { return _full.load(std::memory_order_relaxed); }
 
-    /// Wait until the queue has room, but at most `kMoment`.
+    /// Wait until the queue has room, but at most `kMaxWait`.
     void wait_for_room() {
         const auto before = std::chrono::steady_clock::now();
         std::unique_lock lock(_mutex);
-        _not_full.wait_for(lock, kMoment, [&] { return _blocks.size() < kBound || _closed; });
-        _held_up += std::chrono::steady_clock::now() - before;
+        _not_full.wait_for(lock, kMaxWait, [&] { return _blocks.size() < kMaxBlocks || _closed; });
+        _blocked_time += std::chrono::steady_clock::now() - before;
     }
 
-    /// Take all blocks. Waits until there are at least `kEnough`, `wait_ns` has passed or the queue is closed.
+    /// Take all blocks. Waits until there are at least `kWakeWriterBlocks`, `wait_ns` has passed or the queue is
+    /// closed.
     [[nodiscard]] std::vector<Block> take(std::int64_t wait_ns) {
         std::vector<Block> taken;
         {
             std::unique_lock lock(_mutex);
-            _some.wait_for(lock, std::chrono::nanoseconds(wait_ns),
-                           [&] { return _blocks.size() >= kEnough || _closed; });
+            _not_empty.wait_for(lock, std::chrono::nanoseconds(wait_ns),
+                                [&] { return _blocks.size() >= kWakeWriterBlocks || _closed; });
             taken = std::exchange(_blocks, {});
             _full.store(false, std::memory_order_relaxed);
         }
@@ -85,7 +87,7 @@ class SampleQueue {
             _closed = true;
             _full.store(false, std::memory_order_relaxed);
         }
-        _some.notify_all();
+        _not_empty.notify_all();
         _not_full.notify_all();
     }
 
@@ -95,17 +97,17 @@ class SampleQueue {
     }
 
     /// Total time that recording threads have waited for the writer.
-    [[nodiscard]] std::int64_t held_up_ns() {
+    [[nodiscard]] std::int64_t blocked_ns() {
         const std::lock_guard lock(_mutex);
-        return std::chrono::duration_cast<std::chrono::nanoseconds>(_held_up).count();
+        return std::chrono::duration_cast<std::chrono::nanoseconds>(_blocked_time).count();
     }
 
   private:
     std::mutex _mutex;
-    std::condition_variable _some;
+    std::condition_variable _not_empty;
     std::condition_variable _not_full;
     std::vector<Block> _blocks;
-    std::chrono::steady_clock::duration _held_up{};
+    std::chrono::steady_clock::duration _blocked_time{};
     std::atomic<bool> _full{false};
     bool _closed = false;
 };

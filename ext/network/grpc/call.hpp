@@ -106,7 +106,7 @@ class Call {
         });
         if (!readable) {
             return _reader.error() == ReadError::compressed
-                       ? fail_locally(StatusCode::internal, Inflater::kProblem)
+                       ? fail_locally(StatusCode::internal, Inflater::kErrorMessage)
                        : fail_locally(StatusCode::resource_exhausted, "a message is larger than the limit");
         }
         return end ? finish({}) : _progress;

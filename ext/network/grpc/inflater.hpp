@@ -30,7 +30,7 @@ enum class ReadError : std::uint8_t {
 
 class Inflater {
   public:
-    static constexpr const char* kProblem = "the response is compressed, but is not valid gzip or deflate";
+    static constexpr const char* kErrorMessage = "the response is compressed, but is not valid gzip or deflate";
 
     /// Inflate a message of at most `limit` bytes into `out`.
     [[nodiscard]] ReadError inflate(std::span<const std::byte> message, std::size_t limit, http2::Buffer& out) {
@@ -55,9 +55,9 @@ class Inflater {
 
   private:
     static constexpr std::size_t kMinOutputBytes = 16 << 10;
-    static constexpr int kEitherFormat = MAX_WBITS + 32;
+    static constexpr int kAutoDetectWindowBits = MAX_WBITS + 32;
 
-    struct End {
+    struct StreamDeleter {
         void operator()(z_stream* stream) const noexcept {
             inflateEnd(stream);
             delete stream;
@@ -67,7 +67,7 @@ class Inflater {
     [[nodiscard]] z_stream& fresh_stream() {
         if (_stream == nullptr) {
             _stream.reset(new z_stream{});
-            if (inflateInit2(_stream.get(), kEitherFormat) != Z_OK) {
+            if (inflateInit2(_stream.get(), kAutoDetectWindowBits) != Z_OK) {
                 throw std::bad_alloc();
             }
         }
@@ -75,14 +75,14 @@ class Inflater {
         return *_stream;
     }
 
-    std::unique_ptr<z_stream, End> _stream;  ///< made for the first compressed message
+    std::unique_ptr<z_stream, StreamDeleter> _stream;  ///< made for the first compressed message
 };
 
 #else
 
 class Inflater {
   public:
-    static constexpr const char* kProblem =
+    static constexpr const char* kErrorMessage =
         "the response is compressed, but ycsbpy was built without zlib; install its headers and reinstall ycsbpy, or "
         "write tikv.driver=python";
 

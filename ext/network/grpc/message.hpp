@@ -33,8 +33,8 @@ class MessageReader {
 
     /// Start reading a new stream. Keeps the buffer.
     void restart() noexcept {
-        _have = 0;
-        _need = 0;
+        _prefix_bytes = 0;
+        _message_size = 0;
         _in_body = false;
         _error = ReadError::none;
         _body.clear();
@@ -49,22 +49,22 @@ class MessageReader {
                 read_prefix(data);
                 continue;
             }
-            if (_body.empty() && data.size() >= _need) [[likely]] {
-                const Bytes message = data.first(_need);
-                data = data.subspan(_need);
+            if (_body.empty() && data.size() >= _message_size) [[likely]] {
+                const Bytes message = data.first(_message_size);
+                data = data.subspan(_message_size);
                 _in_body = false;
                 deliver(message, on_message);
                 continue;
             }
             collect(data);
-            if (_body.size() == _need) {
+            if (_body.size() == _message_size) {
                 _in_body = false;
                 deliver(_body.view(), on_message);
                 _body.clear();
-                _body.shrink(kKeep);
+                _body.shrink(kMaxRetainedBytes);
             }
         }
-        if (_in_body && _need == 0 && _error == ReadError::none) {
+        if (_in_body && _message_size == 0 && _error == ReadError::none) {
             _in_body = false;
             deliver(Bytes(), on_message);
         }
@@ -74,11 +74,12 @@ class MessageReader {
     [[nodiscard]] ReadError error() const noexcept { return _error; }
 
     /// Whether a message is incomplete.
-    [[nodiscard]] bool has_partial_message() const noexcept { return _in_body || _have != 0; }
+    [[nodiscard]] bool has_partial_message() const noexcept { return _in_body || _prefix_bytes != 0; }
 
   private:
-    static constexpr std::size_t kReserve = std::size_t{1} << 20;  // maximum allocated because of a prefix alone
-    static constexpr std::size_t kKeep = std::size_t{16} << 20;
+    static constexpr std::size_t kMaxPreallocatedBytes = std::size_t{1}
+                                                         << 20;  // maximum allocated because of a prefix alone
+    static constexpr std::size_t kMaxRetainedBytes = std::size_t{16} << 20;
     static constexpr std::size_t kMaxInflatedBytes = std::size_t{1} << 30;
 
     template <class OnMessage>
@@ -90,39 +91,39 @@ class MessageReader {
         if (_error == ReadError::none) {
             on_message(message);
         }
-        _inflated.shrink(kKeep);
+        _inflated.shrink(kMaxRetainedBytes);
     }
 
     void read_prefix(Bytes& data) noexcept {
         const std::byte* prefix = data.data();
-        if (_have == 0 && data.size() >= kPrefixSize) [[likely]] {
+        if (_prefix_bytes == 0 && data.size() >= kPrefixSize) [[likely]] {
             data = data.subspan(kPrefixSize);
         } else {
-            const std::size_t count = std::min(data.size(), kPrefixSize - _have);
-            std::copy_n(data.begin(), count, _prefix.begin() + static_cast<std::ptrdiff_t>(_have));
+            const std::size_t count = std::min(data.size(), kPrefixSize - _prefix_bytes);
+            std::copy_n(data.begin(), count, _prefix.begin() + static_cast<std::ptrdiff_t>(_prefix_bytes));
             data = data.subspan(count);
-            _have += count;
-            if (_have != kPrefixSize) {
+            _prefix_bytes += count;
+            if (_prefix_bytes != kPrefixSize) {
                 return;
             }
             prefix = _prefix.data();
-            _have = 0;
+            _prefix_bytes = 0;
         }
-        _need = http2::load32(prefix + 1);
+        _message_size = http2::load32(prefix + 1);
         _in_body = true;
         _is_compressed = prefix[0] == std::byte{1};
         if (prefix[0] > std::byte{1}) {
             _error = ReadError::compressed;
-        } else if (_need > _limit) {
+        } else if (_message_size > _limit) {
             _error = ReadError::too_large;
         }
     }
 
     void collect(Bytes& data) {
         if (_body.empty()) {
-            _body.reserve(std::min<std::size_t>(_need, kReserve));
+            _body.reserve(std::min<std::size_t>(_message_size, kMaxPreallocatedBytes));
         }
-        const std::size_t count = std::min(data.size(), _need - _body.size());
+        const std::size_t count = std::min(data.size(), _message_size - _body.size());
         _body.append(data.first(count));
         data = data.subspan(count);
     }
@@ -131,8 +132,8 @@ class MessageReader {
     ReadError _error = ReadError::none;
     bool _in_body = false;
     bool _is_compressed = false;
-    std::size_t _have = 0;  // bytes of an incomplete prefix
-    std::size_t _need = 0;  // length of the current message
+    std::size_t _prefix_bytes = 0;  // bytes of an incomplete prefix
+    std::size_t _message_size = 0;  // length of the current message
     std::array<std::byte, kPrefixSize> _prefix{};
     http2::Buffer _body;
     Inflater _inflater;

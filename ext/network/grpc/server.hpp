@@ -10,7 +10,7 @@
 namespace ycsbpy::grpc {
 
 /// The gRPC method of a request: a view of its :path header.
-[[nodiscard]] inline std::string_view called_path(http2::Fields fields) noexcept {
+[[nodiscard]] inline std::string_view request_path(http2::Fields fields) noexcept {
     for (const http2::hpack::Field& field : fields) {
         if (field.name == ":path") {
             return field.value;

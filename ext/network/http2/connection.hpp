@@ -44,7 +44,7 @@
 //   of such streams, and 0. If the response ends before the request, the stream stays half open: call `reset`, or send
 //   the rest.
 // * For each `send` that returned true, `on_released` is called exactly once, even after `reset` and `disconnect`. Its
-//   `Sent` argument tells whether any of the bytes can have reached the peer.
+//   `PendingCommand` argument tells whether any of the bytes can have reached the peer.
 // * Flow control for received data is automatic. To apply back-pressure, stop reading the socket. For sent data,
 //   `queued` returns how much is waiting. Replies to PING are sent before waiting data.
 // * After GOAWAY, the connection calls `on_goaway`, and `on_closed` with `unprocessed` for each stream above the last
@@ -143,7 +143,7 @@ class Connection : public ConnectionCore {
             if (const Stream& stream = _streams.at(slot); stream.id != 0) {
                 const StreamRef ref = stream.ref();
                 const bool unsent = is_unsent(stream);
-                forget_reset(slot);
+                remove_reset_stream(slot);
                 notify_closed(ref, Closed{ClosedBy::connection, code, reason, unsent});
             }
         }
@@ -167,15 +167,15 @@ class Connection : public ConnectionCore {
         }
         return false;
     }
-    Take stop(const Failure& failure) {
+    PayloadAction stop(const Failure& failure) {
         fail(failure);
-        return Take::stop;
+        return PayloadAction::stop;
     }
     [[nodiscard]] bool alive() const noexcept { return _phase != Phase::closed; }
 
     bool fail_stream(std::uint32_t slot, const Failure& failure) {
         const StreamRef ref = _streams.at(slot).ref();
-        const bool is_known = _role == Role::client || _streams.at(slot).part != Part::head;
+        const bool is_known = _role == Role::client || _streams.at(slot).part != MessageState::head;
         reset_stream(slot, failure.code);
         if (!is_known) {
             return alive();  // the request was malformed, and the handler does not know the stream yet
@@ -188,12 +188,12 @@ class Connection : public ConnectionCore {
     }
 
     /// Handle a frame that is not allowed for a closed or idle stream.
-    bool violate(std::uint32_t id, StreamState state) {
+    bool on_state_violation(std::uint32_t id, StreamState state) {
         const Violation found = violation(state);
-        if (found.of_connection) {
+        if (found.is_connection_error) {
             return fail(found.failure);
         }
-        if (!spend()) {
+        if (!take_token()) {
             return false;
         }
         write_reset(id, found.failure.code);
@@ -220,14 +220,14 @@ class Connection : public ConnectionCore {
     }
 
     /// Charge one frame to the flood limit (`FloodGuard`), and fail the connection if the limit is exceeded.
-    [[nodiscard]] bool spend() {
-        return _flood.spend(_now_ns) || fail({ErrorCode::enhance_your_calm, "too many frames that carry nothing"});
+    [[nodiscard]] bool take_token() {
+        return _flood.take_token(_now_ns) || fail({ErrorCode::enhance_your_calm, "too many frames that carry nothing"});
     }
 
     /// Count a frame on a stream that this side has reset. A few per stream are allowed.
-    [[nodiscard]] bool accept_late() {
+    [[nodiscard]] bool accept_frame_after_reset() {
         if (_late_frames == 0) {
-            return spend();
+            return take_token();
         }
         --_late_frames;
         return true;
@@ -235,7 +235,7 @@ class Connection : public ConnectionCore {
 
     void receive_end(std::uint32_t slot) {
         Stream& stream = _streams.at(slot);
-        stream.part = Part::ended;
+        stream.part = MessageState::ended;
         stream.state = next(stream.state, StreamInput::receive_end).value_or(StreamState::closed);
         if (is_closed(stream.state)) {
             _sender.drop(slot);
@@ -258,7 +258,7 @@ class Connection : public ConnectionCore {
         }
     }
 
-    [[nodiscard]] Take begin(const FrameHeader& header) {
+    [[nodiscard]] PayloadAction begin(const FrameHeader& header) {
         if (const Failure failure = check_phase(_phase, header.type)) {
             return stop(failure);
         }
@@ -275,13 +275,13 @@ class Connection : public ConnectionCore {
                 if (header.length > _config.max_settings * kSettingSize) {
                     return stop({ErrorCode::enhance_your_calm, "too many settings in one frame"});
                 }
-                return Take::whole;
+                return PayloadAction::whole;
             case FrameType::goaway:
-                return Take::start;
+                return PayloadAction::start;
             case FrameType::unknown:
-                return spend() ? Take::skip : Take::stop;
+                return take_token() ? PayloadAction::skip : PayloadAction::stop;
             default:
-                return Take::whole;
+                return PayloadAction::whole;
         }
     }
 
@@ -302,7 +302,7 @@ class Connection : public ConnectionCore {
             case FrameType::window_update:
                 return on_window_update_frame(header, load32(payload.data()) & kMaxWindow);
             default:
-                return spend();  // PRIORITY, which is ignored
+                return take_token();  // PRIORITY, which is ignored
         }
     }
 
@@ -310,32 +310,34 @@ class Connection : public ConnectionCore {
 
     // ---- data
 
-    [[nodiscard]] Take begin_data(const FrameHeader& header) {
+    [[nodiscard]] PayloadAction begin_data(const FrameHeader& header) {
         if (!_receive_window.take(header.length)) {
             return stop({ErrorCode::flow_control_error, "more data than the connection's window allows"});
         }
-        if (const std::uint32_t due = _receive_window.pay(); due != 0) {
+        if (const std::uint32_t due = _receive_window.take_window_update(); due != 0) {
             write_window_update(0, due);
         }
         if (header.length != 0) {
-            _flood.earn();
-        } else if (!header.has(flag::kEndStream) && !spend()) {
-            return Take::stop;
+            _flood.add_token();
+        } else if (!header.has(flag::kEndStream) && !take_token()) {
+            return PayloadAction::stop;
         }
         const std::uint32_t slot = _streams.find(header.stream);
         if (slot == kNone) [[unlikely]] {
             const StreamState state = _streams.absent_state(header.stream);
             _data_slot = kNone;  // ignore the data
-            return next(state, StreamInput::receive_data) || violate(header.stream, state) ? Take::data : Take::stop;
+            return next(state, StreamInput::receive_data) || on_state_violation(header.stream, state)
+                       ? PayloadAction::data
+                       : PayloadAction::stop;
         }
         if (const Failure failure = take_data(slot, header)) [[unlikely]] {
             _data_slot = kNone;
-            return fail_stream(slot, failure) ? Take::data : Take::stop;
+            return fail_stream(slot, failure) ? PayloadAction::data : PayloadAction::stop;
         }
         _data_slot = slot;
         _data_id = header.stream;
         _data_ends = header.has(flag::kEndStream);
-        return Take::data;
+        return PayloadAction::data;
     }
 
     /// Count a DATA frame in the stream's window. Returns an error if the frame is not allowed.
@@ -344,7 +346,7 @@ class Connection : public ConnectionCore {
         if (!next(stream.state, StreamInput::receive_data)) {
             return violation(stream.state).failure;
         }
-        if (!next(stream.part, PartInput::data)) {
+        if (!next(stream.part, MessageInput::data)) {
             return {ErrorCode::protocol_error, "data came before the head of the message"};
         }
         if (!stream.receive_window.take(header.length)) {
@@ -353,7 +355,7 @@ class Connection : public ConnectionCore {
         if (header.has(flag::kEndStream)) {
             return {};
         }
-        if (const std::uint32_t due = stream.receive_window.pay(); due != 0) {
+        if (const std::uint32_t due = stream.receive_window.take_window_update(); due != 0) {
             write_window_update(header.stream, due);
         }
         return {};
@@ -383,7 +385,7 @@ class Connection : public ConnectionCore {
 
     // ---- header blocks
 
-    [[nodiscard]] Take begin_block(const FrameHeader& header) {
+    [[nodiscard]] PayloadAction begin_block(const FrameHeader& header) {
         const bool begins = header.type == FrameType::headers;
         if (!begins && header.stream != _block_stream) {
             return stop({ErrorCode::protocol_error, "CONTINUATION came for another stream"});
@@ -393,7 +395,7 @@ class Connection : public ConnectionCore {
         if (size > _config.max_header_block || _block_frames > _config.max_header_frames) {
             return stop({ErrorCode::enhance_your_calm, "a header block is too large"});
         }
-        return Take::whole;
+        return PayloadAction::whole;
     }
 
     bool on_headers_frame(const FrameHeader& header, Bytes payload) {
@@ -441,10 +443,10 @@ class Connection : public ConnectionCore {
         if (slot == kNone) {
             const StreamState state = _streams.absent_state(_block_stream);
             if (state != StreamState::idle && next(state, StreamInput::receive_headers)) {
-                return accept_late();
+                return accept_frame_after_reset();
             }
             if (state != StreamState::idle || _role == Role::client || _streams.is_locally_initiated(_block_stream)) {
-                return violate(_block_stream, state);
+                return on_state_violation(_block_stream, state);
             }
             slot = accept();
             if (slot == kNone) {
@@ -456,7 +458,7 @@ class Connection : public ConnectionCore {
         if (decoded == hpack::Decoded::too_large) {
             return fail_stream(slot, {ErrorCode::enhance_your_calm, "the fields are more than we said we take"});
         }
-        return _streams.at(slot).part == Part::head ? on_head_block(slot) : on_trailers_block(slot);
+        return _streams.at(slot).part == MessageState::head ? on_head_block(slot) : on_trailers_block(slot);
     }
 
     /// Accept a request on a new stream. Returns its slot, or `kNone` if it is refused.
@@ -464,7 +466,7 @@ class Connection : public ConnectionCore {
         if (_goaway_sent || _streams.size() >= _config.max_concurrent_streams) {
             _streams.skip_peer(_block_stream);
             _streams.remember_reset_by_us(_block_stream);
-            if (spend()) {
+            if (take_token()) {
                 write_reset(_block_stream, ErrorCode::refused_stream);
             }
             return kNone;
@@ -491,7 +493,7 @@ class Connection : public ConnectionCore {
             return malformed(slot, "there are no data where content-length says some");
         }
         stream.content_left = head.content_length;
-        stream.part = *next(stream.part, PartInput::head);
+        stream.part = *next(stream.part, MessageInput::head);
         const StreamRef ref = stream.ref();
         if (_block_ends) {
             receive_end(slot);
@@ -502,7 +504,7 @@ class Connection : public ConnectionCore {
 
     bool on_trailers_block(std::uint32_t slot) {
         Stream& stream = _streams.at(slot);
-        if (!_block_ends || !next(stream.part, PartInput::trailers)) {
+        if (!_block_ends || !next(stream.part, MessageInput::trailers)) {
             return malformed(slot, "fields came behind data and do not end the stream");
         }
         if (const char* const wrong = check_trailers(_decoder.fields())) {
@@ -524,11 +526,11 @@ class Connection : public ConnectionCore {
         if (slot == kNone) {
             const StreamState state = _streams.absent_state(header.stream);
             if (!next(state, StreamInput::receive_reset)) {
-                return violate(header.stream, state);
+                return on_state_violation(header.stream, state);
             }
-            return accept_late();
+            return accept_frame_after_reset();
         }
-        if (_role == Role::server && !spend()) {  // clients could flood a server by opening and resetting streams
+        if (_role == Role::server && !take_token()) {  // clients could flood a server by opening and resetting streams
             return false;
         }
         const StreamRef ref = _streams.at(slot).ref();
@@ -544,7 +546,7 @@ class Connection : public ConnectionCore {
             return fail({ErrorCode::protocol_error, "the first frame is not SETTINGS"});
         }
         if (_settings_acknowledged) {
-            return spend();
+            return take_token();
         }
         _settings_acknowledged = true;
         _decoder.acknowledged();
@@ -559,7 +561,7 @@ class Connection : public ConnectionCore {
     bool on_settings_frame(Bytes payload) {
         if (_phase == Phase::settings) {
             _phase = Phase::frames;
-        } else if (!spend()) {
+        } else if (!take_token()) {
             return false;
         }
         const std::int64_t before = _peer.initial_window;
@@ -570,7 +572,7 @@ class Connection : public ConnectionCore {
         if (_peer.initial_window != before && !shift_windows(_peer.initial_window - before)) {
             return fail({ErrorCode::flow_control_error, "SETTINGS_INITIAL_WINDOW_SIZE makes a window too large"});
         }
-        _settled = true;
+        _has_peer_settings = true;
         if (!may_reply()) {
             return fail({ErrorCode::enhance_your_calm, "the peer does not read the responses that it asks for"});
         }
@@ -596,13 +598,13 @@ class Connection : public ConnectionCore {
     bool on_ping_frame(const FrameHeader& header, std::uint64_t payload) {
         if (header.has(flag::kAck)) {
             if (_pings == 0) {
-                return spend();
+                return take_token();
             }
             --_pings;
             _handler.on_pong(payload);
             return alive();
         }
-        if (!spend()) {
+        if (!take_token()) {
             return false;
         }
         if (!may_reply()) {
@@ -613,7 +615,7 @@ class Connection : public ConnectionCore {
     }
 
     bool on_goaway_frame(Bytes payload) {
-        if (_goaway_received && !spend()) {
+        if (_goaway_received && !take_token()) {
             return false;
         }
         _goaway_received = true;
@@ -624,7 +626,7 @@ class Connection : public ConnectionCore {
             const Stream& stream = _streams.at(slot);
             if (stream.id > last && _streams.is_locally_initiated(stream.id)) {
                 const StreamRef ref = stream.ref();
-                forget_reset(slot);
+                remove_reset_stream(slot);
                 notify_closed(ref, Closed{ClosedBy::goaway, code, "", true});
             }
         }
@@ -642,7 +644,8 @@ class Connection : public ConnectionCore {
         const std::uint32_t slot = _streams.find(header.stream);
         if (slot == kNone) {
             const StreamState state = _streams.absent_state(header.stream);
-            return next(state, StreamInput::receive_window_update).has_value() || violate(header.stream, state);
+            return next(state, StreamInput::receive_window_update).has_value() ||
+                   on_state_violation(header.stream, state);
         }
         if (increment == 0) {
             return malformed(slot, "WINDOW_UPDATE by 0");

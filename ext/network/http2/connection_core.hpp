@@ -44,9 +44,9 @@ class ConnectionCore {
     /// Why the connection has failed. Converts to false if it has not.
     [[nodiscard]] const Failure& failure() const noexcept { return _failure; }
 
-    /// The peer's settings. Until `settled()`, these are the initial values from the RFC.
+    /// The peer's settings. Until `has_peer_settings()`, these are the initial values from the RFC.
     [[nodiscard]] const PeerSettings& peer() const noexcept { return _peer; }
-    [[nodiscard]] bool settled() const noexcept { return _settled; }
+    [[nodiscard]] bool has_peer_settings() const noexcept { return _has_peer_settings; }
 
     /// Number of open streams, opened by either side.
     [[nodiscard]] std::size_t open_streams() const noexcept { return _streams.size(); }
@@ -135,7 +135,7 @@ class ConnectionCore {
     [[nodiscard]] bool wants_write() const noexcept { return _sender.wants_write(); }
 
   protected:
-    static constexpr unsigned kLateFrames = 4;  // a header, trailers, a reset, and one in reserve
+    static constexpr unsigned kMaxFramesAfterReset = 4;  // a header, trailers, a reset, and one in reserve
 
     // ---- writing frames
 
@@ -218,13 +218,13 @@ class ConnectionCore {
     /// Write RST_STREAM and remove the stream. Does not notify the handler.
     void reset_stream(std::uint32_t slot, ErrorCode code) {
         write_reset(_streams.at(slot).id, code);
-        forget_reset(slot);
+        remove_reset_stream(slot);
     }
 
     /// Remove a stream and remember that it was reset, because the peer may still send frames on it.
-    void forget_reset(std::uint32_t slot) {
+    void remove_reset_stream(std::uint32_t slot) {
         _streams.remember_reset_by_us(_streams.at(slot).id);
-        _late_frames += kLateFrames;
+        _late_frames += kMaxFramesAfterReset;
         _sender.drop(slot);
         _streams.erase(slot);
     }
@@ -251,7 +251,7 @@ class ConnectionCore {
     Role _role;
     Config _config;
     Phase _phase;
-    bool _settled = false;
+    bool _has_peer_settings = false;
     bool _settings_acknowledged = false;
     bool _goaway_sent = false;
     bool _goaway_received = false;

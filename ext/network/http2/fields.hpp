@@ -49,7 +49,7 @@ inline constexpr std::array<bool, 256> kNameCharacters = make_name_characters();
     return good;
 }
 
-[[nodiscard]] inline bool is_of_connection(const hpack::Field& field) noexcept {
+[[nodiscard]] inline bool is_connection_specific(const hpack::Field& field) noexcept {
     const std::string_view name = field.name;
     return name == "connection" || name == "proxy-connection" || name == "keep-alive" || name == "transfer-encoding" ||
            name == "upgrade" || (name == "te" && field.value != "trailers");
@@ -63,7 +63,7 @@ inline constexpr std::array<bool, 256> kNameCharacters = make_name_characters();
     if (!is_value(field.value)) {
         return "a field's value has a character that it may not have";
     }
-    return is_of_connection(field) ? "a field belongs to connections of HTTP/1.1" : nullptr;
+    return is_connection_specific(field) ? "a field belongs to connections of HTTP/1.1" : nullptr;
 }
 
 /// Parse a decimal number. Returns false if `text` has other characters or more than 18 digits.

@@ -13,17 +13,17 @@ namespace ycsbpy::http2 {
 class FloodGuard {
   public:
     FloodGuard(std::uint32_t burst, std::uint32_t per_second) noexcept
-        : _burst(burst), _per_second(per_second), _coins(burst) {}
+        : _burst(burst), _per_second(per_second), _tokens(burst) {}
 
-    void earn() noexcept { _coins += _coins < _burst ? 1 : 0; }
+    void add_token() noexcept { _tokens += _tokens < _burst ? 1 : 0; }
 
     /// Take one token. Returns false if there is none left.
-    [[nodiscard]] bool spend(std::uint64_t now_ns) noexcept {
+    [[nodiscard]] bool take_token(std::uint64_t now_ns) noexcept {
         refill(now_ns);
-        if (_coins == 0) {
+        if (_tokens == 0) {
             return false;
         }
-        --_coins;
+        --_tokens;
         return true;
     }
 
@@ -36,13 +36,13 @@ class FloodGuard {
         }
         const std::uint64_t price = std::max<std::uint64_t>(kSecond / _per_second, 1);
         const std::uint64_t due = (now_ns - _since_ns) / price;
-        _coins = due >= _burst - _coins ? _burst : _coins + due;
+        _tokens = due >= _burst - _tokens ? _burst : _tokens + due;
         _since_ns += due * price;
     }
 
     std::uint64_t _burst;
     std::uint64_t _per_second;
-    std::uint64_t _coins;
+    std::uint64_t _tokens;
     std::uint64_t _since_ns = 0;
 };
 

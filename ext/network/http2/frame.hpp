@@ -90,27 +90,27 @@ constexpr std::byte* write_frame_header(std::byte* out, const FrameHeader& heade
     return store32(out + 5, header.stream);
 }
 
-enum class OnStream : std::uint8_t { never, always, either };
+enum class StreamIdRule : std::uint8_t { never, always, either };
 
 struct FrameRule {
-    OnStream stream;
+    StreamIdRule stream;
     std::uint32_t min_length;
     std::uint32_t max_length;
 };
 
 /// Rules by frame type. `check_frame` has three additional rules: two for SETTINGS and one for padding.
 inline constexpr std::array<FrameRule, kFrameTypes> kFrameRules{{
-    {OnStream::always, 0, kMaxMaxFrameSize},  // DATA
-    {OnStream::always, 0, kMaxMaxFrameSize},  // HEADERS
-    {OnStream::always, 5, 5},                 // PRIORITY
-    {OnStream::always, 4, 4},                 // RST_STREAM
-    {OnStream::never, 0, kMaxMaxFrameSize},   // SETTINGS
-    {OnStream::always, 4, kMaxMaxFrameSize},  // PUSH_PROMISE
-    {OnStream::never, 8, 8},                  // PING
-    {OnStream::never, 8, kMaxMaxFrameSize},   // GOAWAY
-    {OnStream::either, 4, 4},                 // WINDOW_UPDATE
-    {OnStream::always, 0, kMaxMaxFrameSize},  // CONTINUATION
-    {OnStream::either, 0, kMaxMaxFrameSize},  // unknown
+    {StreamIdRule::always, 0, kMaxMaxFrameSize},  // DATA
+    {StreamIdRule::always, 0, kMaxMaxFrameSize},  // HEADERS
+    {StreamIdRule::always, 5, 5},                 // PRIORITY
+    {StreamIdRule::always, 4, 4},                 // RST_STREAM
+    {StreamIdRule::never, 0, kMaxMaxFrameSize},   // SETTINGS
+    {StreamIdRule::always, 4, kMaxMaxFrameSize},  // PUSH_PROMISE
+    {StreamIdRule::never, 8, 8},                  // PING
+    {StreamIdRule::never, 8, kMaxMaxFrameSize},   // GOAWAY
+    {StreamIdRule::either, 4, 4},                 // WINDOW_UPDATE
+    {StreamIdRule::always, 0, kMaxMaxFrameSize},  // CONTINUATION
+    {StreamIdRule::either, 0, kMaxMaxFrameSize},  // unknown
 }};
 
 /// Check a frame header without regard to the state. In the RFC, a wrong length of PRIORITY is an error of its stream
@@ -133,10 +133,10 @@ inline constexpr std::array<FrameRule, kFrameTypes> kFrameRules{{
     if (header.type == FrameType::settings && header.has(flag::kAck) && header.length != 0) {
         return {ErrorCode::frame_size_error, "the acknowledgement of SETTINGS carries settings"};
     }
-    if (rule.stream == OnStream::always && header.stream == 0) {
+    if (rule.stream == StreamIdRule::always && header.stream == 0) {
         return {ErrorCode::protocol_error, "a frame of a stream came on stream 0"};
     }
-    if (rule.stream == OnStream::never && header.stream != 0) {
+    if (rule.stream == StreamIdRule::never && header.stream != 0) {
         return {ErrorCode::protocol_error, "a frame of the connection came on a stream"};
     }
     return {};

@@ -18,15 +18,16 @@
 namespace ycsbpy::http2 {
 
 /// How to handle the payload of a frame.
-enum class Take : std::uint8_t {
+enum class PayloadAction : std::uint8_t {
     data,   ///< call `sink.data(piece, is_last)` for each piece, without padding, and at least once
     whole,  ///< call `sink.frame(header, payload)`
-    start,  ///< like `whole`, but with only the first `kStart` bytes
+    start,  ///< like `whole`, but with only the first `kTruncatedPayloadBytes` bytes
     skip,   ///< ignore the payload
     stop,   ///< stop reading; `read` returns false from now on
 };
 
-inline constexpr std::size_t kStart = 8 + 128;  ///< for GOAWAY: its two numbers and the beginning of the text
+inline constexpr std::size_t kTruncatedPayloadBytes =
+    8 + 128;  ///< for GOAWAY: its two numbers and the beginning of the text
 
 /// The sink must have `Take begin(header)` and the functions `data`, `frame` and `bad_padding`, which return false to
 /// stop reading.
@@ -69,19 +70,19 @@ class FrameReader {
 
     template <class Sink>
     [[nodiscard]] bool read_header(std::span<const std::byte>& bytes, Sink& sink) {
-        if (_have == 0 && bytes.size() >= kFrameHeaderSize) [[likely]] {
+        if (_header_bytes == 0 && bytes.size() >= kFrameHeaderSize) [[likely]] {
             _header = parse_frame_header(bytes.data());
             bytes = bytes.subspan(kFrameHeaderSize);
             return begin(bytes, sink);
         }
-        const std::size_t count = std::min(bytes.size(), kFrameHeaderSize - _have);
-        std::memcpy(_head.data() + _have, bytes.data(), count);
-        _have += count;
+        const std::size_t count = std::min(bytes.size(), kFrameHeaderSize - _header_bytes);
+        std::memcpy(_head.data() + _header_bytes, bytes.data(), count);
+        _header_bytes += count;
         bytes = bytes.subspan(count);
-        if (_have < kFrameHeaderSize) {
+        if (_header_bytes < kFrameHeaderSize) {
             return true;
         }
-        _have = 0;
+        _header_bytes = 0;
         _header = parse_frame_header(_head.data());
         return begin(bytes, sink);
     }
@@ -89,26 +90,26 @@ class FrameReader {
     template <class Sink>
     [[nodiscard]] bool begin(std::span<const std::byte>& bytes, Sink& sink) {
         _left = _header.length;
-        _after = 0;
+        _skip_after = 0;
         switch (sink.begin(_header)) {
-            case Take::data:
+            case PayloadAction::data:
                 if (_header.has(flag::kPadded)) {
                     _state = State::pad_length;
                     return true;
                 }
                 return begin_data(bytes, sink);
-            case Take::start:
-                _after = _left - std::min(_left, kStart);
-                _left -= _after;
+            case PayloadAction::start:
+                _skip_after = _left - std::min(_left, kTruncatedPayloadBytes);
+                _left -= _skip_after;
                 [[fallthrough]];
-            case Take::whole:
+            case PayloadAction::whole:
                 _collected.clear();
                 _state = State::collect;
                 return _left != 0 || deliver({}, sink);
-            case Take::skip:
+            case PayloadAction::skip:
                 pass(_left);
                 return true;
-            case Take::stop:
+            case PayloadAction::stop:
                 break;
         }
         return false;
@@ -116,13 +117,13 @@ class FrameReader {
 
     template <class Sink>
     [[nodiscard]] bool read_pad_length(std::span<const std::byte>& bytes, Sink& sink) {
-        _after = static_cast<std::size_t>(bytes[0]);
+        _skip_after = static_cast<std::size_t>(bytes[0]);
         bytes = bytes.subspan(1);
         --_left;
-        if (_after > _left) {
+        if (_skip_after > _left) {
             return sink.bad_padding();
         }
-        _left -= _after;
+        _left -= _skip_after;
         return begin_data(bytes, sink);
     }
 
@@ -130,7 +131,7 @@ class FrameReader {
     [[nodiscard]] bool begin_data(std::span<const std::byte>& bytes, Sink& sink) {
         _state = State::data;
         if (_left == 0) {
-            pass(_after);
+            pass(_skip_after);
             return sink.data(std::span<const std::byte>(), true);
         }
         return bytes.empty() || read_data(bytes, sink);
@@ -143,7 +144,7 @@ class FrameReader {
         _left -= piece.size();
         const bool is_last = _left == 0;
         if (is_last) {
-            pass(_after);
+            pass(_skip_after);
         }
         return sink.data(piece, is_last);
     }
@@ -162,7 +163,7 @@ class FrameReader {
 
     template <class Sink>
     [[nodiscard]] bool deliver(std::span<const std::byte> payload, Sink& sink) {
-        pass(_after);
+        pass(_skip_after);
         return sink.frame(_header, payload);
     }
 
@@ -180,9 +181,9 @@ class FrameReader {
 
     State _state = State::header;
     FrameHeader _header;
-    std::size_t _left = 0;   // bytes left in the current state
-    std::size_t _after = 0;  // bytes to skip after that
-    std::size_t _have = 0;   // bytes of an incomplete header
+    std::size_t _left = 0;          // bytes left in the current state
+    std::size_t _skip_after = 0;    // bytes to skip after that
+    std::size_t _header_bytes = 0;  // bytes of an incomplete header
     std::array<std::byte, kFrameHeaderSize> _head{};
     Buffer _collected;
 };

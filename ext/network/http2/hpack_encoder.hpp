@@ -28,7 +28,7 @@ class Block {
 
     /// Append a field. `name` must be in lower case. A `secret` value is marked as "never indexed".
     Block& add(std::string_view name, std::string_view value, bool secret = false) {
-        const Found found = find(name, value);
+        const StaticMatch found = find(name, value);
         if (found.both && !secret) {
             integer(0x80, 7, found.index);
             return *this;
@@ -44,13 +44,13 @@ class Block {
     [[nodiscard]] std::span<const std::byte> bytes() const noexcept { return _bytes.view(); }
 
   private:
-    struct Found {
+    struct StaticMatch {
         std::uint32_t index = 0;
         bool both = false;
     };
 
-    [[nodiscard]] static Found find(std::string_view name, std::string_view value) noexcept {
-        Found found;
+    [[nodiscard]] static StaticMatch find(std::string_view name, std::string_view value) noexcept {
+        StaticMatch found;
         for (std::uint32_t index = 1; index <= kStaticEntries; ++index) {
             const StaticEntry& entry = kStaticTable[index - 1];
             if (entry.name != name) {

@@ -41,13 +41,13 @@ inline constexpr std::array<std::uint8_t, kSymbols> kLengths{
 };
 
 /// All codes of one length.
-struct Level {
+struct CodeLengthGroup {
     std::uint64_t end;    ///< the first value after these codes, left-aligned in 32 bits
     std::uint32_t first;  ///< the lowest code
     std::uint32_t index;  ///< index in `SweepTables::sort_fields` of the symbol with the lowest code
 };
 
-struct Fast {
+struct FastEntry {
     std::uint8_t symbol;
     std::uint8_t length;  ///< 0 if the code is longer than `kFastBits`
 };
@@ -55,8 +55,8 @@ struct Fast {
 struct Tables {
     std::array<std::uint32_t, kSymbols> codes{};
     std::array<std::uint16_t, kSymbols> in_order{};
-    std::array<Level, kMaxCodeBits + 1> levels{};
-    std::array<Fast, (1U << kFastBits)> fast{};
+    std::array<CodeLengthGroup, kMaxCodeBits + 1> levels{};
+    std::array<FastEntry, (1U << kFastBits)> fast{};
 };
 
 [[nodiscard]] constexpr Tables make_tables() {
@@ -97,7 +97,7 @@ struct Match {
 };
 
 [[nodiscard]] inline Match match(std::uint32_t bits) noexcept {
-    const Fast fast = kTables.fast[bits >> (32 - kFastBits)];
+    const FastEntry fast = kTables.fast[bits >> (32 - kFastBits)];
     if (fast.length != 0) [[likely]] {
         return {fast.symbol, fast.length};
     }
@@ -105,7 +105,7 @@ struct Match {
     while (bits >= kTables.levels[length].end) {
         ++length;
     }
-    const Level& level = kTables.levels[length];
+    const CodeLengthGroup& level = kTables.levels[length];
     return {kTables.in_order[level.index + (bits >> (32 - length)) - level.first], length};
 }
 

@@ -117,7 +117,7 @@ class Sender {
         if (!_stopped && _turn != kNone) {
             _plan.reserve((out.size() - used) / 2);
             plan((out.size() - used) / 2, max_frame);
-            for (const Planned& frame : _plan) {
+            for (const PlannedFrame& frame : _plan) {
                 put(frame.header.data(), kFrameHeaderSize);
                 put(frame.payload, frame.size);
             }
@@ -180,7 +180,7 @@ class Sender {
         bool ends;
     };
 
-    struct Planned {
+    struct PlannedFrame {
         std::array<std::byte, kFrameHeaderSize> header;
         bool ends;
         std::uint32_t slot;
@@ -190,7 +190,7 @@ class Sender {
     };
 
     /// A partially written frame.
-    struct Current {
+    struct PartialFrame {
         std::array<std::byte, kFrameHeaderSize> header{};
         bool finishes = false;  ///< whether its slice is released when the frame has been written
         std::uint32_t slice = kNone;
@@ -307,14 +307,14 @@ class Sender {
     void add_data(std::uint32_t id, std::uint32_t slot, std::uint32_t index, std::size_t at, std::uint32_t size) {
         const Slice& slice = _slices[index];
         const bool ends = slice.ends && at + size == slice.size;
-        Planned& frame = _plan.emplace_back(Planned{{}, ends, slot, index, size, slice.data + at});
+        PlannedFrame& frame = _plan.emplace_back(PlannedFrame{{}, ends, slot, index, size, slice.data + at});
         write_frame_header(frame.header.data(), {size, FrameType::data, ends ? flag::kEndStream : std::uint8_t{0}, id});
     }
 
     void add_trailers(std::uint32_t id, std::uint32_t slot, std::uint32_t index) {
         const Slice& slice = _slices[index];
         const auto size = static_cast<std::uint32_t>(slice.size);
-        Planned& frame = _plan.emplace_back(Planned{{}, true, slot, index, size, slice.data});
+        PlannedFrame& frame = _plan.emplace_back(PlannedFrame{{}, true, slot, index, size, slice.data});
         write_frame_header(frame.header.data(), {size, FrameType::headers, flag::kEndStream | flag::kEndHeaders, id});
     }
 
@@ -337,7 +337,7 @@ class Sender {
     }
 
     /// Account for a written frame. Returns true if it was the last one of its slice.
-    [[nodiscard]] bool commit(const Planned& frame) {
+    [[nodiscard]] bool commit(const PlannedFrame& frame) {
         Stream& stream = _streams.at(frame.slot);
         Slice& slice = _slices[frame.slice];
         if (slice.kind == SliceKind::data) {
@@ -357,7 +357,7 @@ class Sender {
         return true;
     }
 
-    void begin_current(const Planned& frame, bool finished, std::size_t written) noexcept {
+    void begin_current(const PlannedFrame& frame, bool finished, std::size_t written) noexcept {
         _current.header = frame.header;
         _current.finishes = finished;
         _current.slice = frame.slice;
@@ -373,8 +373,8 @@ class Sender {
     std::size_t _control_sent = 0;  // written bytes at the front of `_control`
     std::uint64_t _control_written = 0;
     bool _stopped = false;
-    Current _current;
-    std::vector<Planned> _plan;
+    PartialFrame _current;
+    std::vector<PlannedFrame> _plan;
     std::vector<Slice> _slices;
     std::vector<std::uint32_t> _free_slices;
     std::vector<Released> _released;

@@ -144,13 +144,13 @@ inline constexpr std::array kStreamTransitions = [] {
     };
 }();
 
-struct Next {
+struct Transition {
     StreamState state = StreamState::idle;
     bool exists = false;
 };
 
 [[nodiscard]] constexpr auto make_stream_table() {
-    std::array<std::array<Next, kStreamInputs>, kStreamStates> table{};
+    std::array<std::array<Transition, kStreamInputs>, kStreamStates> table{};
     for (const StreamTransition& t : kStreamTransitions) {
         table[static_cast<std::size_t>(t.from)][static_cast<std::size_t>(t.input)] = {t.to, true};
     }
@@ -163,7 +163,8 @@ inline constexpr auto kStreamTable = make_stream_table();
 
 /// The state after `input`, or nothing if `input` is not allowed.
 [[nodiscard]] constexpr std::optional<StreamState> next(StreamState state, StreamInput input) noexcept {
-    const detail::Next& to = detail::kStreamTable[static_cast<std::size_t>(state)][static_cast<std::size_t>(input)];
+    const detail::Transition& to =
+        detail::kStreamTable[static_cast<std::size_t>(state)][static_cast<std::size_t>(input)];
     return to.exists ? std::optional(to.state) : std::nullopt;
 }
 
@@ -174,7 +175,7 @@ inline constexpr auto kStreamTable = make_stream_table();
 /// The error for a frame that is not allowed in the state of its stream.
 struct Violation {
     Failure failure;
-    bool of_connection;  ///< true: close the connection; false: reset only the stream
+    bool is_connection_error;  ///< true: close the connection; false: reset only the stream
 };
 
 [[nodiscard]] constexpr Violation violation(StreamState state) noexcept {
@@ -192,20 +193,20 @@ struct Violation {
 
 // ---- the message that the peer sends on a stream (section 8.1)
 
-enum class Part : std::uint8_t {
+enum class MessageState : std::uint8_t {
     head,   ///< waiting for the final header section
     body,   ///< expecting DATA or trailers
     ended,  ///< END_STREAM was received
 };
 
-enum class PartInput : std::uint8_t { informational, head, data, trailers };
+enum class MessageInput : std::uint8_t { informational, head, data, trailers };
 
 /// The message's state after `input`, or nothing if the message is malformed.
-[[nodiscard]] constexpr std::optional<Part> next(Part part, PartInput input) noexcept {
-    constexpr std::array<std::array<std::optional<Part>, 4>, 3> kTable{{
+[[nodiscard]] constexpr std::optional<MessageState> next(MessageState part, MessageInput input) noexcept {
+    constexpr std::array<std::array<std::optional<MessageState>, 4>, 3> kTable{{
         // informational, head, data, trailers
-        {Part::head, Part::body, std::nullopt, std::nullopt},
-        {std::nullopt, std::nullopt, Part::body, Part::ended},
+        {MessageState::head, MessageState::body, std::nullopt, std::nullopt},
+        {std::nullopt, std::nullopt, MessageState::body, MessageState::ended},
         {std::nullopt, std::nullopt, std::nullopt, std::nullopt},
     }};
     return kTable[static_cast<std::size_t>(part)][static_cast<std::size_t>(input)];

@@ -33,7 +33,7 @@ struct StreamRef {
 struct Stream {
     std::uint32_t id = 0;
     StreamState state = StreamState::idle;
-    Part part = Part::head;
+    MessageState part = MessageState::head;
     bool head_sent = false;          ///< sent or queued
     bool end_queued = false;         ///< the caller has ended the stream; `state` shows what has been written
     std::uint8_t informational = 0;  ///< number of 1xx responses so far
@@ -57,18 +57,18 @@ struct Stream {
 class RecentResets {
   public:
     void add(std::uint32_t id) noexcept {
-        _forgiven = std::max(_forgiven, _ids[_next]);
+        _max_evicted_id = std::max(_max_evicted_id, _ids[_next]);
         _ids[_next] = id;
         _next = (_next + 1) % _ids.size();
     }
     [[nodiscard]] bool contains(std::uint32_t id) const noexcept {
-        return id <= _forgiven || std::find(_ids.begin(), _ids.end(), id) != _ids.end();
+        return id <= _max_evicted_id || std::find(_ids.begin(), _ids.end(), id) != _ids.end();
     }
 
   private:
     std::array<std::uint32_t, 256> _ids{};
     std::size_t _next = 0;
-    std::uint32_t _forgiven = 0;
+    std::uint32_t _max_evicted_id = 0;
 };
 
 class StreamTable {
@@ -83,7 +83,8 @@ class StreamTable {
 
     /// The slot of an open stream, or `kNone`.
     [[nodiscard]] std::uint32_t find(std::uint32_t id) const noexcept {
-        for (std::size_t bucket = home(id); _buckets[bucket].id != 0; bucket = (bucket + 1) & (_buckets.size() - 1)) {
+        for (std::size_t bucket = home_bucket(id); _buckets[bucket].id != 0;
+             bucket = (bucket + 1) & (_buckets.size() - 1)) {
             if (_buckets[bucket].id == id) [[likely]] {
                 return _buckets[bucket].slot;
             }
@@ -140,7 +141,7 @@ class StreamTable {
     void skip_peer(std::uint32_t id) noexcept { _last_peer = std::max(_last_peer, id); }
 
     void erase(std::uint32_t slot) noexcept {
-        take_out(_slots[slot].id);
+        erase_id(_slots[slot].id);
         _slots[slot].id = 0;
         _free.push_back(slot);
         --_size;
@@ -155,12 +156,12 @@ class StreamTable {
         std::uint32_t slot = 0;
     };
 
-    [[nodiscard]] std::size_t home(std::uint32_t id) const noexcept {
+    [[nodiscard]] std::size_t home_bucket(std::uint32_t id) const noexcept {
         return (id * std::uint32_t{0x9e3779b1}) >> (32 - std::countr_zero(_buckets.size()));
     }
 
     void put(std::uint32_t id, std::uint32_t slot) noexcept {
-        std::size_t bucket = home(id);
+        std::size_t bucket = home_bucket(id);
         while (_buckets[bucket].id != 0) {
             bucket = (bucket + 1) & (_buckets.size() - 1);
         }
@@ -168,14 +169,14 @@ class StreamTable {
     }
 
     /// Remove an id and move later entries back to close the gap, so that no tombstones are needed.
-    void take_out(std::uint32_t id) noexcept {
+    void erase_id(std::uint32_t id) noexcept {
         const std::size_t mask = _buckets.size() - 1;
-        std::size_t gap = home(id);
+        std::size_t gap = home_bucket(id);
         while (_buckets[gap].id != id) {
             gap = (gap + 1) & mask;
         }
         for (std::size_t bucket = (gap + 1) & mask; _buckets[bucket].id != 0; bucket = (bucket + 1) & mask) {
-            const std::size_t wanted = home(_buckets[bucket].id);
+            const std::size_t wanted = home_bucket(_buckets[bucket].id);
             if (((bucket - wanted) & mask) >= ((bucket - gap) & mask)) {
                 _buckets[gap] = _buckets[bucket];
                 gap = bucket;

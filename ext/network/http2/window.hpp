@@ -49,17 +49,17 @@ class ReceiveWindow {
     /// Count received bytes. Returns false if the peer has exceeded the window.
     [[nodiscard]] constexpr bool take(std::uint32_t bytes) noexcept {
         _size -= bytes;
-        _owed += bytes;
+        _unacknowledged += bytes;
         return _size >= 0;
     }
 
     /// The increment for a WINDOW_UPDATE that must be sent now; 0 if none is needed yet.
-    [[nodiscard]] constexpr std::uint32_t pay() noexcept {
-        if (_owed == 0 || _owed < _target / 2) [[likely]] {
+    [[nodiscard]] constexpr std::uint32_t take_window_update() noexcept {
+        if (_unacknowledged == 0 || _unacknowledged < _target / 2) [[likely]] {
             return 0;
         }
-        const std::uint32_t due = _owed;
-        _owed = 0;
+        const std::uint32_t due = _unacknowledged;
+        _unacknowledged = 0;
         _size += due;
         return due;
     }
@@ -70,7 +70,7 @@ class ReceiveWindow {
   private:
     std::int64_t _size;
     std::uint32_t _target;
-    std::uint32_t _owed = 0;
+    std::uint32_t _unacknowledged = 0;
 };
 
 }  // namespace ycsbpy::http2

@@ -16,7 +16,7 @@ namespace ycsbpy::loop {
 
 class Reactor {
   public:
-    static constexpr std::size_t kEvents = 64;
+    static constexpr std::size_t kMaxEvents = 64;
 
     void add(int fd, std::uint32_t events, std::uint64_t id) { _poller.add(fd, events, id); }
     void change(int fd, std::uint32_t events, std::uint64_t id) { _poller.change(fd, events, id); }
@@ -35,7 +35,7 @@ class Reactor {
 
   private:
     Poller _poller;
-    std::array<Event, kEvents> _events{};
+    std::array<Event, kMaxEvents> _events{};
 };
 
 }  // namespace ycsbpy::loop

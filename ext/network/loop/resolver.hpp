@@ -32,7 +32,7 @@ class Lookup {
         _endpoints = std::move(endpoints);
         _is_done = true;
         for (const auto& waiting : std::exchange(_waiting, {})) {
-            waiting->give();
+            waiting->notify();
         }
     }
 
@@ -60,15 +60,15 @@ class Resolver {
     [[nodiscard]] std::shared_ptr<Lookup> look_up(const std::string& address,
                                                   const std::shared_ptr<const Waker>& waiting) {
         const std::lock_guard lock(_mutex);
-        std::weak_ptr<Lookup>& under_way = _under_way[address];
-        if (auto lookup = under_way.lock(); lookup != nullptr && lookup->join(waiting)) {
+        std::weak_ptr<Lookup>& pending = _pending[address];
+        if (auto lookup = pending.lock(); lookup != nullptr && lookup->join(waiting)) {
             return lookup;
         }
         const auto lookup = std::make_shared<Lookup>();
         static_cast<void>(lookup->join(waiting));
-        under_way = lookup;
+        pending = lookup;
         try {
-            std::thread([lookup, address] { lookup->finish(endpoints_of(address)); }).detach();
+            std::thread([lookup, address] { lookup->finish(resolve_endpoints(address)); }).detach();
         } catch (const std::system_error&) {  // cannot start a thread: report no endpoints, and let the caller retry
             lookup->finish({});
         }
@@ -77,7 +77,7 @@ class Resolver {
 
   private:
     std::mutex _mutex;
-    std::unordered_map<std::string, std::weak_ptr<Lookup>> _under_way;
+    std::unordered_map<std::string, std::weak_ptr<Lookup>> _pending;
 };
 
 }  // namespace ycsbpy::loop

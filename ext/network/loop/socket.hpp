@@ -22,7 +22,7 @@
 namespace ycsbpy::loop {
 
 /// The system closes a connection if the peer does not acknowledge sent data for this long.
-inline constexpr int kUnacknowledgedMs = 5000;
+inline constexpr int kAckTimeoutMs = 5000;
 
 /// The parts of HOST:PORT or [IPv6]:PORT.
 struct Address {
@@ -47,7 +47,7 @@ struct Endpoint {
 
 /// All endpoints of an address, in the order in which to try them. Empty if the host is unknown. Blocks during a DNS
 /// lookup. If `flags` is `AI_NUMERICHOST`, accepts only numeric addresses and never blocks.
-[[nodiscard]] inline std::vector<Endpoint> endpoints_of(std::string_view address, int flags = 0) {
+[[nodiscard]] inline std::vector<Endpoint> resolve_endpoints(std::string_view address, int flags = 0) {
     const auto [host, port] = split_address(address);
     addrinfo hints{};
     hints.ai_socktype = SOCK_STREAM;
@@ -74,7 +74,7 @@ struct Endpoint {
     }
     const int on = 1;
     setsockopt(fd.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    set_ack_timeout(fd.get(), kUnacknowledgedMs);
+    set_ack_timeout(fd.get(), kAckTimeoutMs);
     if (::connect(fd.get(), reinterpret_cast<const sockaddr*>(&endpoint.address), endpoint.size) != 0 &&
         errno != EINPROGRESS) {
         return Fd();
@@ -90,9 +90,9 @@ struct Endpoint {
 }
 
 /// Status codes that reads and writes return instead of a byte count.
-inline constexpr std::ptrdiff_t kNothingYet = -1, kConnectionLost = -2;
+inline constexpr std::ptrdiff_t kWouldBlock = -1, kConnectionLost = -2;
 
-/// Returns the number of bytes read, 0 at the end of the stream, `kNothingYet` or `kConnectionLost`.
+/// Returns the number of bytes read, 0 at the end of the stream, `kWouldBlock` or `kConnectionLost`.
 [[nodiscard]] inline std::ptrdiff_t read_some(int fd, std::span<std::byte> buffer) noexcept {
     for (;;) {
         const auto count = ::recv(fd, buffer.data(), buffer.size(), MSG_DONTWAIT);
@@ -100,7 +100,7 @@ inline constexpr std::ptrdiff_t kNothingYet = -1, kConnectionLost = -2;
             return count;
         }
         if (errno != EINTR) {
-            return errno == EAGAIN || errno == EWOULDBLOCK ? kNothingYet : kConnectionLost;
+            return errno == EAGAIN || errno == EWOULDBLOCK ? kWouldBlock : kConnectionLost;
         }
     }
 }
@@ -111,7 +111,7 @@ inline constexpr std::ptrdiff_t kNothingYet = -1, kConnectionLost = -2;
     if (count >= 0) {
         return count;
     }
-    return errno == EAGAIN || errno == EINTR ? kNothingYet : kConnectionLost;
+    return errno == EAGAIN || errno == EINTR ? kWouldBlock : kConnectionLost;
 }
 
 /// Returns the number of bytes written, 0 if the socket's buffer is full, or `kConnectionLost`.

@@ -86,7 +86,7 @@ class Waker {
             throw std::system_error(errno, std::generic_category(), "eventfd");
         }
     }
-    void give() const noexcept {
+    void notify() const noexcept {
         const std::uint64_t one = 1;
         [[maybe_unused]] const auto ignored = ::write(_fd.get(), &one, sizeof one);
     }

@@ -41,9 +41,9 @@ class Poller {
         const auto entry = std::ranges::find(_ids, id);
         if (entry == _ids.end()) {
             _ids.push_back(id);
-            _sockets.push_back(watched(fd, events));
+            _sockets.push_back(make_pollfd(fd, events));
         } else {
-            _sockets[static_cast<std::size_t>(entry - _ids.begin())] = watched(fd, events);
+            _sockets[static_cast<std::size_t>(entry - _ids.begin())] = make_pollfd(fd, events);
         }
     }
     void change(int fd, std::uint32_t events, std::uint64_t id) { add(fd, events, id); }
@@ -73,7 +73,7 @@ class Poller {
     }
 
   private:
-    [[nodiscard]] static pollfd watched(int fd, std::uint32_t events) noexcept {
+    [[nodiscard]] static pollfd make_pollfd(int fd, std::uint32_t events) noexcept {
         return {fd, static_cast<short>(events), 0};
     }
 
@@ -85,7 +85,7 @@ class Poller {
 namespace detail {
 
 /// Make a new descriptor non-blocking and close-on-exec.
-inline Fd prepared(Fd fd) noexcept {
+inline Fd set_fd_flags(Fd fd) noexcept {
     if (fd) {
         fcntl(fd.get(), F_SETFL, fcntl(fd.get(), F_GETFL) | O_NONBLOCK);
         fcntl(fd.get(), F_SETFD, FD_CLOEXEC);
@@ -93,12 +93,12 @@ inline Fd prepared(Fd fd) noexcept {
     return fd;
 }
 
-inline Fd prepared_socket(Fd fd) noexcept {
+inline Fd set_socket_flags(Fd fd) noexcept {
 #ifdef SO_NOSIGPIPE
     const int on = 1;
     setsockopt(fd.get(), SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof on);
 #endif
-    return prepared(std::move(fd));
+    return set_fd_flags(std::move(fd));
 }
 
 }  // namespace detail
@@ -110,10 +110,10 @@ class Waker {
         if (::pipe(ends.data()) != 0) {
             throw std::system_error(errno, std::generic_category(), "pipe");
         }
-        _out = detail::prepared(Fd(ends[0]));
-        _in = detail::prepared(Fd(ends[1]));
+        _out = detail::set_fd_flags(Fd(ends[0]));
+        _in = detail::set_fd_flags(Fd(ends[1]));
     }
-    void give() const noexcept {
+    void notify() const noexcept {
         const char one = 1;
         [[maybe_unused]] const auto ignored = ::write(_in.get(), &one, sizeof one);  // a full pipe is readable already
     }
@@ -130,10 +130,10 @@ class Waker {
 };
 
 [[nodiscard]] inline Fd open_socket(int family) noexcept {
-    return detail::prepared_socket(Fd(::socket(family, SOCK_STREAM, 0)));
+    return detail::set_socket_flags(Fd(::socket(family, SOCK_STREAM, 0)));
 }
 [[nodiscard]] inline Fd accept_from(int listener) noexcept {
-    return detail::prepared_socket(Fd(::accept(listener, nullptr, nullptr)));
+    return detail::set_socket_flags(Fd(::accept(listener, nullptr, nullptr)));
 }
 #ifdef MSG_NOSIGNAL
 inline constexpr int kSendFlags = MSG_NOSIGNAL;

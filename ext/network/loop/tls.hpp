@@ -1,4 +1,4 @@
-// TLS for non-blocking sockets, with OpenSSL and memory BIOs. Requires TLS 1.2 or newer. `TlsRules` says what is
+// TLS for non-blocking sockets, with OpenSSL and memory BIOs. Requires TLS 1.2 or newer. `TlsOptions` says what is
 // checked.
 //
 // If the package was built without OpenSSL's headers (YCSBPY_TLS is not 1), the constructor of `TlsContext` throws, and
@@ -37,21 +37,21 @@ inline constexpr bool kHasTls = true;
 
 namespace detail {
 
-template <auto free_it>
-struct Freed {
+template <auto free_function>
+struct Deleter {
     template <class T>
     void operator()(T* one) const noexcept {
-        free_it(one);
+        free_function(one);
     }
 };
-template <class T, auto free_it>
-using Owned = std::unique_ptr<T, Freed<free_it>>;
+template <class T, auto free_function>
+using Owned = std::unique_ptr<T, Deleter<free_function>>;
 
-/// OpenSSL's message for the last error, in one line, or `otherwise`. Clears OpenSSL's error queue.
-[[nodiscard]] inline std::string openssl_error(std::string_view otherwise) {
+/// OpenSSL's message for the last error, in one line, or `fallback`. Clears OpenSSL's error queue.
+[[nodiscard]] inline std::string openssl_error(std::string_view fallback) {
     const unsigned long code = ERR_peek_last_error();
     const char* const reason = code == 0 ? nullptr : ERR_reason_error_string(code);
-    std::string text(reason == nullptr ? otherwise : std::string_view(reason));
+    std::string text(reason == nullptr ? fallback : std::string_view(reason));
     ERR_clear_error();
     return text;
 }
@@ -63,7 +63,7 @@ class TlsContext {
   public:
     /// Throws std::runtime_error with a message of one line if a file is invalid or the key does not match the
     /// certificate.
-    explicit TlsContext(const TlsFiles& files, const TlsRules& rules = {})
+    explicit TlsContext(const TlsFiles& files, const TlsOptions& rules = {})
         : _context(SSL_CTX_new(TLS_client_method())), _rules(rules) {
         check(_context != nullptr, "no TLS context");
         SSL_CTX* const context = _context.get();
@@ -87,7 +87,7 @@ class TlsContext {
     }
 
     [[nodiscard]] SSL_CTX* get() const noexcept { return _context.get(); }
-    [[nodiscard]] const TlsRules& rules() const noexcept { return _rules; }
+    [[nodiscard]] const TlsOptions& rules() const noexcept { return _rules; }
 
   private:
     using Certificate = detail::Owned<X509, &X509_free>;
@@ -99,7 +99,7 @@ class TlsContext {
         }
     }
 
-    [[nodiscard]] static Bio reading(const std::string& bytes) {
+    [[nodiscard]] static Bio memory_bio(const std::string& bytes) {
         Bio bio(BIO_new_mem_buf(bytes.data(), static_cast<int>(bytes.size())));
         check(bio != nullptr, "memory");
         return bio;
@@ -109,7 +109,7 @@ class TlsContext {
     static int no_password(char*, int, int, void*) { return 0; }
 
     [[nodiscard]] static std::vector<Certificate> certificates(const std::string& pem) {
-        const Bio bio = reading(pem);
+        const Bio bio = memory_bio(pem);
         std::vector<Certificate> all;
         while (Certificate one{PEM_read_bio_X509(bio.get(), nullptr, &no_password, nullptr)}) {
             all.push_back(std::move(one));
@@ -124,7 +124,7 @@ class TlsContext {
         for (std::size_t i = 1; i < chain.size(); ++i) {
             check(SSL_CTX_add1_chain_cert(_context.get(), chain[i].get()) == 1, "tikv.cert");
         }
-        const Bio bio = reading(files.key);
+        const Bio bio = memory_bio(files.key);
         const detail::Owned<EVP_PKEY, &EVP_PKEY_free> key(
             PEM_read_bio_PrivateKey(bio.get(), nullptr, &no_password, nullptr));
         check(key != nullptr && SSL_CTX_use_PrivateKey(_context.get(), key.get()) == 1, "tikv.key");
@@ -132,7 +132,7 @@ class TlsContext {
     }
 
     detail::Owned<SSL_CTX, &SSL_CTX_free> _context;
-    TlsRules _rules;
+    TlsOptions _rules;
 };
 
 /// The TLS state of one connection. The caller keeps ownership of the file descriptor.
@@ -186,7 +186,7 @@ class TlsSession {
                                                     : fail("the server does not offer HTTP/2 by ALPN");
             }
             const std::ptrdiff_t count = pull(fd);
-            if (count == kNothingYet) {
+            if (count == kWouldBlock) {
                 return Handshake::waiting;
             }
             if (count <= 0) {
@@ -209,8 +209,8 @@ class TlsSession {
             std::ptrdiff_t pulled = 0;
             switch (SSL_get_error(_ssl.get(), 0)) {
                 case SSL_ERROR_WANT_READ:
-                    pulled = is_drained && filled != 0 ? kNothingYet : pull(fd);
-                    is_drained = pulled < static_cast<std::ptrdiff_t>(kPulled);
+                    pulled = is_drained && filled != 0 ? kWouldBlock : pull(fd);
+                    is_drained = pulled < static_cast<std::ptrdiff_t>(kReadChunkBytes);
                     break;
                 case SSL_ERROR_ZERO_RETURN:
                     break;
@@ -278,8 +278,8 @@ class TlsSession {
     [[nodiscard]] const std::string& problem() const noexcept { return _problem; }
 
   private:
-    static constexpr std::size_t kRecord = 16384;  ///< maximum size of a TLS record
-    static constexpr std::size_t kPulled = 2 * kRecord;
+    static constexpr std::size_t kMaxRecordBytes = 16384;  ///< maximum size of a TLS record
+    static constexpr std::size_t kReadChunkBytes = 2 * kMaxRecordBytes;
 
     Handshake fail(const char* why) {
         if (_problem.empty()) {
@@ -306,7 +306,7 @@ class TlsSession {
 
     /// Move data from the socket to OpenSSL. Returns the same values as `read_some`.
     [[nodiscard]] std::ptrdiff_t pull(int fd) {
-        std::array<std::byte, kPulled> buffer;
+        std::array<std::byte, kReadChunkBytes> buffer;
         const std::ptrdiff_t count = read_some(fd, buffer);
         if (count > 0) {
             BIO_write(SSL_get_rbio(_ssl.get()), buffer.data(), static_cast<int>(count));
@@ -333,7 +333,7 @@ class TlsSession {
     }
 
     static void discard(BIO* out, std::size_t count) {
-        std::array<char, kRecord> sink;
+        std::array<char, kMaxRecordBytes> sink;
         while (count != 0) {
             count -=
                 static_cast<std::size_t>(BIO_read(out, sink.data(), static_cast<int>(std::min(count, sink.size()))));
@@ -343,7 +343,7 @@ class TlsSession {
     detail::Owned<SSL, &SSL_free> _ssl;
     bool _is_http2;
     std::string _problem;
-    std::vector<char> _record = std::vector<char>(kRecord);
+    std::vector<char> _record = std::vector<char>(kMaxRecordBytes);
 };
 
 #else
@@ -352,7 +352,7 @@ inline constexpr bool kHasTls = false;
 
 class TlsContext {
   public:
-    explicit TlsContext(const TlsFiles&, const TlsRules& = {}) {
+    explicit TlsContext(const TlsFiles&, const TlsOptions& = {}) {
         throw std::runtime_error("TLS: this build of ycsbpy has none: OpenSSL's headers were not there");
     }
 };

@@ -17,7 +17,7 @@ struct TlsFiles {
 enum class TlsCheck : std::uint8_t { nothing = 0, issuer = 1, name = 2 };
 
 /// TLS verification and ALPN options. The defaults suit TiKV.
-struct TlsRules {
+struct TlsOptions {
     TlsCheck check = TlsCheck::name;
     bool is_http2 = true;   ///< the server must agree on "h2" by ALPN
     std::string ca_folder;  ///< an OpenSSL CApath directory with more CA certificates

@@ -48,9 +48,9 @@ class Wire {
     /// The server's certificate in DER; empty without TLS.
     [[nodiscard]] std::string peer_certificate() const { return is_plain() ? std::string() : _tls->peer_certificate(); }
 
-    /// Why the connection failed; `otherwise` if the reason is unknown.
-    [[nodiscard]] std::string problem(const char* otherwise) const {
-        return is_plain() || _tls->problem().empty() ? std::string(otherwise) : _tls->problem();
+    /// Why the connection failed; `fallback` if the reason is unknown.
+    [[nodiscard]] std::string problem(const char* fallback) const {
+        return is_plain() || _tls->problem().empty() ? std::string(fallback) : _tls->problem();
     }
 
   private:

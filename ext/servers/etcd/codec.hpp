@@ -27,8 +27,8 @@ class Session final : public servers::Session {
     /// SETTINGS in milliseconds, and the error messages that indicate an expired token.
     Session(Table& table, const servers::CodecArgs& login)
         : _table(table),
-          _greeting_ns(static_cast<std::int64_t>(servers::number(login.at(3))) * 1'000'000),
-          _old_token(login.begin() + 4, login.end()) {
+          _settings_timeout_ns(static_cast<std::int64_t>(servers::number(login.at(3))) * 1'000'000),
+          _expired_token_errors(login.begin() + 4, login.end()) {
         for (const char* method : {"Range", "Put", "DeleteRange", "Txn"}) {
             const std::string path = std::string("/etcdserverpb.KV/") + method;
             _heads.push_back(grpc::request_head({path, login[0], "ycsbpy", servers::number(login[1]) != 0}));
@@ -38,8 +38,8 @@ class Session final : public servers::Session {
         }
     }
 
-    [[nodiscard]] bool takes_call() const noexcept override {
-        return _why_ending == nullptr && _http.settled() && _http.can_open();
+    [[nodiscard]] bool accepts_call() const noexcept override {
+        return _close_reason == nullptr && _http.has_peer_settings() && _http.can_open();
     }
 
     void begin(Call& call) override {
@@ -50,13 +50,13 @@ class Session final : public servers::Session {
         const std::size_t index = _unused.back();
         _unused.pop_back();
         _streams[index].exchange.begin(call);
-        proceed(index);
+        send_next(index);
     }
 
     [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t now_ns) override {
         const bool is_understood = _http.receive(http2::as_bytes(bytes), static_cast<std::uint64_t>(now_ns));
         for (const std::size_t index : _finished) {
-            conclude(index);
+            complete_stream(index);
         }
         _finished.clear();
         expect(is_understood, _http.failure().reason);
@@ -68,8 +68,8 @@ class Session final : public servers::Session {
         if (_first_tick_ns < 0) {
             _first_tick_ns = now_ns;
         }
-        if (!_http.settled() && now_ns - _first_tick_ns > _greeting_ns) {
-            throw servers::Lost("the server does not respond");
+        if (!_http.has_peer_settings() && now_ns - _first_tick_ns > _settings_timeout_ns) {
+            throw servers::ConnectionLost("the server does not respond");
         }
     }
 
@@ -102,7 +102,7 @@ class Session final : public servers::Session {
     void on_closed(http2::StreamRef stream, const http2::Closed& closed) {
         track_progress(stream, _streams[stream.context].rpc.on_closed(closed));
     }
-    void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) { _why_ending = "the server is leaving"; }
+    void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) { _close_reason = "the server is leaving"; }
     void on_settings(const http2::PeerSettings&) {}
     void on_released(std::uint64_t, http2::Sent) {}
     void on_pong(std::uint64_t) {}
@@ -112,7 +112,7 @@ class Session final : public servers::Session {
     struct Stream {
         explicit Stream(Table& table) : exchange(table) {}
 
-        Exchange exchange;
+        CallExchange exchange;
         grpc::Call rpc;
         std::uint32_t id = 0;  ///< 0 after the stream has finished
         std::string request;
@@ -120,10 +120,10 @@ class Session final : public servers::Session {
     };
 
     static constexpr std::uint32_t kMaxRestarts = 8;  ///< per call; each member may reject the same expired token
-    static constexpr std::size_t kKeptBytes = 1 << 20;
+    static constexpr std::size_t kMaxRetainedBytes = 1 << 20;
 
     /// Send the next message of a call, or end it.
-    void proceed(std::size_t index) {
+    void send_next(std::size_t index) {
         Stream& stream = _streams[index];
         if (!stream.exchange.advance()) {
             return finish(index);
@@ -136,7 +136,7 @@ class Session final : public servers::Session {
         stream.exchange.write(stream.request);
         grpc::write_prefix(reinterpret_cast<std::byte*>(stream.request.data()),
                            static_cast<std::uint32_t>(stream.request.size() - grpc::kPrefixSize));
-        stream.response.shrink(kKeptBytes);
+        stream.response.shrink(kMaxRetainedBytes);
         stream.response.clear();
         stream.rpc.start(grpc::CallKind::unary);
         _http.send(stream.id, http2::as_bytes(stream.request), index, true);
@@ -150,8 +150,8 @@ class Session final : public servers::Session {
         }
     }
 
-    void conclude(std::size_t index) {
-        Exchange& exchange = _streams[index].exchange;
+    void complete_stream(std::size_t index) {
+        CallExchange& exchange = _streams[index].exchange;
         const grpc::Status& status = _streams[index].rpc.status();
         if (status.origin == grpc::Origin::client) {
             throw servers::BadReply(status.message);
@@ -161,23 +161,23 @@ class Session final : public servers::Session {
             return restart(index);
         }
         if (status.origin != grpc::Origin::server) {
-            _why_ending = "the server has ended a call without a response";
-            exchange.call().fail_unsettled("connection_lost", status.message);
+            _close_reason = "the server has ended a call without a response";
+            exchange.call().fail_unfinished("connection_lost", status.message);
             return finish(index);
         }
         if (status.code == grpc::StatusCode::ok) {
             exchange.on_response(http2::as_text(_streams[index].response.view()));
-            return proceed(index);
+            return send_next(index);
         }
-        if (std::ranges::find(_old_token, status.message) != _old_token.end()) {
-            _why_ending = "the login has expired";
+        if (std::ranges::find(_expired_token_errors, status.message) != _expired_token_errors.end()) {
+            _close_reason = "the login has expired";
             if (exchange.call().redirects < kMaxRestarts) {
                 exchange.not_applied();
                 return restart(index);
             }
         }
         exchange.on_error(std::string(grpc::name(status.code)) + ' ' + status.message, status.message);
-        proceed(index);
+        send_next(index);
     }
 
     void finish(std::size_t index) {
@@ -188,7 +188,7 @@ class Session final : public servers::Session {
     void restart(std::size_t index) {
         Call& call = _streams[index].exchange.call();
         if (call.redirects++ >= kMaxRestarts) {
-            call.fail_unsettled("unavailable", "the server takes no calls");
+            call.fail_unfinished("unavailable", "the server takes no calls");
             return finish(index);
         }
         retry_in_pool(call, 0);
@@ -196,19 +196,20 @@ class Session final : public servers::Session {
     }
 
     void end_if_idle() const {
-        if (_unused.size() == _streams.size() && _http.settled() && !takes_call()) {
-            throw servers::Lost(_why_ending != nullptr ? _why_ending : "the connection has no stream left");
+        if (_unused.size() == _streams.size() && _http.has_peer_settings() && !accepts_call()) {
+            throw servers::ConnectionLost(_close_reason != nullptr ? _close_reason
+                                                                   : "the connection has no stream left");
         }
     }
 
     Table& _table;
-    const std::int64_t _greeting_ns;
-    const servers::CodecArgs _old_token;
+    const std::int64_t _settings_timeout_ns;
+    const servers::CodecArgs _expired_token_errors;
     std::vector<http2::hpack::Block> _heads;  ///< request headers for each method
     std::deque<Stream> _streams;
     std::vector<std::size_t> _unused;
     std::vector<std::size_t> _finished;  ///< streams to complete after the HTTP/2 parser returns
-    const char* _why_ending = nullptr;
+    const char* _close_reason = nullptr;
     std::int64_t _first_tick_ns = -1;
     http2::Connection<Session> _http{http2::Role::client, http2::Config{}, *this};
 };

@@ -51,9 +51,9 @@ struct Table {
     std::string copy;
 };
 
-class Exchange {
+class CallExchange {
   public:
-    explicit Exchange(Table& table) : _table(table) {}
+    explicit CallExchange(Table& table) : _table(table) {}
 
     [[nodiscard]] Call& call() const noexcept { return *_call; }
 
@@ -64,7 +64,7 @@ class Exchange {
         _requests.restart(first_method());
         _writes.restart(call.rows.size() == 1 ? Method::put : Method::txn);
         for (std::uint32_t row_index = 0; row_index < call.rows.size(); ++row_index) {
-            if (!call.rows[row_index].is_settled && rows_sharing_request(row_index).front() == row_index) {
+            if (!call.rows[row_index].is_finished && rows_sharing_request(row_index).front() == row_index) {
                 add_request(row_index);
             }
         }
@@ -93,7 +93,7 @@ class Exchange {
     /// Append the current message, which is about to be sent.
     void write(std::string& out) {
         if (_requests.method != Method::range) {
-            each_row([](Row& row) { Call::writing({&row, 1}); });
+            each_row([](Row& row) { Call::mark_write_sent({&row, 1}); });
         }
         if (_requests.size() == 1) {
             out += _requests.body(0);
@@ -109,14 +109,14 @@ class Exchange {
     void on_response(std::string_view response) {
         expect(has_header(response), "a response has no header");
         if (_requests.size() == 1) {
-            return take(_requests.items[0].row_index, response);
+            return on_row_response(_requests.items[0].row_index, response);
         }
         std::size_t count = 0;
         each_response(response, _requests.method, [&](std::string_view) { ++count; });
         expect(has_succeeded(response) && count == _end - _first, "a transaction lacks a response to a request");
         std::size_t at = _first;
         each_response(response, _requests.method,
-                      [&](std::string_view one) { take(_requests.items[at++].row_index, one); });
+                      [&](std::string_view one) { on_row_response(_requests.items[at++].row_index, one); });
     }
 
     /// Apply a server error to the current message's rows. `error` is the gRPC status name followed by `message`.
@@ -128,7 +128,7 @@ class Exchange {
     }
 
     void not_applied() {
-        each_row([](Row& row) { Call::not_written({&row, 1}); });
+        each_row([](Row& row) { Call::mark_not_written({&row, 1}); });
     }
 
   private:
@@ -168,7 +168,7 @@ class Exchange {
     /// may point to the argument.
     [[nodiscard]] std::span<const std::uint32_t> rows_sharing_request(const std::uint32_t& row_index) const {
         if (_call->rows.size() > 1 && (_call->verb == Verb::insert || _call->verb == Verb::update)) {
-            return _call->with_key(_call->rows[row_index].key);
+            return _call->rows_with_key(_call->rows[row_index].key);
         }
         return {&row_index, 1};
     }
@@ -215,11 +215,11 @@ class Exchange {
         _requests.added(row_index);
     }
 
-    void take(std::uint32_t row_index, std::string_view response) {
+    void on_row_response(std::uint32_t row_index, std::string_view response) {
         switch (_requests.method) {
             case Method::range:
-                return _call->verb == Verb::scan ? take_scan(_call->rows[row_index], response)
-                                                 : take_read(row_index, response);
+                return _call->verb == Verb::scan ? on_scan_response(_call->rows[row_index], response)
+                                                 : on_read_response(row_index, response);
             case Method::put:
                 return settle(row_index, true);
             case Method::delete_range:
@@ -238,7 +238,7 @@ class Exchange {
         each_row_with(row_index, [&](Row& row) { is_done ? _call->done(row) : _call->missing(row); });
     }
 
-    void take_scan(Row& row, std::string_view response) {
+    void on_scan_response(Row& row, std::string_view response) {
         const std::string_view first = _table.key_of(row);
         std::uint64_t count = 0;
         bool are_records = true;
@@ -252,7 +252,7 @@ class Exchange {
         return are_records ? _call->done(row) : _call->bad_row(row);
     }
 
-    void take_read(std::uint32_t row_index, std::string_view response) {
+    void on_read_response(std::uint32_t row_index, std::string_view response) {
         const std::string_view key = _table.key_of(_call->rows[row_index]);
         std::string_view stored;
         bool is_found = false;

@@ -23,13 +23,13 @@ class Session final : public servers::Session {
     Session(servers::Context& context, const servers::CodecArgs& login)
         : _fields(context.fields()), _commands(context.source().field_names(), login, out) {}
 
-    [[nodiscard]] bool takes_call() const noexcept override { return _call == nullptr; }
+    [[nodiscard]] bool accepts_call() const noexcept override { return _call == nullptr; }
 
     void begin(Call& call) override {
         _call = &call;
         _records.clear();
         for (std::uint32_t position = 0; position < call.rows.size(); ++position) {
-            if (call.with_key(call.rows[position].key).front() == position) {
+            if (call.rows_with_key(call.rows[position].key).front() == position) {
                 _records.push_back(position);
             }
         }
@@ -38,13 +38,13 @@ class Session final : public servers::Session {
             write_next();
         } else if (call.verb == Verb::scan) {
             _commands.scan(call, call.rows[0].op->scan_length);
-            await_documents(Step::scan, call.rows[0].op->scan_length);
+            await_documents(CommandStage::scan, call.rows[0].op->scan_length);
         } else if (call.rows.size() == 1) {
             _commands.read_one(call);
-            await_documents(Step::read, 1);
+            await_documents(CommandStage::read, 1);
         } else {
             _commands.read_many(call, _records);
-            await_documents(Step::read, _records.size());
+            await_documents(CommandStage::read, _records.size());
         }
     }
 
@@ -57,7 +57,7 @@ class Session final : public servers::Session {
                 break;
             }
             used += size;
-            if (_step == Step::write) {
+            if (_step == CommandStage::write) {
                 on_written();
             } else {
                 on_documents();
@@ -68,7 +68,7 @@ class Session final : public servers::Session {
 
   private:
     using Verb = servers::Verb;
-    enum class Step : std::uint8_t { read, scan, write, find_updated };
+    enum class CommandStage : std::uint8_t { read, scan, write, find_updated };
     static constexpr std::int64_t kDuplicateKey = 11000;
 
     void finish() {
@@ -78,33 +78,33 @@ class Session final : public servers::Session {
 
     /// Call `work` for all rows with the keys of these records.
     template <class Work>
-    void each_row(Records records, Work work) {
+    void each_row(RowIndexes records, Work work) {
         for (const std::uint32_t record : records) {
-            for (const std::uint32_t position : _call->with_key(_call->rows[record].key)) {
-                if (!_call->rows[position].is_settled) {
+            for (const std::uint32_t position : _call->rows_with_key(_call->rows[record].key)) {
+                if (!_call->rows[position].is_finished) {
                     work(_call->rows[position]);
                 }
             }
         }
     }
 
-    void done(Records records) {
+    void done(RowIndexes records) {
         each_row(records, [this](Row& row) { _call->done(row); });
     }
 
-    void missing(Records records) {
+    void missing(RowIndexes records) {
         each_row(records, [this](Row& row) { _call->missing(row); });
     }
 
     /// Apply a server error to these records. `native.py` parses the error code that is built here.
-    void on_error(Records records, std::string_view kind, const Error& error) {
+    void on_error(RowIndexes records, std::string_view kind, const Error& error) {
         const std::string code = std::string(kind) + ' ' + std::to_string(error.code) + ' ' + std::string(error.name);
         each_row(records, [&](Row& row) { _call->on_error({&row, 1}, code, error.message); });
     }
 
     // ---- queries
 
-    void await_documents(Step step, std::uint64_t limit) {
+    void await_documents(CommandStage step, std::uint64_t limit) {
         _step = step;
         _limit = limit;
         _received = 0;
@@ -113,7 +113,7 @@ class Session final : public servers::Session {
     }
 
     void on_documents() {
-        if (_reply.error && _step == Step::find_updated) {
+        if (_reply.error && _step == CommandStage::find_updated) {
             return conclude_updates(false);
         }
         if (_reply.error) {
@@ -123,34 +123,34 @@ class Session final : public servers::Session {
         expect(_reply.has_batch && _reply.cursor, "the reply to a query has no cursor");
         _received += _reply.documents.size();
         expect(_received <= _limit, "a query has more documents than its limit");
-        for (Found& document : _reply.documents) {
+        for (ResultDocument& document : _reply.documents) {
             take(document);
         }
         if (*_reply.cursor != 0) {
             return _commands.get_more(*_reply.cursor);
         }
-        if (_step == Step::find_updated) {
+        if (_step == CommandStage::find_updated) {
             return conclude_updates(_found.size() == _matched);
         }
-        if (_step == Step::scan && _has_bad_row) {
+        if (_step == CommandStage::scan && _has_bad_row) {
             _call->bad_row(_call->rows[0]);
-        } else if (_step == Step::scan && _received > 0) {
+        } else if (_step == CommandStage::scan && _received > 0) {
             done(_records);
         }
         missing(_records);
         finish();
     }
 
-    void take(Found& document) {
-        if (_step == Step::scan) {
+    void take(ResultDocument& document) {
+        if (_step == CommandStage::scan) {
             _has_bad_row = _has_bad_row || !document.is_record;
             return;
         }
-        const Records record = _call->with_key(document.key);
+        const RowIndexes record = _call->rows_with_key(document.key);
         if (record.empty()) {
             return;
         }
-        if (_step == Step::find_updated) {
+        if (_step == CommandStage::find_updated) {
             _found.push_back(record.front());
             return;
         }
@@ -176,16 +176,16 @@ class Session final : public servers::Session {
         } else if (_call->verb == Verb::remove) {
             kind = Write::remove;
         }
-        write(kind, Records(_records).subspan(_written));
+        write(kind, RowIndexes(_records).subspan(_written));
         _written += _sent.size();
     }
 
-    void write(Write kind, Records records) {
+    void write(Write kind, RowIndexes records) {
         records = records.first(_commands.write(kind, *_call, records));
         _sent.assign(records.begin(), records.end());
-        _step = Step::write;
+        _step = CommandStage::write;
         _kind = kind;
-        each_row(_sent, [](Row& row) { Call::writing({&row, 1}); });
+        each_row(_sent, [](Row& row) { Call::mark_write_sent({&row, 1}); });
     }
 
     void on_written() {
@@ -200,10 +200,10 @@ class Session final : public servers::Session {
             missing(_accepted);
         } else if (_kind == Write::update && _matched < _accepted.size()) {
             _commands.read_keys(*_call, _accepted);
-            return await_documents(Step::find_updated, _accepted.size());
+            return await_documents(CommandStage::find_updated, _accepted.size());
         } else if (_kind == Write::remove && _matched < _accepted.size()) {
             // The server only counts the deleted records. The first ones are the oldest, so they count as missing.
-            missing(Records(_accepted).first(_accepted.size() - _matched));
+            missing(RowIndexes(_accepted).first(_accepted.size() - _matched));
             done(_accepted);
         } else {
             done(_accepted);
@@ -234,13 +234,13 @@ class Session final : public servers::Session {
             } else if (_kind == Write::insert && _errors[i]->code == kDuplicateKey) {
                 _existing.push_back(_sent[i]);
             } else {
-                on_error(Records(_sent).subspan(i, 1), "error", *_errors[i]);
+                on_error(RowIndexes(_sent).subspan(i, 1), "error", *_errors[i]);
             }
         }
     }
 
-    void conclude_updates(bool is_clear) {
-        if (is_clear) {
+    void conclude_updates(bool is_unambiguous) {
+        if (is_unambiguous) {
             done(_found);
             missing(_accepted);
         }
@@ -255,7 +255,7 @@ class Session final : public servers::Session {
     Commands _commands;
     Reply _reply;
     Call* _call = nullptr;
-    Step _step = Step::read;
+    CommandStage _step = CommandStage::read;
     std::vector<std::uint32_t> _records;
 
     std::uint64_t _limit = 0;

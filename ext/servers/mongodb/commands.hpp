@@ -19,13 +19,13 @@ using servers::Call;
 using servers::Row;
 
 /// Indexes of a call's rows with distinct keys. The first row with a key represents its duplicates.
-using Records = std::span<const std::uint32_t>;
+using RowIndexes = std::span<const std::uint32_t>;
 
 enum class Write : std::uint8_t { insert, replace, update, remove };
 
 /// The collection and command options from Python's login. Options, such as the write concern, are encoded as BSON.
-struct Target {
-    explicit Target(const servers::CodecArgs& login)
+struct CommandOptions {
+    explicit CommandOptions(const servers::CodecArgs& login)
         : table(login.at(0)),
           database(login.at(1)),
           read_options(login.at(2)),
@@ -49,22 +49,22 @@ class Commands {
 
     void read_one(const Call& call) {
         begin("find");
-        with_id("filter", call.rows[0].key);
+        write_id_filter("filter", call.rows[0].key);
         projection(call);
         _bson.int32("limit", 1);
         _bson.boolean("singleBatch", true);
         end(_target.read_options);
     }
 
-    void read_many(const Call& call, Records records) {
-        find_among(call, records);
+    void read_many(const Call& call, RowIndexes records) {
+        begin_find_by_ids(call, records);
         projection(call);
         end_query(records.size());
     }
 
-    void read_keys(const Call& call, Records records) {
-        find_among(call, records);
-        only("projection", "_id");
+    void read_keys(const Call& call, RowIndexes records) {
+        begin_find_by_ids(call, records);
+        write_single_field("projection", "_id");
         end_query(records.size());
     }
 
@@ -74,7 +74,7 @@ class Commands {
         _bson.text("$gte", call.rows[0].key);
         _bson.close(id);
         _bson.close(filter);
-        only("sort", "_id");
+        write_single_field("sort", "_id");
         projection(call);
         end_query(count);
     }
@@ -87,7 +87,7 @@ class Commands {
     }
 
     /// Encode a write command for as many records as fit, at least one. Returns their number.
-    [[nodiscard]] std::size_t write(Write kind, Call& call, Records records) {
+    [[nodiscard]] std::size_t write(Write kind, Call& call, RowIndexes records) {
         begin(names_of(kind).command);
         _bson.boolean("ordered", false);
         end(_target.write_options);
@@ -161,7 +161,7 @@ class Commands {
         end(_target.read_options);
     }
 
-    void find_among(const Call& call, Records records) {
+    void begin_find_by_ids(const Call& call, RowIndexes records) {
         begin("find");
         const std::size_t filter = _bson.open("filter"), id = _bson.open("_id"), keys = _bson.open("$in", Type::array);
         for (std::size_t i = 0; i < records.size(); ++i) {
@@ -172,13 +172,13 @@ class Commands {
         _bson.close(filter);
     }
 
-    void with_id(std::string_view name, std::string_view key) {
+    void write_id_filter(std::string_view name, std::string_view key) {
         const std::size_t position = _bson.open(name);
         _bson.text("_id", key);
         _bson.close(position);
     }
 
-    void only(std::string_view name, std::string_view field) {
+    void write_single_field(std::string_view name, std::string_view field) {
         const std::size_t position = _bson.open(name);
         _bson.int32(field, 1);
         _bson.close(position);
@@ -206,7 +206,7 @@ class Commands {
     /// wins, and updates are merged.
     void collect_values(Write kind, Call& call, std::string_view key) {
         _values.clear();
-        for (const std::uint32_t position : call.with_key(key)) {
+        for (const std::uint32_t position : call.rows_with_key(key)) {
             if (kind != Write::update) {
                 _values.clear();
             }
@@ -240,7 +240,7 @@ class Commands {
         }
     }
 
-    void values_in(std::string_view name, const Call& call) {
+    void write_values_document(std::string_view name, const Call& call) {
         const std::size_t position = _bson.open(name);
         values(call);
         _bson.close(position);
@@ -254,19 +254,19 @@ class Commands {
                 values(call);
                 break;
             case Write::replace:
-                with_id("q", key);
-                values_in("u", call);
+                write_id_filter("q", key);
+                write_values_document("u", call);
                 _bson.boolean("upsert", true);
                 break;
             case Write::update: {
-                with_id("q", key);
+                write_id_filter("q", key);
                 const std::size_t change = _bson.open("u");
-                values_in("$set", call);
+                write_values_document("$set", call);
                 _bson.close(change);
                 break;
             }
             case Write::remove:
-                with_id("q", key);
+                write_id_filter("q", key);
                 _bson.int32("limit", 1);
                 break;
         }
@@ -274,7 +274,7 @@ class Commands {
     }
 
     const std::vector<std::string>& _fields;
-    Target _target;
+    CommandOptions _target;
     servers::Output& _out;
     Writer _bson;
     std::uint32_t _number = 0;

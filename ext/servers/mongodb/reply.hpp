@@ -39,9 +39,9 @@ struct Error {
 };
 
 /// A document that a query has found.
-class Found {
+class ResultDocument {
   public:
-    explicit Found(Elements all) : _all(all), _left(all) {
+    explicit ResultDocument(Elements all) : _all(all), _left(all) {
         while (!all.empty()) {
             const Element element = all.take();
             if (element.name != "_id") {
@@ -107,7 +107,7 @@ class Reply {
     std::optional<Error> concern_error;
 
     bool has_batch = false;
-    std::vector<Found> documents;
+    std::vector<ResultDocument> documents;
     std::optional<std::int64_t> cursor;  ///< 0 unless the server has more documents
 
   private:

@@ -56,7 +56,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     void leave() override { _packets.request(out, kQuit); }
 
   private:
-    enum class Next : std::uint8_t { nothing, prepared, parameters, prepared_columns, result, columns, rows };
+    enum class Expected : std::uint8_t { nothing, prepared, parameters, prepared_columns, result, columns, rows };
 
     static constexpr std::string_view kCannotPrepare = "1295/", kWrongArguments = "1210/HY000",
                                       kTooManyPrepared = "1461/";
@@ -71,19 +71,19 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     [[nodiscard]] const sql::PreparedStatements::Entry* find_for_types() {
         static constexpr char kNull = static_cast<char>(sql::Type::null);
         sql::PreparedStatements::Entry* const first = _prepared.find(_key);
-        _new.types.assign(parameters.size(), kNull);
+        _preparing.types.assign(parameters.size(), kNull);
         bool fits_first = true;
-        for (std::size_t i = 0; i < _new.types.size(); ++i) {
+        for (std::size_t i = 0; i < _preparing.types.size(); ++i) {
             const char type = static_cast<char>(parameters[i].type);
             const char earlier = first != nullptr && i < first->types.size() ? first->types[i] : kNull;
-            _new.types[i] = type == kNull ? earlier : type;
-            fits_first = fits_first && (earlier == kNull || earlier == _new.types[i]);
+            _preparing.types[i] = type == kNull ? earlier : type;
+            fits_first = fits_first && (earlier == kNull || earlier == _preparing.types[i]);
         }
         if (!fits_first) {
-            return _prepared.find(_key.append(_new.types));
+            return _prepared.find(_key.append(_preparing.types));
         }
         if (first != nullptr) {
-            first->types = _new.types;
+            first->types = _preparing.types;
         }
         return first;
     }
@@ -96,7 +96,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         const std::size_t start = Packets::begin_request(out, kPrepare);
         std::replace_copy(_text.begin(), _text.end(), out.room(_text.size()), kPlaceholder, '?');
         _packets.end_request(out, start);
-        _next = Next::prepared;
+        _expected_message = Expected::prepared;
     }
 
     void send_as_text() {
@@ -108,7 +108,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _packets.end_request(out, start);
         reply.has_run = true;
         _is_text = true;
-        _next = Next::result;
+        _expected_message = Expected::result;
     }
 
     [[gnu::flatten]] void execute(const sql::PreparedStatements::Entry& prepared) {
@@ -125,11 +125,11 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _packets.end_request(out, start);
         reply.has_run = true;
         _is_text = false;
-        _next = Next::result;
+        _expected_message = Expected::result;
     }
 
     void write_parameters() {
-        // In the order of `sql::Type`.
+        // In the order of `sql::CommandType`.
         static constexpr std::uint8_t kTypes[] = {type::kNull,    type::kLongLong,  type::kLongLong, type::kDouble,
                                                   type::kDecimal, type::kVarString, type::kBlob};
         const std::size_t null_bytes = (parameters.size() + 7) / 8;
@@ -161,18 +161,18 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         if (first == kError) {
             return error(reader);
         }
-        switch (_next) {
-            case Next::nothing:
+        switch (_expected_message) {
+            case Expected::nothing:
                 servers::bad_reply("nothing was asked");
-            case Next::prepared:
+            case Expected::prepared:
                 return prepared(reader);
-            case Next::parameters:
-            case Next::prepared_columns:
-            case Next::columns:
-                return _definitions != 0 ? definition(reader) : definitions_ended(reader);
-            case Next::result:
-                return first == kOk ? written(reader) : result_begins(reader);
-            case Next::rows:
+            case Expected::parameters:
+            case Expected::prepared_columns:
+            case Expected::columns:
+                return _definitions != 0 ? definition(reader) : on_definitions_end(reader);
+            case Expected::result:
+                return first == kOk ? written(reader) : on_result_header(reader);
+            case Expected::rows:
                 if (first == kEof && reader.rest().size() < 9) {  // a text of 16 MiB begins with this byte too
                     // An OK follows the row of a procedure's OUT parameters, although MySQL does not announce it.
                     return ended(read_eof(reader) | (_has_out_parameters ? kMoreResults : 0));
@@ -183,13 +183,14 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     void error(Reader reader) {
         std::string code = read_error_code(reader);
-        if (_next == Next::nothing) {
-            throw servers::Lost("the server ended the connection with error " + code);
+        if (_expected_message == Expected::nothing) {
+            throw servers::ConnectionLost("the server ended the connection with error " + code);
         }
-        if (_next == Next::prepared && code.starts_with(kCannotPrepare) && parameters.empty() && !only_prepares) {
+        if (_expected_message == Expected::prepared && code.starts_with(kCannotPrepare) && parameters.empty() &&
+            !only_prepares) {
             return send_as_text();
         }
-        if (_next == Next::prepared && code.starts_with(kTooManyPrepared) && !_prepared.empty()) {
+        if (_expected_message == Expected::prepared && code.starts_with(kTooManyPrepared) && !_prepared.empty()) {
             _prepared.halve();  // all connections share the server's limit
             return prepare();
         }
@@ -204,43 +205,43 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     void complete() noexcept {
         reply.is_complete = true;
-        _next = Next::nothing;
+        _expected_message = Expected::nothing;
     }
 
     void prepared(Reader reader) {
         expect(reader.byte() == kOk, "a statement was not prepared");
-        _new.handle = static_cast<std::uint32_t>(reader.little_endian(4));
-        _new.text_bytes = _text.size();
+        _preparing.handle = static_cast<std::uint32_t>(reader.little_endian(4));
+        _preparing.text_bytes = _text.size();
         _prepared_columns = reader.little_endian(2);
-        _definitions = _new.parameters = reader.little_endian(2);
-        _next = Next::parameters;
+        _definitions = _preparing.parameters = reader.little_endian(2);
+        _expected_message = Expected::parameters;
         if (_definitions == 0) {
-            next_list();
+            advance_after_definitions();
         }
     }
 
     void definition(Reader reader) {
         const Column column(reader);
-        if (_next == Next::columns) {
+        if (_expected_message == Expected::columns) {
             _columns.push_back(column);
         }
         --_definitions;
     }
 
-    void definitions_ended(Reader reader) {
+    void on_definitions_end(Reader reader) {
         _has_out_parameters = (read_eof(reader) & kOutParameters) != 0;
-        next_list();
+        advance_after_definitions();
     }
 
-    void next_list() {
-        if (_next == Next::columns) {
-            _next = Next::rows;
-        } else if (_next == Next::parameters && _prepared_columns != 0) {
-            _next = Next::prepared_columns;
+    void advance_after_definitions() {
+        if (_expected_message == Expected::columns) {
+            _expected_message = Expected::rows;
+        } else if (_expected_message == Expected::parameters && _prepared_columns != 0) {
+            _expected_message = Expected::prepared_columns;
             _definitions = _prepared_columns;
         } else {
-            _prepared.add(_key, _new);
-            only_prepares ? complete() : execute(_new);
+            _prepared.add(_key, _preparing);
+            only_prepares ? complete() : execute(_preparing);
         }
     }
 
@@ -252,13 +253,13 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     /// Start a result set. If a procedure returns several, the reply keeps the last one with columns.
-    void result_begins(Reader reader) {
+    void on_result_header(Reader reader) {
         reply.clear();
         _columns.clear();
         _definitions = read_length(reader);
         expect(_definitions != 0 && _definitions <= kMaxColumns && reader.empty(), "a result has no number of columns");
         reply.columns = _definitions;
-        _next = Next::columns;
+        _expected_message = Expected::columns;
     }
 
     void binary_row(Reader reader) {
@@ -287,7 +288,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     void ended(std::uint64_t status) {
         if ((status & kMoreResults) != 0) {
-            _next = Next::result;
+            _expected_message = Expected::result;
             return;
         }
         reply.is_in_transaction = (status & kInTransaction) != 0;
@@ -296,12 +297,12 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     Packets _packets;
     sql::PreparedStatements _prepared;
-    Next _next = Next::nothing;
-    std::string_view _text;                 ///< the current statement's SQL
-    std::string _key;                       ///< the current statement's cache key
-    bool _has_out_parameters = false;       ///< whether the current result holds a procedure's OUT parameters
-    bool _is_text = false;                  ///< whether the rows come as text
-    sql::PreparedStatements::Entry _new{};  ///< the statement that is being prepared
+    Expected _expected_message = Expected::nothing;
+    std::string_view _text;                       ///< the current statement's SQL
+    std::string _key;                             ///< the current statement's cache key
+    bool _has_out_parameters = false;             ///< whether the current result holds a procedure's OUT parameters
+    bool _is_text = false;                        ///< whether the rows come as text
+    sql::PreparedStatements::Entry _preparing{};  ///< the statement that is being prepared
     std::uint64_t _prepared_columns = 0;
     std::uint64_t _definitions = 0;  ///< column or parameter definitions still expected
     std::vector<Column> _columns;

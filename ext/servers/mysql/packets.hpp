@@ -34,13 +34,13 @@ class Packets {
     /// Finish a request by splitting it into packets in place, from the last to the first.
     void end_request(Output& out, std::size_t start) {
         const std::size_t size = out.size() - start - kHeader;
-        const std::size_t last = size / kFullPacket;
+        const std::size_t last = size / kMaxPayloadBytes;
         static_cast<void>(out.room(last * kHeader));
         for (std::size_t number = last + 1; number-- != 0;) {
-            const std::size_t part = std::min(kFullPacket, size - number * kFullPacket);
-            char* const header = out.at(start + number * (kHeader + kFullPacket));
+            const std::size_t part = std::min(kMaxPayloadBytes, size - number * kMaxPayloadBytes);
+            char* const header = out.at(start + number * (kHeader + kMaxPayloadBytes));
             if (number != 0) {
-                std::memmove(header + kHeader, out.at(start + kHeader + number * kFullPacket), part);
+                std::memmove(header + kHeader, out.at(start + kHeader + number * kMaxPayloadBytes), part);
             }
             Output::set_little_endian(header, number << 24 | part, kHeader);
         }
@@ -81,26 +81,26 @@ class Packets {
 
   private:
     static constexpr std::size_t kHeader = 4;
-    static constexpr std::size_t kFullPacket = 0xFFFFFF;  ///< a message goes on after a packet of this size
+    static constexpr std::size_t kMaxPayloadBytes = 0xFFFFFF;  ///< a message goes on after a packet of this size
 
     template <class Use>
     void packet(std::string_view payload, std::uint8_t sequence, std::uint64_t max_size, Use& use) {
         // The error packet with which a server closes the connection may be out of sequence.
-        const bool is_error = _long.empty() && payload.starts_with(static_cast<char>(kError));
+        const bool is_error = _partial_message.empty() && payload.starts_with(static_cast<char>(kError));
         expect(is_error || sequence == _sequence, "packets are out of order");
         ++_sequence;
-        if (payload.size() < kFullPacket && _long.empty()) [[likely]] {
+        if (payload.size() < kMaxPayloadBytes && _partial_message.empty()) [[likely]] {
             return use(Reader(payload));
         }
-        expect(_long.size() + payload.size() <= max_size, "a message is too long");
-        _long.append(payload);
-        if (payload.size() < kFullPacket) {
-            use(Reader(std::exchange(_long, {})));
+        expect(_partial_message.size() + payload.size() <= max_size, "a message is too long");
+        _partial_message.append(payload);
+        if (payload.size() < kMaxPayloadBytes) {
+            use(Reader(std::exchange(_partial_message, {})));
         }
     }
 
-    std::uint8_t _sequence = 0;  ///< the next packet's expected sequence number
-    std::string _long;           ///< the first packets of a long message
+    std::uint8_t _sequence = 0;    ///< the next packet's expected sequence number
+    std::string _partial_message;  ///< the first packets of a long message
 };
 
 inline void write_length(Output& out, std::uint64_t size) {

@@ -28,7 +28,7 @@ class Session final : public sql::SqlSession {
     void leave() override { _packets.request(out, kQuit); }
 
   private:
-    enum class Next : std::uint8_t { nothing, prepared, parameters, prepared_columns, result, columns, rows };
+    enum class Expected : std::uint8_t { nothing, prepared, parameters, prepared_columns, result, columns, rows };
 
     static constexpr std::uint8_t kNull = 6, kLongLong = 8, kVarchar = 15, kFirstText = 245, kVarString = 253;
 
@@ -39,7 +39,7 @@ class Session final : public sql::SqlSession {
             _packets.close_statement(out, oldest->handle);
         }
         _packets.request(out, kPrepare, statement().text);
-        _next = Next::prepared;
+        _expected_message = Expected::prepared;
     }
 
     void execute() override {
@@ -69,7 +69,7 @@ class Session final : public sql::SqlSession {
         };
         write_parameters(length, null, [this](std::uint64_t limit) { out.little_endian(limit, 8); });
         _packets.end_request(out, start);
-        _next = Next::result;
+        _expected_message = Expected::result;
     }
 
     // ---- replies
@@ -79,18 +79,18 @@ class Session final : public sql::SqlSession {
         if (first == kError) {
             return error(reader);
         }
-        switch (_next) {
-            case Next::nothing:
+        switch (_expected_message) {
+            case Expected::nothing:
                 servers::bad_reply("nothing was asked");
-            case Next::prepared:
+            case Expected::prepared:
                 return prepared(reader);
-            case Next::parameters:
-            case Next::prepared_columns:
-            case Next::columns:
-                return _definitions != 0 ? definition(reader) : definitions_ended(reader);
-            case Next::result:
+            case Expected::parameters:
+            case Expected::prepared_columns:
+            case Expected::columns:
+                return _definitions != 0 ? definition(reader) : on_definitions_end(reader);
+            case Expected::result:
                 return result(reader);
-            case Next::rows:
+            case Expected::rows:
                 if (first != kEof) {
                     return row(reader);
                 }
@@ -100,8 +100,8 @@ class Session final : public sql::SqlSession {
 
     void error(Reader reader) {
         const std::string code = read_error_code(reader);
-        if (std::exchange(_next, Next::nothing) == Next::nothing) {
-            throw servers::Lost("the server ended the connection with error " + code);
+        if (std::exchange(_expected_message, Expected::nothing) == Expected::nothing) {
+            throw servers::ConnectionLost("the server ended the connection with error " + code);
         }
         on_error(code, reader.rest());
     }
@@ -112,14 +112,14 @@ class Session final : public sql::SqlSession {
         _prepared_columns = reader.little_endian(2);
         _definitions = reader.little_endian(2);
         expect(_definitions == statement().parameters, "a statement has other parameters");
-        _next = Next::parameters;
+        _expected_message = Expected::parameters;
     }
 
     void result(Reader reader) {
         if (statement().columns() != 0) {
             _definitions = read_length(reader);
             expect(_definitions == statement().columns() && reader.empty(), "a result has other columns");
-            _next = Next::columns;
+            _expected_message = Expected::columns;
             return;
         }
         expect(reader.byte() == kOk, "a write has a result");
@@ -133,7 +133,7 @@ class Session final : public sql::SqlSession {
         if ((status & kInTransaction) != 0) [[unlikely]] {
             not_committed();
         }
-        _next = Next::nothing;
+        _expected_message = Expected::nothing;
         finished(matched);
     }
 
@@ -142,19 +142,19 @@ class Session final : public sql::SqlSession {
         expect(reader.rest().size() >= 19, "a column's definition is too short");
         const auto type = static_cast<std::uint8_t>(reader.rest()[reader.rest().size() - 6]);
         const bool is_text = type >= kFirstText || type == kVarchar || type == kNull;
-        expect(is_text || _next != Next::columns, "a column is neither text nor binary");
+        expect(is_text || _expected_message != Expected::columns, "a column is neither text nor binary");
         --_definitions;
     }
 
-    void definitions_ended(Reader reader) {
+    void on_definitions_end(Reader reader) {
         read_eof(reader);
-        if (_next == Next::columns) {
-            _next = Next::rows;
-        } else if (_next == Next::parameters && _prepared_columns != 0) {
-            _next = Next::prepared_columns;
+        if (_expected_message == Expected::columns) {
+            _expected_message = Expected::rows;
+        } else if (_expected_message == Expected::parameters && _prepared_columns != 0) {
+            _expected_message = Expected::prepared_columns;
             _definitions = _prepared_columns;
         } else {
-            _next = Next::nothing;
+            _expected_message = Expected::nothing;
             _prepared.push_back({statement().id, _handle});
             has_call() ? execute() : prepare_next();
         }
@@ -170,11 +170,11 @@ class Session final : public sql::SqlSession {
             _columns[i] = is_null ? sql::Column() : reader.bytes(read_length(reader));
         }
         expect(reader.empty(), "a row is longer than its columns");
-        row_arrived();
+        on_row();
     }
 
     Packets _packets;
-    Next _next = Next::nothing;
+    Expected _expected_message = Expected::nothing;
     std::uint32_t _handle = 0;  ///< the ID of the statement being prepared
     std::uint64_t _prepared_columns = 0;
     std::uint64_t _definitions = 0;  ///< column or parameter definitions still expected

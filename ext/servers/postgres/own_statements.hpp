@@ -36,7 +36,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             const std::size_t start = begin_message(out, 'Q');
             out.text(text);
             end_message(out, start);
-            _next = Next::description;
+            _expected_message = Expected::description;
             return;
         }
         _key.append(reinterpret_cast<const char*>(&id), sizeof id);
@@ -52,10 +52,10 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             }
             return;
         }
-        _next = Next::bound;
+        _expected_message = Expected::bound;
         if (is_uncached) {
             parse({}, text);
-            _next = Next::parsed;
+            _expected_message = Expected::parsed;
         } else if (const auto* const prepared = _prepared.find(_key)) {
             _handle = prepared->handle;
         } else {
@@ -71,7 +71,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         parse({}, text);
         describe_unnamed('S');
         empty_message(out, 'S');
-        _next = Next::parsed_to_describe;
+        _expected_message = Expected::parsed_to_describe;
     }
 
     [[nodiscard]] std::size_t receive(std::string_view bytes) override {
@@ -82,7 +82,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     void leave() override { empty_message(out, 'X'); }
 
   private:
-    enum class Next : std::uint8_t {
+    enum class Expected : std::uint8_t {
         nothing,
         parsed,
         bound,
@@ -91,7 +91,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         ready,
         parsed_to_describe,
         parameter_types,
-        types_of_columns
+        column_types
     };
     enum Oid : std::uint32_t {
         kUnknown = 0,
@@ -118,7 +118,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     [[nodiscard]] static std::uint32_t oid_of(const sql::Parameter& parameter) noexcept {
-        return parameter.oid == sql::Parameter::kUsualOid ? usual_oid(parameter) : parameter.oid;
+        return parameter.oid == sql::Parameter::kUsualOid ? default_oid(parameter) : parameter.oid;
     }
 
     [[nodiscard]] static bool is_number(std::uint32_t oid) noexcept {
@@ -130,10 +130,10 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         if (parameter.type == sql::Type::integer && oid == kInt8) {
             return true;
         }
-        return oid == usual_oid(parameter) && oid != kUnknown && oid != kNumeric;
+        return oid == default_oid(parameter) && oid != kUnknown && oid != kNumeric;
     }
 
-    [[nodiscard]] static Oid usual_oid(const sql::Parameter& parameter) noexcept {
+    [[nodiscard]] static Oid default_oid(const sql::Parameter& parameter) noexcept {
         switch (parameter.type) {
             case sql::Type::boolean:
                 return kBool;
@@ -162,7 +162,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         _handle = ++_last_handle;
         _text_bytes = text.size();
         parse(prefix(), text);
-        _next = Next::parsed;
+        _expected_message = Expected::parsed;
     }
 
     /// Write a Describe message for the unnamed statement (S) or portal (P).
@@ -246,7 +246,8 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     void send_copy_data() {
-        expect(std::exchange(_has_copy_data, false) && _next == Next::description, "COPY has no data to send");
+        expect(std::exchange(_has_copy_data, false) && _expected_message == Expected::description,
+               "COPY has no data to send");
         const std::size_t start = begin_message(out, 'd');
         out.bytes(parameters.front().data);
         end_message(out, start);
@@ -256,36 +257,37 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     // ---- replies
 
     void message(std::uint8_t type, Reader reader) {
-        if (_next >= Next::parsed_to_describe && add_to_description(type, reader)) {
+        if (_expected_message >= Expected::parsed_to_describe && add_to_description(type, reader)) {
             return;
         }
         switch (type) {
             case 'E':
                 return error(read_error(reader));
             case '3':  // CloseComplete
-                return go_on(Next::parsed, Next::parsed);
+                return transition(Expected::parsed, Expected::parsed);
             case '1':
-                go_on(Next::parsed, only_prepares ? Next::ready : Next::bound);
+                transition(Expected::parsed, only_prepares ? Expected::ready : Expected::bound);
                 if (!is_uncached) {
                     _prepared.add(_key, {_handle, parameters.size(), _text_bytes});
                 }
                 return;
             case '2':
                 reply.has_run = true;
-                return go_on(Next::bound, Next::description);
+                return transition(Expected::bound, Expected::description);
             case 'T':
-                go_on(Next::description, Next::rows);
+                transition(Expected::description, Expected::rows);
                 return description(reader);
             case 'n':  // NoData
-                return go_on(Next::description, Next::description);
+                return transition(Expected::description, Expected::description);
             case 'D':
-                go_on(Next::rows, Next::rows);
+                transition(Expected::rows, Expected::rows);
                 return row(reader);
             case 'C':
-                go_on(_next == Next::rows ? Next::rows : Next::description, Next::ready);
-                return completed(reader.text());
+                transition(_expected_message == Expected::rows ? Expected::rows : Expected::description,
+                           Expected::ready);
+                return on_command_complete(reader.text());
             case 'I':  // EmptyQueryResponse
-                return go_on(Next::description, Next::ready);
+                return transition(Expected::description, Expected::ready);
             case 't':
                 servers::bad_reply("nobody has asked for the types of the marks");
             case 'G':
@@ -293,7 +295,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
             case 'H':
                 servers::bad_reply("COPY cannot receive data here");
             case 'Z':
-                go_on(Next::ready, Next::nothing);
+                transition(Expected::ready, Expected::nothing);
                 return ready(reader.rest());
             default:  // a notice, a changed setting and a notification can come at any time
                 return;
@@ -303,15 +305,15 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     /// Handle a message of the response to `describe`. Returns false for any other message.
     [[nodiscard]] bool add_to_description(std::uint8_t type, Reader reader) {
         if (type == '1') {
-            go_on(Next::parsed_to_describe, Next::parameter_types);
+            transition(Expected::parsed_to_describe, Expected::parameter_types);
         } else if (type == 't') {
-            go_on(Next::parameter_types, Next::types_of_columns);
+            transition(Expected::parameter_types, Expected::column_types);
             expect(reader.big_endian(2) == parameters.size(), "a statement has other marks");
             for (std::size_t placeholder = 0; placeholder < parameters.size(); ++placeholder) {
                 _types.push_back(static_cast<std::uint32_t>(reader.big_endian(4)));
             }
         } else if (type == 'T' || type == 'n') {
-            go_on(Next::types_of_columns, Next::ready);
+            transition(Expected::column_types, Expected::ready);
             if (type == 'T') {
                 description(reader);
             }
@@ -326,9 +328,9 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
         return true;
     }
 
-    void go_on(Next expected, Next then) {
-        expect(_next == expected, "messages are out of order");
-        _next = then;
+    void transition(Expected expected, Expected then) {
+        expect(_expected_message == expected, "messages are out of order");
+        _expected_message = then;
     }
 
     void description(Reader reader) {
@@ -400,7 +402,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     /// Handle CommandComplete. The tag of a write ends with the number of affected rows.
-    [[gnu::flatten]] void completed(std::string_view tag) {
+    [[gnu::flatten]] void on_command_complete(std::string_view tag) {
         if (tag.starts_with("INSERT ") || tag.starts_with("UPDATE ") || tag.starts_with("DELETE ") ||
             tag.starts_with("MERGE ") || tag.starts_with("COPY ")) {
             const std::string_view count = tag.substr(tag.rfind(' ') + 1);
@@ -410,15 +412,15 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     void error(Error found) {
-        if (found.is_fatal || _next == Next::nothing) {
-            throw servers::Lost(found.text.substr(0, 500));
+        if (found.is_fatal || _expected_message == Expected::nothing) {
+            throw servers::ConnectionLost(found.text.substr(0, 500));
         }
         if (is_stale(found.code)) {
             _prepared.forget(_key);
         }
         reply.error_code = std::move(found.code);
         reply.error_text = std::move(found.text);
-        _next = Next::ready;
+        _expected_message = Expected::ready;
     }
 
     /// Handle ReadyForQuery, which completes the statement. The commit can still fail after CommandComplete.
@@ -430,7 +432,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
 
     std::string _prefix;
     sql::PreparedStatements _prepared;
-    Next _next = Next::nothing;
+    Expected _expected_message = Expected::nothing;
     std::string _key;             ///< the current statement's cache key
     std::uint32_t _handle = 0;    ///< the number in the current statement's name
     std::size_t _text_bytes = 0;  ///< the size of the statement being prepared

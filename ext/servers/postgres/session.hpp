@@ -29,7 +29,7 @@ class Session final : public sql::SqlSession {
     void leave() override { empty_message(out, 'X'); }
 
   private:
-    enum class Next : std::uint8_t { nothing, parsed, bound, rows, ready };
+    enum class Expected : std::uint8_t { nothing, parsed, bound, rows, ready };
 
     static constexpr std::string_view kTypes = "2DCZ13ENSA";
 
@@ -41,7 +41,7 @@ class Session final : public sql::SqlSession {
     }
 
     void execute() override {
-        _next = Next::bound;
+        _expected_message = Expected::bound;
         if (const auto prepared = find_prepared(); prepared != _prepared.end()) {
             _handle = prepared->handle;
         } else {
@@ -50,7 +50,7 @@ class Session final : public sql::SqlSession {
         const std::size_t start = begin_message(out, 'B');
         out.text("");  // the portal
         write_name(out, prefix(), _handle);
-        all_binary();
+        write_binary_format_codes();
         out.big_endian(statement().parameters, 2);
         write_parameters([this](std::uint64_t size) { out.big_endian(size, 4); },
                          [this] { out.big_endian(kNullSize, 4); },
@@ -58,7 +58,7 @@ class Session final : public sql::SqlSession {
                              out.big_endian(8, 4);
                              out.big_endian(limit, 8);
                          });
-        all_binary();
+        write_binary_format_codes();
         end_message(out, start);
         execute_and_sync(out);
     }
@@ -73,14 +73,14 @@ class Session final : public sql::SqlSession {
         out.text(statement().text);
         out.big_endian(0, 2);  // the server infers the types
         end_message(out, start);
-        _next = Next::parsed;
+        _expected_message = Expected::parsed;
     }
 
     [[nodiscard]] std::string_view prefix() const noexcept {
         return settings().max_prepared == 0 ? std::string_view() : _prefix;
     }
 
-    void all_binary() {
+    void write_binary_format_codes() {
         out.big_endian(1, 2);
         out.big_endian(1, 2);
     }
@@ -92,29 +92,29 @@ class Session final : public sql::SqlSession {
             case 'E':
                 return error(read_error(reader));
             case '3':  // CloseComplete
-                return go_on(Next::parsed, Next::parsed);
+                return transition(Expected::parsed, Expected::parsed);
             case '1':
-                go_on(Next::parsed, Next::bound);
+                transition(Expected::parsed, Expected::bound);
                 return parsed();
             case '2':
-                return go_on(Next::bound, Next::rows);
+                return transition(Expected::bound, Expected::rows);
             case 'D':
-                go_on(Next::rows, Next::rows);
+                transition(Expected::rows, Expected::rows);
                 return row(reader);
             case 'C':
-                go_on(Next::rows, Next::ready);
-                return completed(reader.text());
+                transition(Expected::rows, Expected::ready);
+                return on_command_complete(reader.text());
             case 'Z':
-                go_on(Next::ready, Next::nothing);
+                transition(Expected::ready, Expected::nothing);
                 return reader.rest() == "I" ? ready() : not_committed();
             default:  // a notice, a changed setting and a notification can come at any time
                 return;
         }
     }
 
-    void go_on(Next expected, Next then) {
-        expect(_next == expected, "messages are out of order");
-        _next = then;
+    void transition(Expected expected, Expected then) {
+        expect(_expected_message == expected, "messages are out of order");
+        _expected_message = then;
     }
 
     void parsed() {
@@ -122,7 +122,7 @@ class Session final : public sql::SqlSession {
             _prepared.push_back({statement().id, _handle});
         }
         if (!has_call()) {
-            _next = Next::ready;
+            _expected_message = Expected::ready;
         }
     }
 
@@ -133,11 +133,11 @@ class Session final : public sql::SqlSession {
             column = size == kNullSize ? sql::Column() : reader.bytes(size);
         }
         expect(reader.empty(), "a row is longer than its columns");
-        row_arrived();
+        on_row();
     }
 
     /// Handle CommandComplete, whose tag holds the statement's first keyword and the row count.
-    void completed(std::string_view tag) {
+    void on_command_complete(std::string_view tag) {
         const std::string_view count = tag.substr(tag.rfind(' ') + 1);
         const auto [end, problem] = std::from_chars(count.data(), count.data() + count.size(), _matched);
         expect(problem == std::errc() && end == count.data() + count.size(), "a statement has no number of rows");
@@ -145,12 +145,12 @@ class Session final : public sql::SqlSession {
     }
 
     void error(Error found) {
-        if (found.is_fatal || _next == Next::nothing) {
-            throw servers::Lost(found.text.substr(0, 500));
+        if (found.is_fatal || _expected_message == Expected::nothing) {
+            throw servers::ConnectionLost(found.text.substr(0, 500));
         }
         _code = std::move(found.code);
         _text = std::move(found.text);
-        _next = Next::ready;
+        _expected_message = Expected::ready;
     }
 
     void ready() {
@@ -164,7 +164,7 @@ class Session final : public sql::SqlSession {
     }
 
     std::string _prefix;
-    Next _next = Next::nothing;
+    Expected _expected_message = Expected::nothing;
     std::uint32_t _handle = 0;  ///< the number in the current statement's name
     std::uint32_t _last_handle = 0;
     std::uint64_t _matched = 0;

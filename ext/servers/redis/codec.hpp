@@ -30,8 +30,8 @@ class Codec final : public servers::Codec {
     void on_update(const servers::CodecArgs& ranges) override { _common.slots.set(ranges, 0); }
 
   private:
-    Common _common;
-    HashTable _table;
+    SharedState _common;
+    HashTableHints _table;
     servers::JsonRecord _json;
 };
 

@@ -17,9 +17,9 @@ namespace ycsbpy::redis {
 /// An incremental RESP2 parser. It must not be used after it has thrown.
 class ScenarioReplyParser {
   public:
-    static constexpr std::size_t kDeepest = 64;
+    static constexpr std::size_t kMaxDepth = 64;
     /// The approximate memory overhead of one value in Python.
-    static constexpr std::size_t kBytesOfValue = 32;
+    static constexpr std::size_t kValueOverheadBytes = 32;
 
     /// The size limit for all values between two calls of `begin_result`.
     std::size_t max_bytes = 0;
@@ -42,7 +42,7 @@ class ScenarioReplyParser {
         if (!(is_number ? take_number(bytes) : take_text(bytes))) {
             return false;
         }
-        _bytes += kBytesOfValue + text.size();
+        _bytes += kValueOverheadBytes + text.size();
         if (_bytes > max_bytes) {
             throw std::overflow_error("a result is too large");
         }
@@ -86,7 +86,7 @@ class ScenarioReplyParser {
             --_missing.back();
         }
         if (kind == Reply::Kind::array) {
-            expect(depth < kDeepest, "a reply has lists in more than 64 levels");
+            expect(depth < kMaxDepth, "a reply has lists in more than 64 levels");
             _missing.push_back(number);
         }
         while (!_missing.empty() && _missing.back() == 0) {

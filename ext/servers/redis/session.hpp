@@ -22,8 +22,8 @@ using servers::Row;
 using servers::Verb;
 
 /// State shared by the sessions of one thread. `ycsbpy/databases/redis/native.py` defines the order of the settings.
-struct Common {
-    Common(servers::Context& given, const servers::CodecArgs& settings)
+struct SharedState {
+    SharedState(servers::Context& given, const servers::CodecArgs& settings)
         : context(given),
           prefix(settings.at(0)),
           is_hash(servers::number(settings.at(1)) != 0),
@@ -49,7 +49,7 @@ struct Common {
     std::string _key;
 };
 
-enum class Step : std::uint8_t {
+enum class RowStep : std::uint8_t {
     none,
     remove,  ///< DEL
     read,    ///< HGETALL, HMGET or GET
@@ -64,29 +64,29 @@ enum class Step : std::uint8_t {
 };
 
 /// A command that waits for its reply.
-struct Sent {
+struct PendingCommand {
     Call* call = nullptr;  ///< null if the reply is ignored
     Row* row = nullptr;
-    Step step = Step::none;
+    RowStep step = RowStep::none;
     std::uint8_t undos = 0;
-    bool has_names = false;     ///< whether HKEYS was sent with this HSET
+    bool has_hkeys = false;     ///< whether HKEYS was sent with this HSET
     std::int64_t since_ns = 0;  ///< when `check` first found an incomplete record
 };
 
 class Session : public servers::Session {
   public:
-    Session(Common& common, std::uint32_t pool) : _common(common), _pool(pool) {}
+    Session(SharedState& common, std::uint32_t pool) : _common(common), _pool(pool) {}
 
-    [[nodiscard]] bool takes_call() const noexcept final { return _common.is_shared || _sent.empty(); }
+    [[nodiscard]] bool accepts_call() const noexcept final { return _common.is_shared || _sent.empty(); }
 
     void begin(Call& call) final {
         if (call.step != 0) {
-            return send({&call, call.rows.data(), static_cast<Step>(call.step & ~kAsking)});
+            return send({&call, call.rows.data(), static_cast<RowStep>(call.step & ~kAsking)});
         }
         for (Row& row : call.rows) {
             if (call.verb == Verb::scan) {
                 call.fail(row, Outcome::failed, "no_scans", "Redis cannot read records in key order");
-            } else if (const Step step = first_step(call, row); step != Step::none) {
+            } else if (const RowStep step = first_step(call, row); step != RowStep::none) {
                 send({&call, &row, step});
             }
         }
@@ -97,7 +97,7 @@ class Session : public servers::Session {
         std::string_view left = bytes;
         while (_common.reply.take(left)) {
             expect(!_sent.empty(), "the server said something without being asked");
-            const Sent sent = _sent.front();
+            const PendingCommand sent = _sent.front();
             _sent.pop_front();
             if (sent.call != nullptr) {
                 dispatch_reply(sent, _common.reply, now_ns);
@@ -108,17 +108,17 @@ class Session : public servers::Session {
 
   protected:
     /// Return a row's first step, or `none` if it is handled with another row that has the same key.
-    [[nodiscard]] virtual Step first_step(Call& call, const Row& row) = 0;
+    [[nodiscard]] virtual RowStep first_step(Call& call, const Row& row) = 0;
     /// Send the command of a step.
-    virtual void send(Sent sent) = 0;
+    virtual void send(PendingCommand sent) = 0;
     /// Handle a successful reply: finish the row, or send its next step.
-    virtual void use(Sent sent, const Reply& reply, std::int64_t now_ns) = 0;
+    virtual void on_reply(PendingCommand sent, const Reply& reply, std::int64_t now_ns) = 0;
     /// Returns the step with which the row begins again on another node.
-    [[nodiscard]] virtual Step redirected(const Sent& sent) = 0;
-    virtual void on_error_reply(const Sent& sent, std::string_view code, std::string_view message) = 0;
+    [[nodiscard]] virtual RowStep step_after_redirect(const PendingCommand& sent) = 0;
+    virtual void on_error_reply(const PendingCommand& sent, std::string_view code, std::string_view message) = 0;
 
     /// Write a command's name and key. The caller must append `more` arguments.
-    void command(const Sent& sent, std::string_view name, std::size_t more = 0) {
+    void command(const PendingCommand& sent, std::string_view name, std::size_t more = 0) {
         if ((sent.call->step & kAsking) != 0) {
             out.bytes("*1\r\n$6\r\nASKING\r\n");
             _sent.emplace_back();
@@ -132,25 +132,25 @@ class Session : public servers::Session {
     }
 
     /// Start a command that modifies the record, and mark the row's outcome as unknown until the reply.
-    void write(const Sent& sent, std::string_view name, std::size_t more = 0) {
-        Call::writing({sent.row, 1});
+    void write(const PendingCommand& sent, std::string_view name, std::size_t more = 0) {
+        Call::mark_write_sent({sent.row, 1});
         command(sent, name, more);
     }
 
-    [[nodiscard]] static Step step_of(Verb verb) noexcept {
+    [[nodiscard]] static RowStep step_of(Verb verb) noexcept {
         switch (verb) {
             case Verb::insert:
-                return Step::insert;
+                return RowStep::insert;
             case Verb::update:
-                return Step::update;
+                return RowStep::update;
             case Verb::remove:
-                return Step::remove;
+                return RowStep::remove;
             default:
-                return Step::read;
+                return RowStep::read;
         }
     }
 
-    static void settle(const Sent& sent, bool exists) {
+    static void settle(const PendingCommand& sent, bool exists) {
         if (exists) {
             sent.call->done(*sent.row);
         } else {
@@ -158,38 +158,38 @@ class Session : public servers::Session {
         }
     }
 
-    Common& _common;
+    SharedState& _common;
 
   private:
     static constexpr std::uint32_t kAsking = 0x100;  ///< in `Call::step`: the key's slot is moving to this node
-    static constexpr std::size_t kCodeOfErr = 32;
+    static constexpr std::size_t kErrCodeLength = 32;
 
-    void dispatch_reply(const Sent& sent, const Reply& reply, std::int64_t now_ns) {
+    void dispatch_reply(const PendingCommand& sent, const Reply& reply, std::int64_t now_ns) {
         Call& call = *sent.call;
         if (reply.kind != Reply::Kind::error) [[likely]] {
-            use(sent, reply, now_ns);
+            on_reply(sent, reply, now_ns);
             return end_if_settled(call);
         }
-        if (sent.has_names && sent.step == Step::insert) {
-            forget_next();
+        if (sent.has_hkeys && sent.step == RowStep::insert) {
+            ignore_next_reply();
         }
         if (_common.is_cluster && call.rows.size() == 1 && call.redirects < _common.max_redirects) {
             const auto pool = _common.slots.redirect(_common.context, reply.text, _common.stored_key(*sent.row), _pool);
             if (pool != servers::kNoPool) {
                 ++call.redirects;
-                call.step =
-                    static_cast<std::uint32_t>(redirected(sent)) | (reply.text.starts_with("ASK") ? kAsking : 0);
+                call.step = static_cast<std::uint32_t>(step_after_redirect(sent)) |
+                            (reply.text.starts_with("ASK") ? kAsking : 0);
                 return retry_in_pool(call, pool);
             }
         }
-        const std::size_t code = reply.text.starts_with("ERR ") ? kCodeOfErr : reply.text.find(' ');
+        const std::size_t code = reply.text.starts_with("ERR ") ? kErrCodeLength : reply.text.find(' ');
         on_error_reply(sent, reply.text.substr(0, code), reply.text);
         end_if_settled(call);
     }
 
     /// Ignore the reply to the next pending command of a row.
-    void forget_next() noexcept {
-        for (Sent& sent : _sent) {
+    void ignore_next_reply() noexcept {
+        for (PendingCommand& sent : _sent) {
             if (sent.call != nullptr) {
                 sent.call = nullptr;
                 return;
@@ -204,7 +204,7 @@ class Session : public servers::Session {
     }
 
     const std::uint32_t _pool;
-    std::deque<Sent> _sent;
+    std::deque<PendingCommand> _sent;
 };
 
 }  // namespace ycsbpy::redis

@@ -39,7 +39,7 @@ class Slots {
                 _pools.at(slot) = static_cast<std::uint32_t>(servers::number(args[at + 2]));
             }
         }
-        _named.clear();
+        _redirect_cache.clear();
     }
 
     [[nodiscard]] std::uint32_t pool_of(std::string_view key) const noexcept { return _pools[of(key)]; }
@@ -52,13 +52,13 @@ class Slots {
             return servers::kNoPool;
         }
         const servers::CodecArgs query{"pool", std::to_string(from), std::string(error.substr(error.rfind(' ') + 1))};
-        auto known = _named.find(query);
-        if (known == _named.end()) {
+        auto known = _redirect_cache.find(query);
+        if (known == _redirect_cache.end()) {
             const servers::CodecArgs response = context.query_python(query);
             if (response.empty()) {
                 return servers::kNoPool;
             }
-            known = _named.emplace(query, static_cast<std::uint32_t>(servers::number(response[0]))).first;
+            known = _redirect_cache.emplace(query, static_cast<std::uint32_t>(servers::number(response[0]))).first;
         }
         if (has_moved) {
             _pools[of(key)] = known->second;
@@ -81,7 +81,7 @@ class Slots {
     }();
 
     std::vector<std::uint32_t> _pools = std::vector<std::uint32_t>(kCount);
-    std::map<servers::CodecArgs, std::uint32_t> _named;
+    std::map<servers::CodecArgs, std::uint32_t> _redirect_cache;
 };
 
 }  // namespace ycsbpy::redis

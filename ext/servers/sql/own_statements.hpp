@@ -68,8 +68,8 @@ class Reply {
     std::string error_text;
 
     void clear() {
-        static constexpr std::size_t kKept = 1 << 16;
-        if (size() > kKept) {
+        static constexpr std::size_t kMaxRetainedBytes = 1 << 16;
+        if (size() > kMaxRetainedBytes) {
             cells = {};
             std::string().swap(_data);
         }
@@ -135,7 +135,7 @@ class PreparedStatements {
         std::uint32_t handle;
         std::size_t parameters;
         std::size_t text_bytes;
-        std::string types{};  ///< for MySQL, the `Type` that each parameter has had
+        std::string types{};  ///< for MySQL, the `CommandType` that each parameter has had
     };
 
     explicit PreparedStatements(std::size_t maximum) : _capacity(maximum) {}
@@ -153,7 +153,7 @@ class PreparedStatements {
         if (found == _by_key.end()) {
             return nullptr;
         }
-        _idlest_first.splice(_idlest_first.end(), _idlest_first, found->second);
+        _lru.splice(_lru.end(), _lru, found->second);
         return &found->second->entry;
     }
 
@@ -161,8 +161,8 @@ class PreparedStatements {
     template <class Close>
     void evict_if_full(std::size_t text_bytes, Close&& close) {
         while (!empty() && !has_capacity(text_bytes)) {
-            close(_idlest_first.front().entry.handle);
-            forget(_idlest_first.front().key);
+            close(_lru.front().entry.handle);
+            forget(_lru.front().key);
         }
     }
 
@@ -171,7 +171,7 @@ class PreparedStatements {
 
     void add(const std::string& key, Entry entry) {
         if (!is_off() && !_by_key.contains(key)) {
-            _by_key.emplace(key, _idlest_first.insert(_idlest_first.end(), {key, entry}));
+            _by_key.emplace(key, _lru.insert(_lru.end(), {key, entry}));
             _text_bytes += entry.text_bytes;
         }
     }
@@ -181,7 +181,7 @@ class PreparedStatements {
             const auto prepared = found->second;
             _text_bytes -= prepared->entry.text_bytes;
             _by_key.erase(found);
-            _idlest_first.erase(prepared);
+            _lru.erase(prepared);
         }
     }
 
@@ -195,7 +195,7 @@ class PreparedStatements {
 
     std::size_t _capacity;
     std::size_t _text_bytes = 0;
-    std::list<Prepared> _idlest_first;
+    std::list<Prepared> _lru;
     std::unordered_map<std::string, std::list<Prepared>::iterator> _by_key;
 };
 

@@ -73,7 +73,7 @@ class SingleStatements final : public servers::Codec {
     }
 
     void add_statement_counts(std::vector<servers::StatementCounts>& all) const override {
-        for (const Known& statement : _statements) {
+        for (const CachedStatement& statement : _statements) {
             all.push_back(statement.counts);
         }
     }
@@ -98,9 +98,9 @@ class SingleStatements final : public servers::Codec {
         std::uint64_t retry_limit_ns;
     };
 
-    struct Known {
+    struct CachedStatement {
         std::uint64_t id;
-        std::string for_server;  ///< with the server's own placeholders
+        std::string server_text;  ///< with the server's own placeholders
         servers::StatementCounts counts;
     };
 
@@ -114,7 +114,7 @@ class SingleStatements final : public servers::Codec {
             }
         }
 
-        [[nodiscard]] bool takes_call() const noexcept override { return _statement == nullptr; }
+        [[nodiscard]] bool accepts_call() const noexcept override { return _statement == nullptr; }
 
         [[nodiscard]] bool is_preparing() const noexcept override { return _statement != nullptr && _call == nullptr; }
 
@@ -123,7 +123,7 @@ class SingleStatements final : public servers::Codec {
             _call = &call;
             _statement = &_codec.find(call.rows.front().key);
             call.step = kSent;
-            servers::Call::writing(call.rows);
+            servers::Call::mark_write_sent(call.rows);
             set_parameters(*call.rows.front().op);
             send();
         }
@@ -131,10 +131,10 @@ class SingleStatements final : public servers::Codec {
         [[nodiscard]] std::size_t receive(std::string_view bytes, std::int64_t) override {
             try {
                 const std::size_t used = _protocol->receive(bytes);
-                use_complete_reply();
+                handle_complete_reply();
                 return used;
             } catch (const TooLarge& error) {
-                throw servers::Lost(error.what());
+                throw servers::ConnectionLost(error.what());
             }
         }
 
@@ -165,8 +165,8 @@ class SingleStatements final : public servers::Codec {
 
         void send() {
             _protocol->only_prepares = _call == nullptr;
-            _protocol->send(_statement->id, _statement->for_server);
-            use_complete_reply();  // the codec may have rejected the statement, or its cache may be full
+            _protocol->send(_statement->id, _statement->server_text);
+            handle_complete_reply();  // the codec may have rejected the statement, or its cache may be full
         }
 
         void set_parameters(const Operation& op) {
@@ -175,19 +175,19 @@ class SingleStatements final : public servers::Codec {
                 Parameter& parameter = _protocol->parameters.emplace_back();
                 parameter.type = static_cast<Type>(value.field);
                 if (parameter.type == Type::integer) {
-                    std::memcpy(&parameter.integer, op.given.data() + value.state, sizeof parameter.integer);
+                    std::memcpy(&parameter.integer, op.external_bytes.data() + value.state, sizeof parameter.integer);
                 } else {
-                    parameter.data = {op.given.data() + value.state, value.length};
+                    parameter.data = {op.external_bytes.data() + value.state, value.length};
                 }
             }
         }
 
-        void use_complete_reply() {
+        void handle_complete_reply() {
             const Reply& reply = _protocol->reply;
             if (_statement == nullptr || !reply.is_complete) {
                 return;
             }
-            Known& statement = *std::exchange(_statement, nullptr);
+            CachedStatement& statement = *std::exchange(_statement, nullptr);
             statement.counts.evictions += std::exchange(_protocol->statements_evicted, 0);
             if (_call == nullptr) {
                 return prepare_next();  // if this statement was rejected, its first call gets the error
@@ -201,13 +201,13 @@ class SingleStatements final : public servers::Codec {
             end(*std::exchange(_call, nullptr));
         }
 
-        void count_success(Known& statement, const Reply& reply) const {
+        void count_success(CachedStatement& statement, const Reply& reply) const {
             servers::StatementCounts& counts = statement.counts;
             ++counts.succeeded;
             counts.rows += reply.rows;
             counts.bytes_read += reply.value_bytes();
             if (reply.changed != 0) {
-                counts.bytes_written += statement.for_server.size();
+                counts.bytes_written += statement.server_text.size();
                 for (const Parameter& parameter : _protocol->parameters) {
                     counts.bytes_written += parameter.data.size();
                 }
@@ -231,19 +231,19 @@ class SingleStatements final : public servers::Codec {
 
         SingleStatements& _codec;
         std::unique_ptr<StatementCodec> _protocol;
-        Known* _statement = nullptr;     ///< the statement in flight
-        servers::Call* _call = nullptr;  ///< null while a statement is only prepared
+        CachedStatement* _statement = nullptr;  ///< the statement in flight
+        servers::Call* _call = nullptr;         ///< null while a statement is only prepared
         std::size_t _prepared = 0;
     };
 
-    [[nodiscard]] Known& find(std::string_view text) {
+    [[nodiscard]] CachedStatement& find(std::string_view text) {
         if (const auto known = _by_text.find(text); known != _by_text.end()) [[likely]] {
             return *known->second;
         }
         const std::string name(text);
         _statements.push_back(
             {_statements.size() + 1, _context.query_python({"for_server", name}).at(0), {.text = name}});
-        Known& added = _statements.back();
+        CachedStatement& added = _statements.back();
         _by_text[added.counts.text] = &added;
         return added;
     }
@@ -254,9 +254,9 @@ class SingleStatements final : public servers::Codec {
     servers::CodecArgs _conflicts;        ///< the names of the errors after which a statement is retried
     servers::CodecArgs _max_backoffs_ns;  ///< for each retry; the last one repeats
     std::minstd_rand _jitter{std::random_device()()};
-    std::deque<Known> _statements;  ///< one per table; a deque keeps pointers valid
-    std::unordered_map<std::string_view, Known*> _by_text;
-    std::vector<Known*> _to_prepare;
+    std::deque<CachedStatement> _statements;  ///< one per table; a deque keeps pointers valid
+    std::unordered_map<std::string_view, CachedStatement*> _by_text;
+    std::vector<CachedStatement*> _to_prepare;
 };
 
 }  // namespace ycsbpy::sql

@@ -29,14 +29,14 @@ using Column = std::optional<std::string_view>;
 [[noreturn]] inline void fail_uncommitted(Call* call) {
     static constexpr char kReason[] = "the server responded inside an open transaction, so nothing is committed";
     if (call != nullptr) {
-        call->give_up("not_committed", kReason);
+        call->abort_call("not_committed", kReason);
     }
-    throw servers::Lost(kReason);
+    throw servers::ConnectionLost(kReason);
 }
 
 class SqlSession : public servers::Session {
   public:
-    [[nodiscard]] bool takes_call() const noexcept final { return _statement == nullptr; }
+    [[nodiscard]] bool accepts_call() const noexcept final { return _statement == nullptr; }
 
     void begin(Call& call) final {
         _call = &call;
@@ -46,10 +46,10 @@ class SqlSession : public servers::Session {
 
     /// Prepare the next statement that the phase is expected to use, if any is left.
     void prepare_next() {
-        const auto& usual = _statements.usual();
+        const auto& expected = _statements.expected();
         _statement = nullptr;
-        if (_prepared.size() < std::min(usual.size(), settings().max_prepared)) {
-            _statement = usual[_prepared.size()];
+        if (_prepared.size() < std::min(expected.size(), settings().max_prepared)) {
+            _statement = expected[_prepared.size()];
             prepare();
         }
     }
@@ -115,7 +115,7 @@ class SqlSession : public servers::Session {
         if (_call->verb == Verb::insert) {
             for (const Row* const row : _inserts) {
                 key(*row);
-                const bool fits = _fields.empty() && row->op->writes_just(_statements.field_count());
+                const bool fits = _fields.empty() && row->op->writes_exactly_first(_statements.field_count());
                 fits ? values(*row) : each_column(*row);
             }
         } else {
@@ -130,12 +130,12 @@ class SqlSession : public servers::Session {
             limit(_part.front().op->scan_length);
         }
         if (_call->writes()) {
-            Call::writing(_part);
+            Call::mark_write_sent(_part);
         }
     }
 
     /// Handle a result row, whose values are in `_columns`.
-    void row_arrived() {
+    void on_row() {
         const Statement& current = statement();
         expect(current.columns() != 0 && _columns.size() == current.columns(), "a row has other columns");
         const auto value_of = [&](std::size_t field) {
@@ -150,8 +150,8 @@ class SqlSession : public servers::Session {
                 _call->found(_part.front(), value_of);
             }
         } else {
-            for (const std::uint32_t index : _call->with_key(_columns.back().value_or(""))) {
-                if (Row& row = _call->rows[index]; !row.is_settled && &row <= &_part.back()) {
+            for (const std::uint32_t index : _call->rows_with_key(_columns.back().value_or(""))) {
+                if (Row& row = _call->rows[index]; !row.is_finished && &row <= &_part.back()) {
                     _call->found(row, value_of);
                 }
             }
@@ -171,7 +171,7 @@ class SqlSession : public servers::Session {
         }
         // The server does not say which keys of a delete were missing. Workloads delete the oldest records first.
         for (std::size_t index = 0; index < _part.size(); ++index) {
-            if (_part[index].is_settled) {
+            if (_part[index].is_finished) {
                 continue;
             }
             if (_part.size() - index <= found) {
@@ -192,8 +192,8 @@ class SqlSession : public servers::Session {
             return;
         }
         _call->on_error(_part, code, message);
-        if (_call->after() == servers::After::close) {
-            _call->fail_unsettled("not_sent", "an earlier part of the batch got no response");
+        if (_call->after() == servers::ConnectionAction::close) {
+            _call->fail_unfinished("not_sent", "an earlier part of the batch got no response");
             _part = _call->rows;
         }
         next_part();

@@ -54,10 +54,10 @@ class Statements {
         if (_settings.is_batch) {
             return;
         }
-        if (const GivenOutline* const outline = context.source().outline()) {
-            find_usual_among(outline->examples);
+        if (const ExternalWorkloadInfo* const outline = context.source().outline()) {
+            find_expected_among(outline->examples);
         } else {
-            find_usual();
+            find_expected();
         }
     }
 
@@ -65,14 +65,14 @@ class Statements {
     [[nodiscard]] std::size_t field_count() const noexcept { return _context.fields().size(); }
 
     /// The statements to prepare before the phase starts: the ones it will use, unless there are too many.
-    [[nodiscard]] const std::vector<std::shared_ptr<const Statement>>& usual() const noexcept { return _usual; }
+    [[nodiscard]] const std::vector<std::shared_ptr<const Statement>>& expected() const noexcept { return _expected; }
 
     /// Set `fields` to the fields that a read, scan or update of these rows uses. An update has one row.
     void choose_fields(Verb verb, std::span<const servers::Row> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
         if (verb == Verb::read || verb == Verb::scan) {
             choose_for_query(rows, fields);
-        } else if (verb == Verb::update && !rows.front().op->writes_just(field_count())) {
+        } else if (verb == Verb::update && !rows.front().op->writes_exactly_first(field_count())) {
             for (const ValuePlan& plan : rows.front().op->values) {
                 fields.push_back(plan.field);
             }
@@ -83,7 +83,7 @@ class Statements {
     /// extra fields of any row.
     void choose_for_insert(std::span<const servers::Row* const> rows, std::vector<std::uint32_t>& fields) const {
         fields.clear();
-        if (!rows.front()->op->is_given) {
+        if (!rows.front()->op->is_external) {
             return;
         }
         for (const servers::Row* const row : rows) {
@@ -103,13 +103,13 @@ class Statements {
         _key.assign(1, static_cast<char>(verb));
         _key.append(reinterpret_cast<const char*>(&rows), sizeof rows);
         _key.append(reinterpret_cast<const char*>(fields.data()), fields.size_bytes());
-        if (const auto known = _known.find(_key); known != _known.end()) [[likely]] {
+        if (const auto known = _cache.find(_key); known != _cache.end()) [[likely]] {
             return known->second;
         }
-        if (_known.size() >= kMaxCachedStatements) {
-            _known.clear();
+        if (_cache.size() >= kMaxCachedStatements) {
+            _cache.clear();
         }
-        return _known[_key] = fetch_statement(verb, rows, fields);
+        return _cache[_key] = fetch_statement(verb, rows, fields);
     }
 
   private:
@@ -156,33 +156,33 @@ class Statements {
         return std::make_shared<const Statement>(std::move(statement));
     }
 
-    void find_usual() {
+    void find_expected() {
         const WorkloadSpec& spec = _context.spec();
         const auto occurs = [&](OpKind kind) {
             return _settings.is_load ? kind == OpKind::insert : spec.proportions[static_cast<std::size_t>(kind)] > 0;
         };
         const bool modifies = occurs(OpKind::read_modify_write);
         const bool updates = occurs(OpKind::update);
-        add_usual(occurs(OpKind::read) || modifies, Verb::read, spec.readallfields);
-        add_usual(occurs(OpKind::scan), Verb::scan, spec.readallfields);
-        add_usual(occurs(OpKind::insert) || (updates && spec.blindupdates), Verb::insert, true);
-        add_usual(modifies || (updates && !spec.blindupdates), Verb::update, spec.writeallfields);
-        add_usual(occurs(OpKind::remove), Verb::remove, true);
+        add_expected(occurs(OpKind::read) || modifies, Verb::read, spec.readallfields);
+        add_expected(occurs(OpKind::scan), Verb::scan, spec.readallfields);
+        add_expected(occurs(OpKind::insert) || (updates && spec.blindupdates), Verb::insert, true);
+        add_expected(modifies || (updates && !spec.blindupdates), Verb::update, spec.writeallfields);
+        add_expected(occurs(OpKind::remove), Verb::remove, true);
     }
 
-    void find_usual_among(const std::vector<Operation>& examples) {
+    void find_expected_among(const std::vector<Operation>& examples) {
         static constexpr Verb kVerbs[kOpKinds] = {Verb::read, Verb::update, Verb::insert,
                                                   Verb::scan, Verb::update, Verb::remove};
         for (const Operation& op : examples) {
             if (op.kind == OpKind::read_modify_write) {
-                add_usual_for(op, Verb::read);
+                add_expected_for(op, Verb::read);
             }
             const bool is_blind = _context.spec().writes_blindly(op.kind);
-            add_usual_for(op, is_blind ? Verb::insert : kVerbs[static_cast<std::size_t>(op.kind)]);
+            add_expected_for(op, is_blind ? Verb::insert : kVerbs[static_cast<std::size_t>(op.kind)]);
         }
     }
 
-    void add_usual_for(const Operation& op, Verb verb) {
+    void add_expected_for(const Operation& op, Verb verb) {
         const servers::Row row{&op, {}};
         std::vector<std::uint32_t> fields;
         if (verb == Verb::insert) {
@@ -190,26 +190,26 @@ class Statements {
         } else {
             choose_fields(verb, {&row, 1}, fields);
         }
-        if (const auto& statement = get(verb, 1, fields); std::ranges::find(_usual, statement) == _usual.end()) {
-            _usual.push_back(statement);
+        if (const auto& statement = get(verb, 1, fields); std::ranges::find(_expected, statement) == _expected.end()) {
+            _expected.push_back(statement);
         }
     }
 
-    void add_usual(bool is_needed, Verb verb, bool has_all_fields) {
+    void add_expected(bool is_needed, Verb verb, bool has_all_fields) {
         const std::size_t count = _context.fields().size();
         if (is_needed && (has_all_fields || count == 1)) {
-            _usual.push_back(get(verb, 1, {}));
+            _expected.push_back(get(verb, 1, {}));
         } else if (is_needed && count <= kMaxPreparedFields) {
             for (std::uint32_t field = 0; field < count; ++field) {
-                _usual.push_back(get(verb, 1, {&field, 1}));
+                _expected.push_back(get(verb, 1, {&field, 1}));
             }
         }
     }
 
     servers::Context& _context;
     Settings _settings;
-    std::unordered_map<std::string, std::shared_ptr<const Statement>> _known;
-    std::vector<std::shared_ptr<const Statement>> _usual;
+    std::unordered_map<std::string, std::shared_ptr<const Statement>> _cache;
+    std::vector<std::shared_ptr<const Statement>> _expected;
     std::string _key;
     std::uint64_t _last_id = 0;
 };

@@ -25,7 +25,7 @@ struct Row {
     const Operation* op = nullptr;  ///< has the values to write, the field to read and the length of a scan
     std::string_view key;           ///< without the table's name
     Outcome outcome = Outcome::failed;
-    bool is_settled = false;
+    bool is_finished = false;
 };
 
 using Rows = std::span<Row>;
@@ -54,7 +54,7 @@ class Call {
     }
 
     /// Return the indexes of the rows with this key.
-    [[nodiscard]] std::span<const std::uint32_t> with_key(std::string_view key) {
+    [[nodiscard]] std::span<const std::uint32_t> rows_with_key(std::string_view key) {
         const auto key_at = [this](std::uint32_t index) { return rows[index].key; };
         // Clang 14 cannot compile the result of equal_range.
         return {std::ranges::lower_bound(by_key(), key, {}, key_at),
@@ -69,14 +69,14 @@ class Call {
     }
 
     /// Mark rows as unknown, because the request that writes them is about to be sent.
-    static void writing(Rows some) noexcept {
+    static void mark_write_sent(Rows some) noexcept {
         for (Row& row : some) {
             row.outcome = Outcome::unknown;
         }
     }
 
     /// Reset rows to failed before a retry, because the server has certainly not applied their write.
-    static void not_written(Rows some) noexcept {
+    static void mark_not_written(Rows some) noexcept {
         for (Row& row : some) {
             row.outcome = Outcome::failed;
         }
@@ -92,8 +92,8 @@ class Call {
     template <class ValueOf>
     void found(Row& row, ValueOf&& value_of) {
         if (checks_values()) [[unlikely]] {
-            if (const std::string problem = difference(row, value_of); !problem.empty()) {
-                return wrong(row, problem);
+            if (const std::string problem = find_mismatch(row, value_of); !problem.empty()) {
+                return fail_wrong_data(row, problem);
             }
         }
         done(row);
@@ -107,18 +107,19 @@ class Call {
         if (is_absent(row.op->record)) {
             return done(row);
         }
-        if (checks_values() && !engine::missing_record(_context->spec()).empty()) {
-            return wrong(row, engine::missing_record(_context->spec()));
+        if (checks_values() && !engine::missing_record_message(_context->spec()).empty()) {
+            return fail_wrong_data(row, engine::missing_record_message(_context->spec()));
         }
         settle(row, Outcome::not_found);
     }
 
-    /// Apply a server error, as classified by `Context::meaning`. Only rows with a write in flight can become unknown.
+    /// Apply a server error, as classified by `Context::error_class`. Only rows with a write in flight can become
+    /// unknown.
     void on_error(Rows some, std::string_view code, std::string_view message) {
-        const Meaning& meaning = _context->meaning(code, message);
-        _after = std::max(_after, meaning.after);
+        const ErrorClass& error_class = _context->error_class(code, message);
+        _after = std::max(_after, error_class.after);
         for (Row& row : some) {
-            Outcome outcome = std::min(meaning.outcome, std::max(row.outcome, Outcome::failed));
+            Outcome outcome = std::min(error_class.outcome, std::max(row.outcome, Outcome::failed));
             if (outcome == Outcome::not_found) {  // the table does not exist
                 if (verb != Verb::insert) {
                     missing(row);
@@ -126,7 +127,7 @@ class Call {
                 }
                 outcome = Outcome::failed;
             }
-            fail(row, outcome, meaning.name, meaning.detail);
+            fail(row, outcome, error_class.name, error_class.detail);
         }
     }
 
@@ -137,10 +138,10 @@ class Call {
 
     void fail(Row& row, Outcome outcome, std::string_view name, std::string_view detail) {
         settle(row, outcome);
-        if (outcome > _error_of) {
+        if (outcome > _error_outcome) {
             _error = name;
             _detail = detail;
-            _error_of = outcome;
+            _error_outcome = outcome;
         }
     }
 
@@ -153,23 +154,23 @@ class Call {
         rows.clear();
         _by_key.clear();
         step = redirects = _settled = 0;
-        _after = After::keep;
+        _after = ConnectionAction::keep;
     }
-    void forget_error() noexcept { _error_of = Outcome::ok; }
+    void clear_error() noexcept { _error_outcome = Outcome::ok; }
 
     /// Abort the call because no more responses will arrive. A read with an incomplete reply fails for all its rows.
-    void give_up(std::string_view name, std::string_view detail) {
+    void abort_call(std::string_view name, std::string_view detail) {
         for (Row& row : rows) {
             if (!writes() && row.outcome < Outcome::failed) {
                 fail(row, Outcome::failed, name, detail);
             }
         }
-        fail_unsettled(name, detail);
+        fail_unfinished(name, detail);
     }
 
-    void fail_unsettled(std::string_view name, std::string_view detail) {
+    void fail_unfinished(std::string_view name, std::string_view detail) {
         for (Row& row : rows) {
-            if (!row.is_settled) {
+            if (!row.is_finished) {
                 fail(row, row.outcome, name, detail);
             }
         }
@@ -177,8 +178,8 @@ class Call {
 
     /// The number of rows with a final outcome.
     [[nodiscard]] std::size_t settled() const noexcept { return _settled; }
-    [[nodiscard]] After after() const noexcept { return _after; }
-    /// The error of the worst row since `forget_error`, if one is failed or unknown.
+    [[nodiscard]] ConnectionAction after() const noexcept { return _after; }
+    /// The error of the worst row since `clear_error`, if one is failed or unknown.
     [[nodiscard]] const std::string& error() const noexcept { return _error; }
     [[nodiscard]] const std::string& detail() const noexcept { return _detail; }
 
@@ -186,17 +187,17 @@ class Call {
 
   private:
     void settle(Row& row, Outcome outcome) noexcept {
-        _settled += row.is_settled ? 0 : 1;
-        row.is_settled = true;
+        _settled += row.is_finished ? 0 : 1;
+        row.is_finished = true;
         row.outcome = outcome;
     }
 
-    void wrong(Row& row, std::string_view problem) {
+    void fail_wrong_data(Row& row, std::string_view problem) {
         fail(row, Outcome::failed, "wrong_data", _context->violations().add(row.key, problem));
     }
 
     template <class ValueOf>
-    [[nodiscard]] std::string difference(const Row& row, ValueOf& value_of) {
+    [[nodiscard]] std::string find_mismatch(const Row& row, ValueOf& value_of) {
         if (is_absent(row.op->record)) {
             return std::string(engine::kNeverWritten);
         }
@@ -218,10 +219,10 @@ class Call {
     Context* _context = nullptr;
     std::vector<std::uint32_t> _by_key;
     std::uint32_t _settled = 0;
-    After _after = After::keep;
+    ConnectionAction _after = ConnectionAction::keep;
     std::string _error;
     std::string _detail;
-    Outcome _error_of = Outcome::ok;
+    Outcome _error_outcome = Outcome::ok;
 };
 
 }  // namespace ycsbpy::servers

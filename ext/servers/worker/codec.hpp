@@ -34,7 +34,7 @@ class Session {
     virtual ~Session() = default;
 
     /// Whether `begin` may be called now.
-    [[nodiscard]] virtual bool takes_call() const noexcept = 0;
+    [[nodiscard]] virtual bool accepts_call() const noexcept = 0;
 
     /// Write the first request of a call to `out`. The call stays valid until `end`, and may send further requests.
     virtual void begin(Call& call) = 0;

@@ -1,6 +1,6 @@
 // One connection to a database server: it moves bytes between a socket and a `Session`.
 //
-// A request and its reply need one system call each. The functions throw `Lost` and `BadReply`.
+// A request and its reply need one system call each. The functions throw `ConnectionLost` and `BadReply`.
 #pragma once
 
 #include <array>
@@ -18,7 +18,7 @@
 namespace ycsbpy::servers {
 
 /// Describe why a connection was lost, given the `result` of the failed read or write.
-[[nodiscard]] inline std::string why_lost(const loop::Wire& wire, std::ptrdiff_t result) {
+[[nodiscard]] inline std::string describe_loss(const loop::Wire& wire, std::ptrdiff_t result) {
     return result == 0 ? "the server closed the connection" : wire.problem("the connection was reset");
 }
 
@@ -40,22 +40,22 @@ class Connection {
         if (_can_prefetch && calls != 0 && !is_blocked) {
             _prefetched = loop::read_blocking(fd(), buffer);
         }
-        return _prefetched != loop::kNothingYet;
+        return _prefetched != loop::kWouldBlock;
     }
 
     /// Read available data into the scratch buffer, and pass it to the session. Returns the time of the read.
     std::int64_t receive(std::span<std::byte> room) {
         for (;;) {
             const std::ptrdiff_t count =
-                _prefetched == loop::kNothingYet ? _wire.read(room) : std::exchange(_prefetched, loop::kNothingYet);
+                _prefetched == loop::kWouldBlock ? _wire.read(room) : std::exchange(_prefetched, loop::kWouldBlock);
             const std::int64_t now = loop::now_ns();
-            if (count == loop::kNothingYet) {
+            if (count == loop::kWouldBlock) {
                 return now;
             }
             if (count <= 0) {
-                throw Lost(why_lost(_wire, count));
+                throw ConnectionLost(describe_loss(_wire, count));
             }
-            offer(room.first(static_cast<std::size_t>(count)), now);
+            feed_session(room.first(static_cast<std::size_t>(count)), now);
             if (_wire.is_plain() || static_cast<std::size_t>(count) < room.size()) {
                 return now;  // the reactor reports what is left in the socket, but not what TLS has kept
             }
@@ -72,7 +72,7 @@ class Connection {
         std::array<iovec, 1> place{{{out.data() + _sent, out.size() - _sent}}};
         const std::ptrdiff_t written = _wire.write(place);
         if (written < 0) {
-            throw Lost(why_lost(_wire, written));
+            throw ConnectionLost(describe_loss(_wire, written));
         }
         _sent += static_cast<std::size_t>(written);
         if (_sent >= out.size() - _sent) {  // compact, because a shared connection's buffer may never drain
@@ -83,36 +83,36 @@ class Connection {
 
     // ---- for the worker
 
-    std::uint64_t ticket = 0;
+    std::uint64_t slot_id = 0;
     std::int64_t opening_ns = 0;  ///< when the connection was added, or last began to prepare a statement
     std::uint32_t id = 0;
     std::uint32_t pool = 0;
     std::uint32_t calls = 0;   ///< the number of calls in flight
     bool is_free = false;      ///< listed in its pool's queue of free connections
-    bool is_due = false;       ///< will be flushed at the end of the pass
+    bool needs_flush = false;  ///< will be flushed at the end of the pass
     bool is_blocked = false;   ///< waiting for the socket to become writable
     bool is_outdated = false;  ///< will be replaced once its calls have finished
     bool is_closed = false;
 
   private:
-    void offer(std::span<const std::byte> bytes, std::int64_t now) {
-        if (_rest.empty()) {
-            _rest.append(bytes.subspan(_session->receive(http2::as_text(bytes), now)));
+    void feed_session(std::span<const std::byte> bytes, std::int64_t now) {
+        if (_partial_message.empty()) {
+            _partial_message.append(bytes.subspan(_session->receive(http2::as_text(bytes), now)));
             return;
         }
-        _rest.append(bytes);
-        if (const std::size_t used = _session->receive(http2::as_text(_rest.view()), now); used != 0) {
-            _rest.drop_front(used);
+        _partial_message.append(bytes);
+        if (const std::size_t used = _session->receive(http2::as_text(_partial_message.view()), now); used != 0) {
+            _partial_message.drop_front(used);
         }
-        expect(_rest.size() <= _longest_message, "a message is longer than this workload can need");
+        expect(_partial_message.size() <= _longest_message, "a message is longer than this workload can need");
     }
 
     loop::Wire _wire;
     std::unique_ptr<Session> _session;
     std::uint64_t _longest_message;
-    http2::Buffer _rest;                             ///< an incomplete message
+    http2::Buffer _partial_message;                  ///< an incomplete message
     std::size_t _sent = 0;                           ///< bytes of the session's output already sent
-    std::ptrdiff_t _prefetched = loop::kNothingYet;  ///< the result of the read in `prefetch`
+    std::ptrdiff_t _prefetched = loop::kWouldBlock;  ///< the result of the read in `prefetch`
     bool _can_prefetch = false;
 };
 

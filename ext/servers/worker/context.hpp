@@ -19,18 +19,18 @@ namespace ycsbpy::servers {
 using engine::Outcome;
 
 /// The action to take on a connection after an error.
-enum class After : std::uint8_t {
+enum class ConnectionAction : std::uint8_t {
     keep = 0,
     close = 1,
     renew = 2,  ///< connected to the wrong server; Python decides which connections to replace
 };
 
 /// A server error as classified by the Python driver.
-struct Meaning {
+struct ErrorClass {
     std::string name;
     std::string detail;
     Outcome outcome = Outcome::unknown;  ///< the outcome if the call was a write
-    After after = After::keep;
+    ConnectionAction after = ConnectionAction::keep;
 };
 
 class Context {
@@ -48,19 +48,19 @@ class Context {
 
     /// Classify a server error. Python's result is cached by `code`, so it must depend on nothing else. The reference
     /// is valid until the next call.
-    [[nodiscard]] const Meaning& meaning(std::string_view code, std::string_view message) {
+    [[nodiscard]] const ErrorClass& error_class(std::string_view code, std::string_view message) {
         code = code.substr(0, kMaxErrorTextBytes);
-        if (const auto known = _meanings.find(code); known != _meanings.end()) {
+        if (const auto known = _error_classes.find(code); known != _error_classes.end()) {
             return known->second;
         }
-        if (_meanings.size() >= kMaxCachedErrors) {
-            _meanings.clear();
+        if (_error_classes.size() >= kMaxCachedErrors) {
+            _error_classes.clear();
         }
         const CodecArgs response =
             query_python({"error", std::string(code), std::string(message.substr(0, kMaxErrorTextBytes))});
-        return _meanings[std::string(code)] = {response.at(0), response.at(1),
-                                               static_cast<Outcome>(number(response.at(2))),
-                                               static_cast<After>(number(response.at(3)))};
+        return _error_classes[std::string(code)] = {response.at(0), response.at(1),
+                                                    static_cast<Outcome>(number(response.at(2))),
+                                                    static_cast<ConnectionAction>(number(response.at(3)))};
     }
 
     /// Whether a field has the value that `dataintegrity` writes.
@@ -76,7 +76,7 @@ class Context {
     const OperationSource& _source;
     engine::Violations& _violations;
     QueryCallback _query_python;
-    std::map<std::string, Meaning, std::less<>> _meanings;
+    std::map<std::string, ErrorClass, std::less<>> _error_classes;
     std::string _expected;
 };
 

@@ -103,13 +103,14 @@ class JsonRecord {
         const ValuePlan* plan = nullptr;
     };
 
-    static constexpr std::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    static constexpr std::string_view kBase64Alphabet =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     static constexpr std::uint8_t kNoDigit = 0xFF;
     static constexpr std::array<std::uint8_t, 256> kDigits = [] {
         std::array<std::uint8_t, 256> digits{};
         digits.fill(kNoDigit);
-        for (std::uint8_t digit = 0; digit < kLetters.size(); ++digit) {
-            digits[static_cast<std::uint8_t>(kLetters[digit])] = digit;
+        for (std::uint8_t digit = 0; digit < kBase64Alphabet.size(); ++digit) {
+            digits[static_cast<std::uint8_t>(kBase64Alphabet[digit])] = digit;
         }
         return digits;
     }();
@@ -147,10 +148,10 @@ class JsonRecord {
         const auto* in = reinterpret_cast<const std::uint8_t*>(_plain.data());
         for (std::size_t group = 0; group < groups; ++group, in += 3) {
             const std::uint32_t bits = std::uint32_t{in[0]} << 16 | std::uint32_t{in[1]} << 8 | in[2];
-            *out++ = kLetters[bits >> 18];
-            *out++ = kLetters[bits >> 12 & 63];
-            *out++ = kLetters[bits >> 6 & 63];
-            *out++ = kLetters[bits & 63];
+            *out++ = kBase64Alphabet[bits >> 18];
+            *out++ = kBase64Alphabet[bits >> 12 & 63];
+            *out++ = kBase64Alphabet[bits >> 6 & 63];
+            *out++ = kBase64Alphabet[bits & 63];
         }
         for (std::size_t padding = 3 * groups - size; padding > 0; --padding) {
             *--out = '=';

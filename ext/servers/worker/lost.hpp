@@ -6,7 +6,7 @@
 namespace ycsbpy::servers {
 
 /// Thrown if the server has closed the connection or stopped responding.
-struct Lost : std::runtime_error {
+struct ConnectionLost : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
 

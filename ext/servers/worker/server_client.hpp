@@ -29,14 +29,14 @@ class Client : public engine::PhaseClient {
                                                   Verb::scan, Verb::read,   Verb::remove};
         const bool is_blind = context.spec().writes_blindly(op.kind);
         read_ns = 0;
-        call.forget_error();
+        call.clear_error();
         begin_call(context, is_blind ? Verb::insert : kFirst[static_cast<std::size_t>(op.kind)]);
     }
 
     /// Start the update of a read-modify-write, for the records that its read found. Returns false if no update
     /// follows.
     [[nodiscard]] bool begin_second_call(Context& context, std::int64_t now) {
-        const bool has_found = keep_outcomes();
+        const bool has_found = copy_outcomes_to_batch();
         if (op.kind != OpKind::read_modify_write || call.verb != Verb::read || !has_found) {
             return false;
         }
@@ -71,7 +71,7 @@ class Client : public engine::PhaseClient {
     }
 
     /// Copy the outcomes of the call to the rows of the batch. Returns whether one is `ok`.
-    bool keep_outcomes() noexcept {
+    bool copy_outcomes_to_batch() noexcept {
         if (batch == nullptr) {
             return call.rows.front().outcome == Outcome::ok;
         }

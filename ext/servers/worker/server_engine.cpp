@@ -9,7 +9,7 @@
 
 namespace ycsbpy::servers {
 
-std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const loop::TlsRules& rules) {
+std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const loop::TlsOptions& rules) {
     return std::make_shared<loop::TlsContext>(files, rules);
 }
 
@@ -48,17 +48,17 @@ std::size_t Wire::size_or_throw(std::ptrdiff_t result) const {
 std::ptrdiff_t Wire::read_into(char* room, std::size_t size) {
     const std::ptrdiff_t arrived = _wire->read(std::as_writable_bytes(std::span(room, size)));
     if (arrived == 0 || arrived == loop::kConnectionLost) {
-        _problem = why_lost(*_wire, arrived);
+        _problem = describe_loss(*_wire, arrived);
         return -1;
     }
-    return arrived == loop::kNothingYet ? 0 : arrived;
+    return arrived == loop::kWouldBlock ? 0 : arrived;
 }
 
 std::ptrdiff_t Wire::write_from(std::string_view bytes) {
     std::array<iovec, 1> place{{{const_cast<char*>(bytes.data()), bytes.size()}}};
     const std::ptrdiff_t taken = _wire->write(place);
     if (taken < 0) {
-        _problem = why_lost(*_wire, taken);
+        _problem = describe_loss(*_wire, taken);
         return -1;
     }
     return taken;
@@ -72,21 +72,21 @@ std::string Wire::peer_certificate() const {
     return _wire->peer_certificate();
 }
 
-struct ServerEngine::Parts {
-    explicit Parts(const ServerPlan& plan) : shared(plan) {}
+struct ServerEngine::Impl {
+    explicit Impl(const ServerPlan& plan) : shared(plan) {}
 
     ServerShared shared;
     std::vector<std::unique_ptr<ServerWorker>> workers;
 };
 
 ServerEngine::ServerEngine(const ServerPlan& plan, const OperationSource& source, QueryCallback query_python)
-    : PhaseEngine(plan, source), _parts(std::make_unique<Parts>(plan)) {
+    : PhaseEngine(plan, source), _impl(std::make_unique<Impl>(plan)) {
     if (plan.threads == 0 || plan.threads > plan.clients) {
         throw std::invalid_argument("threads: must be from 1 to the number of clients");
     }
     for (std::uint32_t i = 0; i < plan.threads; ++i) {
         const std::uint64_t clients = share(plan.clients, plan.threads, i);
-        _parts->workers.push_back(std::make_unique<ServerWorker>(_parts->shared, i, source, clients, query_python));
+        _impl->workers.push_back(std::make_unique<ServerWorker>(_impl->shared, i, source, clients, query_python));
     }
 }
 
@@ -95,62 +95,62 @@ ServerEngine::~ServerEngine() {
     join();
 }
 
-void ServerEngine::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t ticket, Wire& wire,
+void ServerEngine::add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id, Wire& wire,
                        const CodecArgs& login) {
-    _parts->shared.mailboxes.at(thread).put(Arrival{std::exchange(*wire._wire, {}), pool, ticket, login});
+    _impl->shared.mailboxes.at(thread).put(NewConnection{std::exchange(*wire._wire, {}), pool, slot_id, login});
 }
 
 int ServerEngine::lost_fd() const noexcept {
-    return _parts->shared.lost.fd();
+    return _impl->shared.lost.fd();
 }
 
 std::vector<std::uint64_t> ServerEngine::take_lost() {
-    return _parts->shared.lost.take();
+    return _impl->shared.lost.take();
 }
 
 std::vector<std::pair<std::uint64_t, int>> ServerEngine::take_unanswered() {
     std::vector<std::pair<std::uint64_t, int>> taken;
-    for (const AbandonedConnection& connection : _parts->shared.unanswered.take()) {
-        taken.emplace_back(connection.ticket, duplicate(connection.socket.get()));
+    for (const AbandonedConnection& connection : _impl->shared.unanswered.take()) {
+        taken.emplace_back(connection.slot_id, duplicate(connection.socket.get()));
     }
     return taken;
 }
 
-void ServerEngine::set_problem(std::uint32_t pool, const std::string& problem) {
-    _parts->shared.set_problem(pool, problem);
+void ServerEngine::set_connect_error(std::uint32_t pool, const std::string& problem) {
+    _impl->shared.set_connect_error(pool, problem);
 }
 
-void ServerEngine::broadcast(const CodecArgs& news) {
-    for (auto& mailbox : _parts->shared.mailboxes) {
-        mailbox.put(news);
+void ServerEngine::broadcast(const CodecArgs& update) {
+    for (auto& mailbox : _impl->shared.mailboxes) {
+        mailbox.put(update);
     }
 }
 
 std::vector<StatementCounts> ServerEngine::statement_counts() {
     std::vector<StatementCounts> all;
-    for (const auto& worker : _parts->workers) {
-        worker->between_passes([&] { worker->codec().add_statement_counts(all); });
+    for (const auto& worker : _impl->workers) {
+        worker->with_counts_locked([&] { worker->codec().add_statement_counts(all); });
     }
     return all;
 }
 
 void ServerEngine::disconnect() {
-    for (const auto& worker : _parts->workers) {
-        worker->wind_up();
+    for (const auto& worker : _impl->workers) {
+        worker->shut_down();
     }
 }
 
 engine::PhasePlan& ServerEngine::plan() noexcept {
-    return _parts->shared.plan;
+    return _impl->shared.plan;
 }
 
 engine::SharedPhase& ServerEngine::shared() const noexcept {
-    return _parts->shared;
+    return _impl->shared;
 }
 
 std::vector<engine::LoopThread*> ServerEngine::make_workers() {
     std::vector<engine::LoopThread*> all;
-    for (const auto& worker : _parts->workers) {
+    for (const auto& worker : _impl->workers) {
         all.push_back(worker.get());
     }
     return all;

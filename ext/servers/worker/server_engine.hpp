@@ -31,7 +31,7 @@ struct ServerPlan : engine::PhasePlan {
 };
 
 /// Create a TLS context. Throws std::runtime_error if a file is invalid, or if the engine was built without TLS.
-[[nodiscard]] std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const loop::TlsRules& rules);
+[[nodiscard]] std::shared_ptr<loop::TlsContext> make_tls(const loop::TlsFiles& files, const loop::TlsOptions& rules);
 
 /// A non-blocking connection that Python uses for a login or a scenario. If the connection is lost, all methods except
 /// those of `ByteStream` throw std::runtime_error.
@@ -70,8 +70,8 @@ class ServerEngine final : public engine::PhaseEngine {
     ServerEngine(const ServerPlan& plan, const OperationSource& source, QueryCallback query_python);
     ~ServerEngine() override;
 
-    /// Hand a logged-in connection to a thread. `ticket` identifies the connection in `take_lost`.
-    void add(std::uint32_t thread, std::uint32_t pool, std::uint64_t ticket, Wire& wire, const CodecArgs& login);
+    /// Hand a logged-in connection to a thread. `slot_id` identifies the connection in `take_lost`.
+    void add(std::uint32_t thread, std::uint32_t pool, std::uint64_t slot_id, Wire& wire, const CodecArgs& login);
 
     /// A descriptor that becomes readable when a connection is lost.
     [[nodiscard]] int lost_fd() const noexcept;
@@ -81,10 +81,10 @@ class ServerEngine final : public engine::PhaseEngine {
     [[nodiscard]] std::vector<std::pair<std::uint64_t, int>> take_unanswered();
 
     /// Set the connect error to report for calls that time out waiting for this pool. An empty string clears it.
-    void set_problem(std::uint32_t pool, const std::string& problem);
+    void set_connect_error(std::uint32_t pool, const std::string& problem);
 
     /// Broadcast an update to the codec of each thread.
-    void broadcast(const CodecArgs& news);
+    void broadcast(const CodecArgs& update);
 
     /// Return each thread's counters for each scenario statement, since the start of the phase.
     [[nodiscard]] std::vector<StatementCounts> statement_counts();
@@ -97,8 +97,8 @@ class ServerEngine final : public engine::PhaseEngine {
     [[nodiscard]] engine::SharedPhase& shared() const noexcept override;
     [[nodiscard]] std::vector<engine::LoopThread*> make_workers() override;
 
-    struct Parts;
-    std::unique_ptr<Parts> _parts;
+    struct Impl;
+    std::unique_ptr<Impl> _impl;
 };
 
 }  // namespace ycsbpy::servers

@@ -19,24 +19,24 @@
 namespace ycsbpy::servers {
 
 /// A multi-producer, single-consumer queue whose `fd` is readable while it holds messages.
-template <class Letter>
+template <class Message>
 class Mailbox {
   public:
-    void put(Letter letter) {
+    void put(Message letter) {
         {
             const std::lock_guard lock(_mutex);
-            _letters.push_back(std::move(letter));
+            _messages.push_back(std::move(letter));
             _has_mail = true;
         }
-        _waker.give();
+        _waker.notify();
     }
-    void wake() const noexcept { _waker.give(); }
+    void wake() const noexcept { _waker.notify(); }
 
-    [[nodiscard]] std::vector<Letter> take() {
+    [[nodiscard]] std::vector<Message> take() {
         _waker.take();
         const std::lock_guard lock(_mutex);
         _has_mail = false;
-        return std::exchange(_letters, {});
+        return std::exchange(_messages, {});
     }
     [[nodiscard]] bool has_mail() const noexcept { return _has_mail; }
     [[nodiscard]] int fd() const noexcept { return _waker.fd(); }
@@ -44,15 +44,15 @@ class Mailbox {
   private:
     loop::Waker _waker;
     std::mutex _mutex;
-    std::vector<Letter> _letters;
+    std::vector<Message> _messages;
     std::atomic<bool> _has_mail{false};
 };
 
 /// A connection on which Python has logged in.
-struct Arrival {
+struct NewConnection {
     loop::Wire wire;
     std::uint32_t pool = 0;
-    std::uint64_t ticket = 0;
+    std::uint64_t slot_id = 0;
     CodecArgs login;
 };
 
@@ -63,7 +63,7 @@ struct Arrival {
 
 /// A connection that was closed with a call in flight. The server may still be executing that call.
 struct AbandonedConnection {
-    std::uint64_t ticket = 0;
+    std::uint64_t slot_id = 0;
     loop::Fd socket;
 };
 
@@ -71,19 +71,20 @@ class ServerShared final : public engine::SharedPhase {
   public:
     explicit ServerShared(const ServerPlan& given) : SharedPhase(given), plan(given), mailboxes(plan.threads) {}
 
-    void set_problem(std::uint32_t pool, std::string problem) {
+    void set_connect_error(std::uint32_t pool, std::string problem) {
         const std::lock_guard lock(_mutex);
-        _problems[pool] = std::move(problem);
+        _connect_errors[pool] = std::move(problem);
     }
     [[nodiscard]] std::string problem(std::uint32_t pool) {
         const std::lock_guard lock(_mutex);
-        return _problems[pool];
+        return _connect_errors[pool];
     }
 
-    ServerPlan plan;                                                   ///< constant while threads run
-    std::vector<Mailbox<std::variant<Arrival, CodecArgs>>> mailboxes;  ///< to each thread: connections and updates
-    Mailbox<std::uint64_t> lost;                                       ///< to Python: the IDs of lost connections
-    Mailbox<AbandonedConnection> unanswered;                           ///< to Python: calls to cancel on the server
+    ServerPlan plan;  ///< constant while threads run
+    std::vector<Mailbox<std::variant<NewConnection, CodecArgs>>>
+        mailboxes;                            ///< to each thread: connections and updates
+    Mailbox<std::uint64_t> lost;              ///< to Python: the IDs of lost connections
+    Mailbox<AbandonedConnection> unanswered;  ///< to Python: calls to cancel on the server
 
   private:
     void wake_threads() noexcept override {
@@ -93,7 +94,7 @@ class ServerShared final : public engine::SharedPhase {
     }
 
     std::mutex _mutex;
-    std::map<std::uint32_t, std::string> _problems;
+    std::map<std::uint32_t, std::string> _connect_errors;
 };
 
 }  // namespace ycsbpy::servers

@@ -33,7 +33,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         : ClientLoop(shared, number, source, clients),
           _context(_source, _violations, std::move(query_python)),
           _codec(make_codec(_plan.codec, _context)) {
-        _reactor.add(_shared.mailboxes[_number].fd(), loop::kReadable, kMailbox);
+        _reactor.add(_shared.mailboxes[_number].fd(), loop::kReadable, kMailboxEventId);
     }
 
     /// Adopt new connections, and wait until their sessions accept calls. If the phase starts later, call this again
@@ -55,7 +55,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     [[nodiscard]] const Codec& codec() const noexcept { return *_codec; }
 
-    void wind_up() {
+    void shut_down() {
         take_mail();
         for (const auto& connection : std::exchange(_connections, {})) {
             try {
@@ -69,7 +69,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
         _pools.clear();
         _matchable.clear();
-        _due.clear();
+        _to_flush.clear();
         _closed.clear();
         _unused_ids.clear();
     }
@@ -77,7 +77,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
   private:
     friend class engine::ClientLoop<ServerWorker, Client, ServerShared>;
 
-    static constexpr std::uint64_t kMailbox = ~std::uint64_t{0};
+    static constexpr std::uint64_t kMailboxEventId = ~std::uint64_t{0};
     static constexpr std::int64_t kTickNs = 250'000'000;
     static constexpr std::int64_t kOutdatedQueryIntervalNs = 50'000'000;
     static constexpr std::size_t kReadBufferBytes = 256 * 1024;
@@ -118,12 +118,12 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     void handle(std::span<const loop::Event> events) {
         for (const loop::Event& event : events) {
-            if (event.data.u64 == kMailbox) {
+            if (event.data.u64 == kMailboxEventId) {
                 take_mail();
-            } else if (event.data.u64 == kQueueNews) {
-                queue_has_nudged();
+            } else if (event.data.u64 == kQueueEventId) {
+                drain_queue_waker();
             } else if (Connection& connection = *_connections[event.data.u64]; !connection.is_closed) {
-                use(connection, [&] {
+                with_connection(connection, [&] {
                     if ((event.events & (loop::kReadable | loop::kFailed)) != 0) {
                         _received_ns = connection.receive(_read_buffer);
                         if (connection.calls == 0 && connection.session().is_preparing()) {
@@ -132,7 +132,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
                     }
                 });
             }
-            match();
+            assign_connections();
         }
     }
 
@@ -143,11 +143,11 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _next_tick_ns = now + kTickNs;
         for (const auto& connection : _connections) {
             if (connection != nullptr && !connection->is_closed) {
-                use(*connection, [&] {
+                with_connection(*connection, [&] {
                     connection->session().tick(now);
-                    const bool is_useless = connection->calls == 0 && !connection->session().takes_call();
+                    const bool is_useless = connection->calls == 0 && !connection->session().accepts_call();
                     if (is_useless && now - connection->opening_ns > _plan.timeout_ns) {
-                        throw Lost("it does not get ready");
+                        throw ConnectionLost("it does not get ready");
                     }
                 });
             }
@@ -156,14 +156,14 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     /// Send the requests that shared connections have buffered in this pass, and destroy closed connections.
     void flush_all(std::int64_t) {
-        match();
-        while (!_due.empty()) {
-            Connection& connection = *_due.back();
-            _due.pop_back();
+        assign_connections();
+        while (!_to_flush.empty()) {
+            Connection& connection = *_to_flush.back();
+            _to_flush.pop_back();
             if (!connection.is_closed) {
-                use(connection, [&] { send(connection); });
+                with_connection(connection, [&] { send(connection); });
             }
-            connection.is_due = false;
+            connection.needs_flush = false;
         }
         for (const std::uint32_t id : _closed) {  // no pending event refers to these IDs now
             _connections[id].reset();
@@ -176,7 +176,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     void take_mail() {
         for (auto& letter : _shared.mailboxes[_number].take()) {
-            if (Arrival* const arrival = std::get_if<Arrival>(&letter)) {
+            if (NewConnection* const arrival = std::get_if<NewConnection>(&letter)) {
                 add(*arrival);
             } else {
                 _codec->on_update(std::get<CodecArgs>(letter));
@@ -187,7 +187,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     // ---- connections
 
-    void add(Arrival& arrival) {
+    void add(NewConnection& arrival) {
         if (_unused_ids.empty()) {
             _unused_ids.push_back(static_cast<std::uint32_t>(_connections.size()));
             _connections.emplace_back();
@@ -200,40 +200,40 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         connection.id = id;
         connection.opening_ns = loop::now_ns();
         connection.pool = arrival.pool;
-        connection.ticket = arrival.ticket;
+        connection.slot_id = arrival.slot_id;
         if (has_single_connection()) {
             connection.allow_prefetch(kBlockingReadUs);
         }
         _reactor.add(connection.fd(), loop::kReadable, id);
-        use(connection, [&] { _received_ns = connection.receive(_read_buffer); });
+        with_connection(connection, [&] { _received_ns = connection.receive(_read_buffer); });
     }
 
     /// Run `work` on a connection, then send its output, collect finished calls and update its pool. Closes the
     /// connection on an error.
     template <class Work>
-    void use(Connection& connection, Work&& work) {
+    void with_connection(Connection& connection, Work&& work) {
         const bool was_busy = std::exchange(_is_busy, true);
         _received_ns = 0;
         try {
             work();
-            send_in_time(connection);
-            take_ended(connection);
+            send_or_defer(connection);
+            collect_ended_calls(connection);
             update_pool(connection);
             close_if_done(connection);
         } catch (const BadReply& error) {
             close(connection, "bad_reply", std::string("the reply is not understood: ") + error.what());
-        } catch (const Lost& error) {
+        } catch (const ConnectionLost& error) {
             close(connection, "connection_lost", error.what());
         }
         _is_busy = was_busy;
     }
 
     /// Send now if the connection accepts no more calls. Otherwise defer to the end of the pass, to batch requests.
-    void send_in_time(Connection& connection) {
-        if (!connection.session().takes_call()) {
+    void send_or_defer(Connection& connection) {
+        if (!connection.session().accepts_call()) {
             send(connection);
-        } else if (!std::exchange(connection.is_due, true)) {
-            _due.push_back(&connection);
+        } else if (!std::exchange(connection.needs_flush, true)) {
+            _to_flush.push_back(&connection);
         }
     }
 
@@ -244,29 +244,29 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
     }
 
-    void take_ended(Connection& connection) {
+    void collect_ended_calls(Connection& connection) {
         auto& ended = connection.session().ended;
         if (ended.empty()) {
             return;
         }
         const std::int64_t now = _received_ns != 0 ? _received_ns : loop::now_ns();
         bool must_close = false;
-        std::optional<std::string> sign;
+        std::optional<std::string> failover_message;
         for (const auto [call, retry_pool] : ended) {
             --connection.calls;
-            must_close = must_close || call->after() == After::close;
-            if (call->after() == After::renew) {
-                sign = call->detail();
+            must_close = must_close || call->after() == ConnectionAction::close;
+            if (call->after() == ConnectionAction::renew) {
+                failover_message = call->detail();
             }
             if (retry_pool != kNoPool) {
-                wait_in(retry_pool, call->client);
+                wait_for_connection(retry_pool, call->client);
             } else {
                 call_ended(call->client, now);
             }
         }
         ended.clear();
-        if (sign) {
-            renew_connections(connection, *sign, now);
+        if (failover_message) {
+            renew_connections(connection, *failover_message, now);
         }
         if (must_close) {
             close(connection, "connection_lost", "it was closed after an error of another call");
@@ -274,12 +274,12 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     }
 
     void update_pool(Connection& connection) {
-        const bool is_free = !connection.is_closed && !connection.is_outdated && connection.session().takes_call();
+        const bool is_free = !connection.is_closed && !connection.is_outdated && connection.session().accepts_call();
         if (std::exchange(connection.is_free, is_free) == is_free) {
             return;
         }
         if (is_free) {
-            changed(connection.pool).free.push_back(&connection);
+            schedule_pool(connection.pool).free.push_back(&connection);
         } else {
             std::erase(_pools[connection.pool].free, &connection);
         }
@@ -296,18 +296,18 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _closed.push_back(connection.id);
         cancel_unanswered(connection);
         if (!_is_force_stopping) {
-            _shared.lost.put(connection.ticket);
+            _shared.lost.put(connection.slot_id);
         }
         update_pool(connection);
-        take_ended(connection);
+        collect_ended_calls(connection);
         const std::int64_t now = loop::now_ns();
         for (std::uint32_t index = 0; connection.calls != 0; ++index) {
             if (Client& client = _clients[index]; client.wait == Wait::response && client.connection == &connection) {
                 --connection.calls;
                 if (client.deadline_ns <= now) {
-                    client.call.give_up("timeout", timeout_message("no response"));
+                    client.call.abort_call("timeout", timeout_message("no response"));
                 } else {
-                    client.call.give_up(error, detail);
+                    client.call.abort_call(error, detail);
                 }
                 call_ended(index, now);
             }
@@ -318,22 +318,22 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     /// Pass a closing connection to Python if it has requests in flight, so that Python cancels them on the server.
     void cancel_unanswered(Connection& connection) {
         if (connection.calls > connection.session().ended.size() || connection.session().is_preparing()) {
-            _shared.unanswered.put({connection.ticket, loop::Fd(duplicate(connection.fd()))});
+            _shared.unanswered.put({connection.slot_id, loop::Fd(duplicate(connection.fd()))});
         }
     }
 
     /// Replace outdated connections after an error such as "read only" from the wrong server.
     /// `ycsbpy/databases/common/renewals.py` selects the connections.
-    void renew_connections(const Connection& misled, const std::string& message, std::int64_t now) {
-        Pool& pool = _pools[misled.pool];
-        if (misled.is_closed || misled.is_outdated || now < pool.next_query_ns) {
+    void renew_connections(const Connection& origin, const std::string& message, std::int64_t now) {
+        Pool& pool = _pools[origin.pool];
+        if (origin.is_closed || origin.is_outdated || now < pool.next_query_ns) {
             return;
         }
         pool.next_query_ns = now + kOutdatedQueryIntervalNs;
-        const CodecArgs response = _context.query_python({"outdated", std::to_string(misled.ticket), message});
+        const CodecArgs response = _context.query_python({"outdated", std::to_string(origin.slot_id), message});
         const std::set<std::string> slot_ids(response.begin(), response.end());
         for (const auto& connection : _connections) {
-            if (connection != nullptr && slot_ids.contains(std::to_string(connection->ticket))) {
+            if (connection != nullptr && slot_ids.contains(std::to_string(connection->slot_id))) {
                 connection->is_outdated = true;
                 update_pool(*connection);
                 close_if_done(*connection);
@@ -349,8 +349,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     // ---- calls
 
-    /// Return a pool, and schedule it for the next `match`.
-    [[nodiscard]] Pool& changed(std::uint32_t number) {
+    /// Return a pool, and schedule it for the next `assign_connections`.
+    [[nodiscard]] Pool& schedule_pool(std::uint32_t number) {
         if (number >= _pools.size()) {
             _pools.resize(number + std::size_t{1});
         }
@@ -360,22 +360,23 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         return _pools[number];
     }
 
-    void wait_in(std::uint32_t pool, std::uint32_t index) {
+    void wait_for_connection(std::uint32_t pool, std::uint32_t index) {
         _clients[index].wait = Wait::connection;
         _clients[index].pool = pool;
-        changed(pool).waiting.push_back(index);
+        schedule_pool(pool).waiting.push_back(index);
     }
 
     void reroute_waiting_calls() {
         for (std::size_t pool = 0; pool < _pools.size(); ++pool) {
             for (const std::uint32_t index : std::exchange(_pools[pool].waiting, {})) {
-                wait_in(_codec->pool_of(_clients[index].call), index);
+                wait_for_connection(_codec->pool_of(_clients[index].call), index);
             }
         }
     }
 
-    /// Assign free connections to waiting calls. Does nothing inside `use` or `close`, whose callers run it afterwards.
-    void match() {
+    /// Assign free connections to waiting calls. Does nothing inside `with_connection` or `close`, whose callers run it
+    /// afterwards.
+    void assign_connections() {
         for (std::size_t steps = 0; !_is_busy && !_matchable.empty() && steps < kMaxMatchesPerPass; ++steps) {
             Pool& pool = _pools[_matchable.back()];
             if (pool.free.empty() || pool.waiting.empty()) {
@@ -392,7 +393,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
             ++_requests;
             client.wait = Wait::response;
             client.connection = &connection;
-            use(connection, [&] { connection.session().begin(client.call); });
+            with_connection(connection, [&] { connection.session().begin(client.call); });
         }
     }
 
@@ -408,7 +409,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     }
 
     /// Retry an operation whose backoff has expired.
-    void timer_rang(Client& client, std::uint32_t index, std::int64_t now) {
+    void on_timer(Client& client, std::uint32_t index, std::int64_t now) {
         ++client.retries;
         renew(client, index, now);
         begin_attempt(client, index);
@@ -416,13 +417,13 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     void begin_attempt(Client& client, std::uint32_t index) {
         client.begin_first_call(_context);
-        wait_in(_codec->pool_of(client.call), index);
-        match();
+        wait_for_connection(_codec->pool_of(client.call), index);
+        assign_connections();
     }
 
     void call_ended(std::uint32_t index, std::int64_t now) {
         Client& client = _clients[index];
-        client.call.fail_unsettled("bad_reply", "the reply says nothing about a record");
+        client.call.fail_unfinished("bad_reply", "the reply says nothing about a record");
         _codec->call_ended(client.call, now - (client.deadline_ns - _plan.timeout_ns));
         const bool may_retry = client.call.rows.front().outcome == Outcome::failed && !_is_force_stopping;
         if (const auto backoff_ns =
@@ -431,11 +432,11 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         } else if (!client.begin_second_call(_context, now)) {
             end_operation(client, index, client.outcome(), client.call.error(), client.call.detail(), now);
         } else if (_is_force_stopping) {
-            client.call.give_up("interrupted", {});
+            client.call.abort_call("interrupted", {});
             call_ended(index, now);
         } else {
             renew(client, index, now);
-            wait_in(_codec->pool_of(client.call), index);
+            wait_for_connection(_codec->pool_of(client.call), index);
         }
     }
 
@@ -465,7 +466,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
         auto& waiting = _pools[_clients[index].pool].waiting;
         waiting.erase(std::ranges::find(waiting, index));
-        _clients[index].call.give_up(error, detail);
+        _clients[index].call.abort_call(error, detail);
         call_ended(index, now);
     }
 
@@ -480,11 +481,11 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     std::vector<std::unique_ptr<Connection>> _connections;  ///< indexed by ID
     std::vector<std::uint32_t> _unused_ids;
     std::vector<std::uint32_t> _closed;
-    std::vector<Connection*> _due;
+    std::vector<Connection*> _to_flush;
     std::deque<Pool> _pools;
     std::vector<std::uint32_t> _matchable;
     std::vector<std::byte> _read_buffer = std::vector<std::byte>(kReadBufferBytes);
-    std::int64_t _received_ns = 0;  ///< the time of the read in the current `use`, or 0
+    std::int64_t _received_ns = 0;  ///< the time of the read in the current `with_connection`, or 0
     std::int64_t _next_tick_ns = 0;
     bool _is_busy = false;
 };

@@ -23,7 +23,7 @@ struct Response {
     std::string_view region_error;  ///< an encoded errorpb.Error
     std::string_view error;  ///< error of the storage layer: a text, or an encoded KeyError of a transactional command
     std::string_view value;  ///< value of a get
-    std::string_view body;   ///< the complete response, for `each_pair`
+    std::string_view body;   ///< the complete response, for `for_each_pair`
 };
 
 /// How the fields of a response are used. Field 1 is the Region error in all of them.
@@ -83,7 +83,7 @@ struct Pair {
 
 /// Call `on_pair(pair)` for each pair in the response to a scan or batch get. Returns false if the response is invalid.
 template <class OnPair>
-[[nodiscard]] bool each_pair(const Response& response, OnPair&& on_pair) {
+[[nodiscard]] bool for_each_pair(const Response& response, OnPair&& on_pair) {
     Reader reader(response.body);
     for (Field field; reader.next(field);) {
         if (field.number != 2 || field.type != WireType::bytes) {

@@ -104,8 +104,8 @@ inline char* write_key_command(char* out, std::string_view context, const SplitK
 }
 
 /// Get or delete one key.
-[[gnu::flatten]] inline void raw_key(http2::Buffer& batch, Command command, std::string_view context,
-                                     const SplitKey& key, const RawOptions& options = {}) {
+[[gnu::flatten]] inline void raw_get_or_delete(http2::Buffer& batch, Command command, std::string_view context,
+                                               const SplitKey& key, const RawOptions& options = {}) {
     const std::size_t size =
         key_command_size(context, key) + text_field_size(3, options.cf) + number_field_size(4, options.is_atomic);
     char* const out = write_key_command(open(batch, command, size), context, key);
@@ -138,8 +138,8 @@ inline void raw_scan(http2::Buffer& batch, std::string_view context, const Split
 
 /// Get or delete `count` keys of one Region. `key_at(i)` returns the i-th key.
 template <class KeyAt>
-void raw_batch_keys(http2::Buffer& batch, Command command, std::string_view context, std::size_t count, KeyAt&& key_at,
-                    const RawOptions& options = {}) {
+void raw_batch_get_or_delete(http2::Buffer& batch, Command command, std::string_view context, std::size_t count,
+                             KeyAt&& key_at, const RawOptions& options = {}) {
     std::size_t size =
         bytes_field_size(1, context.size()) + text_field_size(3, options.cf) + number_field_size(4, options.is_atomic);
     for (std::size_t i = 0; i < count; ++i) {

@@ -28,11 +28,11 @@ class ExecDetails {
     }
 
     /// The store's total time for the RPC. TiKV 6.5 reports it only in the older submessage.
-    [[nodiscard]] std::uint64_t whole_ns() const noexcept { return std::max(of(time, 5), of(old_time, 4)); }
+    [[nodiscard]] std::uint64_t total_rpc_ns() const noexcept { return std::max(of(time, 5), of(old_time, 4)); }
 
     /// The duration of one stage, or 0 if it exceeds the RPC's total: TiKV computes some by unchecked subtraction.
     [[nodiscard]] std::uint64_t stage_ns(Part part, std::uint32_t field) const noexcept {
-        return of(part, field) <= whole_ns() ? of(part, field) : 0;
+        return of(part, field) <= total_rpc_ns() ? of(part, field) : 0;
     }
 
   private:

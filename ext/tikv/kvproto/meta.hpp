@@ -109,22 +109,22 @@ struct Region {
 }
 
 /// A Region and its leader.
-struct LedRegion {
+struct RegionWithLeader {
     Region region;
     Peer leader;  ///< id 0 if there is none
 };
 
 /// Decode all Regions in a response from PD. `number` is the number of the field that has them: 4 in a
 /// ScanRegionsResponse, 2 in a BatchScanRegionsResponse. Returns false if the response is invalid.
-[[nodiscard]] inline bool read_led_regions(std::string_view response, std::uint32_t number,
-                                           std::vector<LedRegion>& regions) {
+[[nodiscard]] inline bool read_regions_with_leaders(std::string_view response, std::uint32_t number,
+                                                    std::vector<RegionWithLeader>& regions) {
     Reader reader(response);
     bool good = true;
     for (Field field; reader.next(field);) {
         if (field.number != number || field.type != WireType::bytes) {
             continue;
         }
-        LedRegion& one = regions.emplace_back();
+        RegionWithLeader& one = regions.emplace_back();
         Reader parts(field.bytes);
         for (Field part; parts.next(part);) {
             if (part.number == 1 && part.type == WireType::bytes) {

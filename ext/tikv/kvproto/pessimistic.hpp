@@ -13,7 +13,7 @@
 
 namespace ycsbpy::kvproto {
 
-struct Locking {
+struct LockOptions {
     std::string_view primary;
     std::uint64_t start_ts = 0;
     std::uint64_t for_update_ts = 0;
@@ -26,7 +26,7 @@ namespace commands {
 
 /// Lock `count` keys of one Region. The store waits for other locks as long as it is configured to.
 template <class KeyAt>
-void kv_lock(http2::Buffer& batch, std::string_view context, const Locking& locking, std::size_t count,
+void kv_lock(http2::Buffer& batch, std::string_view context, const LockOptions& locking, std::size_t count,
              KeyAt&& key_at) {
     constexpr std::uint64_t kPessimisticLock = 5;
     const auto mutation_size = [&](std::size_t i) {
@@ -79,7 +79,7 @@ inline void kv_heart_beat(http2::Buffer& batch, std::string_view context, std::s
 /// Set `value` and `exists` of each `row_at(i)` from a PessimisticLockResponse. Returns false unless it has both for
 /// exactly `count` keys.
 template <class RowAt>
-[[nodiscard]] bool read_locked(std::string_view body, std::size_t count, RowAt&& row_at) {
+[[nodiscard]] bool read_locked_values(std::string_view body, std::size_t count, RowAt&& row_at) {
     std::size_t values = 0;
     std::size_t flags = 0;
     const auto flag = [&](std::uint64_t not_found) {

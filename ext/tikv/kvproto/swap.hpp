@@ -25,14 +25,14 @@ inline void write_swap(http2::Buffer& message, std::string_view context, const S
     write_number_field(commands::write_text_field(out, 6, options.cf), 7, options.ttl);
 }
 
-struct Swapped {
+struct CasResult {
     bool has_swapped = false;
     bool was_absent = false;
     std::string_view before;
 };
 
-[[nodiscard]] inline Swapped read_swapped(std::string_view body) noexcept {
-    Swapped swapped;
+[[nodiscard]] inline CasResult read_cas_result(std::string_view body) noexcept {
+    CasResult swapped;
     Reader reader(body);
     for (Field field; reader.next(field);) {
         if (field.type == WireType::varint && field.number == 3) {

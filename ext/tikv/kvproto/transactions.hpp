@@ -26,7 +26,7 @@ struct Prewrite {
     std::uint64_t keys_in_region = 0;
     std::uint64_t max_commit_ts = 0;  ///< 0: no limit
     bool may_commit_async = false;
-    bool may_commit_at_once = false;  ///< one-phase commit
+    bool try_one_pc = false;          ///< one-phase commit
     std::uint64_t for_update_ts = 0;  ///< not 0: all keys have pessimistic locks
     std::uint64_t latest_ts = 0;      ///< the commit must be later than this
 };
@@ -86,7 +86,7 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite&
                        number_field_size(4, prewrite.start_ts) + number_field_size(5, prewrite.lock_ttl_ms) +
                        number_field_size(8, prewrite.keys_in_region) + number_field_size(10, min_commit_ts) +
                        number_field_size(11, static_cast<std::uint64_t>(prewrite.may_commit_async)) +
-                       number_field_size(13, static_cast<std::uint64_t>(prewrite.may_commit_at_once)) +
+                       number_field_size(13, static_cast<std::uint64_t>(prewrite.try_one_pc)) +
                        number_field_size(14, prewrite.max_commit_ts);
     for (std::size_t i = 0; i < secondaries; ++i) {
         size += bytes_field_size(12, secondary_at(i).size());
@@ -108,7 +108,7 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite&
     out = write_number_field(out, 8, prewrite.keys_in_region);
     out = write_number_field(out, 10, min_commit_ts);
     out = write_number_field(out, 11, static_cast<std::uint64_t>(prewrite.may_commit_async));
-    out = write_number_field(out, 13, static_cast<std::uint64_t>(prewrite.may_commit_at_once));
+    out = write_number_field(out, 13, static_cast<std::uint64_t>(prewrite.try_one_pc));
     out = write_number_field(out, 14, prewrite.max_commit_ts);
     for (std::size_t i = 0; i < secondaries; ++i) {
         const SplitKey key = secondary_at(i);
@@ -126,8 +126,8 @@ void kv_prewrite(http2::Buffer& batch, std::string_view context, const Prewrite&
 
 /// Commit `count` keys of one Region at `commit_ts`, or roll them back if it is 0.
 template <class KeyAt>
-void kv_end(http2::Buffer& batch, std::string_view context, std::uint64_t start_ts, std::uint64_t commit_ts,
-            std::size_t count, KeyAt&& key_at) {
+void kv_commit_or_rollback(http2::Buffer& batch, std::string_view context, std::uint64_t start_ts,
+                           std::uint64_t commit_ts, std::size_t count, KeyAt&& key_at) {
     std::size_t size =
         bytes_field_size(1, context.size()) + number_field_size(2, start_ts) + number_field_size(4, commit_ts);
     for (std::size_t i = 0; i < count; ++i) {
@@ -196,13 +196,13 @@ struct KeyError {
 }
 
 /// The result of a successful kvrpcpb.PrewriteResponse. If both are 0, the keys have locks and must be committed.
-struct Prewritten {
+struct PrewriteResult {
     std::uint64_t min_commit_ts = 0;     ///< async commit
     std::uint64_t one_pc_commit_ts = 0;  ///< already committed
 };
 
-[[nodiscard, gnu::flatten]] inline Prewritten read_prewritten(std::string_view body) noexcept {
-    Prewritten prewritten;
+[[nodiscard, gnu::flatten]] inline PrewriteResult read_prewrite_result(std::string_view body) noexcept {
+    PrewriteResult prewritten;
     Reader reader(body);
     for (Field field; reader.next(field);) {
         if (field.type == WireType::varint && field.number == 3) {

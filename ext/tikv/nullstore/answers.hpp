@@ -19,7 +19,7 @@
 namespace ycsbpy::nullstore {
 
 /// The value of an integer field; 0 if it is absent.
-[[nodiscard]] inline std::uint64_t number_in(std::string_view message, std::uint32_t wanted) {
+[[nodiscard]] inline std::uint64_t read_number_field(std::string_view message, std::uint32_t wanted) {
     kvproto::Reader reader(message);
     std::uint64_t found = 0;
     for (kvproto::Field field; reader.next(field);) {
@@ -38,8 +38,8 @@ class CannedResponses {
         kvproto::write_bytes_field(_row.data(), 3, value);
         _locked.resize(kvproto::bytes_field_size(5, value.size()));
         kvproto::write_bytes_field(_locked.data(), 5, value);
-        _raw_get = in_batch(static_cast<std::uint32_t>(kvproto::Command::raw_get), _row);
-        _kv_get = in_batch(static_cast<std::uint32_t>(kvproto::Command::kv_get), _row);
+        _raw_get = wrap_for_batch(static_cast<std::uint32_t>(kvproto::Command::raw_get), _row);
+        _kv_get = wrap_for_batch(static_cast<std::uint32_t>(kvproto::Command::kv_get), _row);
     }
 
     /// Append the response to one command as a field of BatchCommandsResponse. Returns false if the command is invalid.
@@ -56,7 +56,7 @@ class CannedResponses {
         } else {
             std::string body;
             add_body(field.number, field.bytes, body);
-            out.append(http2::as_bytes(in_batch(field.number, body)));
+            out.append(http2::as_bytes(wrap_for_batch(field.number, body)));
         }
         return true;
     }
@@ -69,10 +69,10 @@ class CannedResponses {
                 body += _row;
                 break;
             case kvproto::Command::kv_prewrite:
-                add_prewritten(request, body);
+                add_prewrite_result(request, body);
                 break;
             case kvproto::Command::raw_scan:
-                if (number_in(request, 4) != 0) {
+                if (read_number_field(request, 4) != 0) {
                     break;  // a scan for keys only, by which clients look for existing tables
                 }
                 [[fallthrough]];
@@ -98,7 +98,7 @@ class CannedResponses {
   private:
     static constexpr std::uint64_t kMaxRows = 10'240;
 
-    [[nodiscard]] static std::string in_batch(std::uint32_t command, std::string_view body) {
+    [[nodiscard]] static std::string wrap_for_batch(std::uint32_t command, std::string_view body) {
         const std::size_t response = kvproto::bytes_field_size(command, body.size());
         std::string bytes(kvproto::bytes_field_size(1, response), '\0');
         kvproto::write_bytes_field(kvproto::write_bytes_head(bytes.data(), 1, response), command, body);
@@ -107,19 +107,19 @@ class CannedResponses {
 
     /// Agree to a one-phase commit or an async commit if the request allows it. The commit timestamp is the smallest
     /// that the request allows.
-    static void add_prewritten(std::string_view request, std::string& body) {
+    static void add_prewrite_result(std::string_view request, std::string& body) {
         constexpr std::uint32_t kMinCommitTs = 10;
         constexpr std::uint32_t kMayCommitAsync = 11;
-        constexpr std::uint32_t kMayCommitAtOnce = 13;
+        constexpr std::uint32_t kTryOnePc = 13;
         std::uint32_t field = 0;
-        if (number_in(request, kMayCommitAtOnce) != 0) {
+        if (read_number_field(request, kTryOnePc) != 0) {
             field = 4;
-        } else if (number_in(request, kMayCommitAsync) != 0) {
+        } else if (read_number_field(request, kMayCommitAsync) != 0) {
             field = 3;
         } else {
             return;
         }
-        const std::uint64_t commit_ts = number_in(request, kMinCommitTs);
+        const std::uint64_t commit_ts = read_number_field(request, kMinCommitTs);
         const std::size_t before = body.size();
         body.resize(before + kvproto::number_field_size(field, commit_ts));
         kvproto::write_number_field(body.data() + before, field, commit_ts);
@@ -127,7 +127,8 @@ class CannedResponses {
 
     /// Append as many pairs as a scan asks for. Each has the lowest key of the range.
     void add_scanned(std::string_view request, std::string& body) const {
-        const std::uint32_t lowest = number_in(request, 6) != 0 ? 7 : 2;  // the end of a reverse scan, or the start
+        const std::uint32_t lowest =
+            read_number_field(request, 6) != 0 ? 7 : 2;  // the end of a reverse scan, or the start
         std::string_view key;
         kvproto::Reader reader(request);
         for (kvproto::Field field; reader.next(field);) {
@@ -135,7 +136,7 @@ class CannedResponses {
         }
         std::string pair;
         add_pair(key, pair);
-        for (std::uint64_t left = std::min<std::uint64_t>(number_in(request, 3), kMaxRows); left != 0; --left) {
+        for (std::uint64_t left = std::min<std::uint64_t>(read_number_field(request, 3), kMaxRows); left != 0; --left) {
             body += pair;
         }
     }
@@ -144,7 +145,7 @@ class CannedResponses {
     void add_locked(std::string_view request, std::string& body) const {
         constexpr std::uint32_t kReturnValues = 10;
         constexpr std::string_view kExists("\x30\x00", 2);
-        kvproto::Reader reader(number_in(request, kReturnValues) != 0 ? request : std::string_view());
+        kvproto::Reader reader(read_number_field(request, kReturnValues) != 0 ? request : std::string_view());
         for (kvproto::Field field; reader.next(field);) {
             if (field.number == 2) {
                 body.append(_locked).append(kExists);
@@ -178,7 +179,7 @@ class CannedResponses {
 
 /// Appends the BatchCommandsResponse for a BatchCommandsRequest to `out`, and adds the number of commands to `seen`.
 /// Returns false if the request is invalid.
-class BatchAnswerer {
+class BatchResponder {
   public:
     [[nodiscard]] bool reply(const CannedResponses& responses, std::string_view message, http2::Buffer& out,
                              std::uint64_t& seen) {
@@ -208,11 +209,11 @@ class BatchAnswerer {
 
 /// The command for a method of tikvpb.Tikv; 0 if the method is not supported.
 [[nodiscard]] inline std::uint32_t command_of(std::string_view path) noexcept {
-    struct Known {
+    struct MethodEntry {
         std::string_view path;
         kvproto::Command command;
     };
-    static constexpr std::array<Known, 17> kKnown{{
+    static constexpr std::array<MethodEntry, 17> kMethods{{
         {"/tikvpb.Tikv/KvGet", kvproto::Command::kv_get},
         {"/tikvpb.Tikv/KvScan", kvproto::Command::kv_scan},
         {"/tikvpb.Tikv/KvPrewrite", kvproto::Command::kv_prewrite},
@@ -231,8 +232,9 @@ class BatchAnswerer {
         {"/tikvpb.Tikv/RawScan", kvproto::Command::raw_scan},
         {"/tikvpb.Tikv/RawDeleteRange", kvproto::Command::raw_delete_range},
     }};
-    const auto found = std::find_if(kKnown.begin(), kKnown.end(), [&](const Known& k) { return k.path == path; });
-    return found == kKnown.end() ? 0 : static_cast<std::uint32_t>(found->command);
+    const auto found =
+        std::find_if(kMethods.begin(), kMethods.end(), [&](const MethodEntry& k) { return k.path == path; });
+    return found == kMethods.end() ? 0 : static_cast<std::uint32_t>(found->command);
 }
 
 }  // namespace ycsbpy::nullstore

@@ -17,28 +17,28 @@ struct Delay {
     std::int64_t floor_ns = 0;
     std::int64_t mean_ns = 0;  ///< mean of the exponential part
     double spike_probability = 0;
-    std::int64_t rare_ns = 0;
+    std::int64_t spike_ns = 0;
     std::size_t workers = 0;  ///< commands that all stores together can serve at the same time; 0 for no limit
 
-    [[nodiscard]] bool is_none() const noexcept { return floor_ns == 0 && mean_ns == 0 && rare_ns == 0; }
+    [[nodiscard]] bool is_none() const noexcept { return floor_ns == 0 && mean_ns == 0 && spike_ns == 0; }
 };
 
 class Delays {
   public:
-    explicit Delays(const Delay& law) : _law(law), _free_ns(law.workers) {}
+    explicit Delays(const Delay& config) : _config(config), _free_ns(config.workers) {}
 
-    [[nodiscard]] bool are_none() const noexcept { return _law.is_none(); }
+    [[nodiscard]] bool is_disabled() const noexcept { return _config.is_none(); }
 
     /// Return when the response to a message with this many commands is due. Each command takes the first free worker.
     /// Service starts when the worker is free, not when a timer fires, so that timer delays do not accumulate.
-    [[nodiscard]] std::int64_t response_due_ns(std::int64_t came_ns, std::uint64_t commands) noexcept {
+    [[nodiscard]] std::int64_t response_due_ns(std::int64_t arrived_ns, std::uint64_t commands) noexcept {
         if (_free_ns.empty()) {
-            return came_ns + draw();
+            return arrived_ns + draw();
         }
-        std::int64_t last = came_ns;
+        std::int64_t last = arrived_ns;
         for (; commands != 0; --commands) {
             std::int64_t& free_ns = *std::ranges::min_element(_free_ns);
-            free_ns = std::max(free_ns, came_ns) + draw();
+            free_ns = std::max(free_ns, arrived_ns) + draw();
             last = std::max(last, free_ns);
         }
         return last;
@@ -46,17 +46,17 @@ class Delays {
 
   private:
     [[nodiscard]] std::int64_t draw() noexcept {
-        const double exponential = -std::log1p(-unit()) * static_cast<double>(_law.mean_ns);
-        const std::int64_t rare = unit() < _law.spike_probability ? _law.rare_ns : 0;
-        return _law.floor_ns + static_cast<std::int64_t>(exponential) + rare;
+        const double exponential = -std::log1p(-unit()) * static_cast<double>(_config.mean_ns);
+        const std::int64_t rare = unit() < _config.spike_probability ? _config.spike_ns : 0;
+        return _config.floor_ns + static_cast<std::int64_t>(exponential) + rare;
     }
 
     /// A random number in [0, 1).
     [[nodiscard]] double unit() noexcept { return static_cast<double>(_rng.next() >> 11) * 0x1p-53; }
 
-    Delay _law;
+    Delay _config;
     std::vector<std::int64_t> _free_ns;  ///< when each worker is free again
-    SplitMix64 _rng{1, kGolden};
+    SplitMix64 _rng{1, kGoldenGamma};
 };
 
 }  // namespace ycsbpy::nullstore

@@ -27,7 +27,7 @@ class NullStores {
         : _responses(value), _drop_after(drop_after), _delays(delay), _read_buffer(kReadBufferBytes) {
         _reactor.add(_waker.fd(), loop::kReadable, kWakerId);
         for (std::size_t i = 0; i < stores; ++i) {
-            _listeners.push_back(listen_somewhere());
+            _listeners.push_back(listen_on_free_port());
             _reactor.add(_listeners.back().get(), loop::kReadable, i);
         }
     }
@@ -68,7 +68,7 @@ class NullStores {
 
     void stop() noexcept {
         _stopped.store(true);
-        _waker.give();
+        _waker.notify();
     }
 
     /// Move the service times of commands in batches, from reading to writing, into `recorder`, which must have one
@@ -91,7 +91,7 @@ class NullStores {
     static constexpr std::uint64_t kWakerId = ~std::uint64_t{0};
     static constexpr std::size_t kReadBufferBytes = std::size_t{256} << 10;
 
-    [[nodiscard]] static loop::Fd listen_somewhere() {
+    [[nodiscard]] static loop::Fd listen_on_free_port() {
         loop::Fd fd = loop::open_socket(AF_INET);
         sockaddr_in address{};
         address.sin_family = AF_INET;
@@ -126,13 +126,13 @@ class NullStores {
 
     void serve(std::size_t index) {
         if (_sessions[index].session != nullptr) {
-            went_on(index, _sessions[index].session->serve(_read_buffer));
+            update_session(index, _sessions[index].session->serve(_read_buffer));
         }
     }
 
     [[nodiscard]] std::int64_t due_ns() const noexcept {
         std::int64_t first = -1;
-        for (std::size_t i = 0; !_delays.are_none() && i < _sessions.size(); ++i) {
+        for (std::size_t i = 0; !_delays.is_disabled() && i < _sessions.size(); ++i) {
             const std::int64_t due = _sessions[i].session == nullptr ? -1 : _sessions[i].session->due_ns();
             first = first < 0 || (due >= 0 && due < first) ? due : first;
         }
@@ -140,14 +140,14 @@ class NullStores {
     }
 
     void send_due_responses() {
-        for (std::size_t i = 0; !_delays.are_none() && i < _sessions.size(); ++i) {
+        for (std::size_t i = 0; !_delays.is_disabled() && i < _sessions.size(); ++i) {
             if (_sessions[i].session != nullptr) {
-                went_on(i, _sessions[i].session->send_due_responses());
+                update_session(i, _sessions[i].session->send_due_responses());
             }
         }
     }
 
-    void went_on(std::size_t index, bool alive) {
+    void update_session(std::size_t index, bool alive) {
         auto& [session, watches_write] = _sessions[index];
         if (!alive) {
             _reactor.remove(session->fd());

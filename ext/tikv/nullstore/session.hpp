@@ -54,17 +54,17 @@ class Session {
     [[nodiscard]] bool wants_write() const noexcept { return _wants_write; }
 
     /// When the first delayed response is due; -1 if there is none.
-    [[nodiscard]] std::int64_t due_ns() const noexcept { return _held.empty() ? -1 : _held.top().due_ns; }
+    [[nodiscard]] std::int64_t due_ns() const noexcept { return _delayed.empty() ? -1 : _delayed.top().due_ns; }
 
     /// Send all delayed responses that are due, and record their service times. Returns false if the connection has
     /// ended.
     [[nodiscard]] bool send_due_responses() {
         bool some = false;
-        for (std::int64_t now = 0; !_held.empty() && _held.top().due_ns <= (now = loop::now_ns());) {
-            const Held held = _held.top();
-            _held.pop();
+        for (std::int64_t now = 0; !_delayed.empty() && _delayed.top().due_ns <= (now = loop::now_ns());) {
+            const DelayedResponse held = _delayed.top();
+            _delayed.pop();
             for (std::uint64_t i = 0; i < held.commands; ++i) {
-                _times.record(0, 0, held.came_ns, held.came_ns, now);
+                _times.record(0, 0, held.arrived_ns, held.arrived_ns, now);
             }
             send(held.stream, held.tag);
             some = true;
@@ -78,16 +78,16 @@ class Session {
         const std::uint64_t before = _counts.commands;
         for (;;) {
             const auto count = loop::read_some(_fd.get(), buffer);
-            if (count == loop::kNothingYet) {
+            if (count == loop::kWouldBlock) {
                 break;
             }
             if (count <= 0) {
                 return false;
             }
-            _came_ns = loop::now_ns();
+            _arrived_ns = loop::now_ns();
             _counts.bytes_in += static_cast<std::uint64_t>(count);
             const auto size = static_cast<std::size_t>(count);
-            alive = _http2.receive(buffer.first(size), static_cast<std::uint64_t>(_came_ns));
+            alive = _http2.receive(buffer.first(size), static_cast<std::uint64_t>(_arrived_ns));
             if (!alive || size < buffer.size()) {
                 break;
             }
@@ -100,7 +100,7 @@ class Session {
 
     void on_settings(const http2::PeerSettings&) noexcept {}
     void on_head(http2::StreamRef ref, http2::Fields fields, bool end) {
-        const std::string_view path = grpc::called_path(fields);
+        const std::string_view path = grpc::request_path(fields);
         const bool is_batch = path == "/tikvpb.Tikv/BatchCommands";
         const bool is_health = path == "/grpc.health.v1.Health/Check";
         const bool is_tso = path == "/pdpb.PD/Tso";
@@ -154,13 +154,13 @@ class Session {
     static constexpr std::string_view kServing = "\x08\x01";  // HealthCheckResponse{status: SERVING}
 
     /// A delayed response.
-    struct Held {
+    struct DelayedResponse {
         std::int64_t due_ns;
-        std::int64_t came_ns;
+        std::int64_t arrived_ns;
         std::uint32_t stream;
         std::uint64_t tag;
         std::uint64_t commands;
-        bool operator>(const Held& other) const noexcept { return due_ns > other.due_ns; }
+        bool operator>(const DelayedResponse& other) const noexcept { return due_ns > other.due_ns; }
     };
 
     struct Stream {
@@ -212,9 +212,9 @@ class Session {
         }
         _free.pop_back();
         grpc::write_prefix(out.data(), static_cast<std::uint32_t>(out.size() - grpc::kPrefixSize));
-        if (stream.is_batch && !_delays.are_none()) {
+        if (stream.is_batch && !_delays.is_disabled()) {
             const std::uint64_t commands = _counts.commands - before;
-            _held.push({_delays.response_due_ns(_came_ns, commands), _came_ns, id, tag, commands});
+            _delayed.push({_delays.response_due_ns(_arrived_ns, commands), _arrived_ns, id, tag, commands});
             return;
         }
         if (!stream.stays_open()) {
@@ -229,7 +229,7 @@ class Session {
 
     /// Append the response to a pdpb.TsoRequest. All sessions take their timestamps from one counter.
     void add_timestamps(std::string_view request, http2::Buffer& out) {
-        const std::uint64_t count = number_in(request, 2);
+        const std::uint64_t count = read_number_field(request, 2);
         _counts.timestamps += count;
         const std::string response = kvproto::encode_tso_response(_counts.timestamps, count);
         out.append(http2::as_bytes(response));
@@ -274,11 +274,11 @@ class Session {
     std::uint64_t _response_count = 0;
     Delays& _delays;
     Recorder& _times;
-    std::priority_queue<Held, std::vector<Held>, std::greater<>> _held;
-    std::int64_t _came_ns = 0;
+    std::priority_queue<DelayedResponse, std::vector<DelayedResponse>, std::greater<>> _delayed;
+    std::int64_t _arrived_ns = 0;
     bool _wants_write = false;
     bool _broken = false;
-    BatchAnswerer _batch;
+    BatchResponder _batch;
     std::string _body;
     std::unordered_map<std::uint32_t, Stream> _streams;
     std::vector<std::unique_ptr<http2::Buffer>> _buffers;

@@ -8,7 +8,7 @@
 
 namespace ycsbpy::tikv {
 
-enum class Pause : std::uint8_t {
+enum class BackoffKind : std::uint8_t {
     region,  ///< 2 ms … 500 ms: the Region has moved or has no leader at the moment
     busy,    ///< 100 ms … 10 s: the store is overloaded
 };
@@ -17,25 +17,25 @@ inline constexpr std::uint64_t kMaxSuggestedBackoffMs =
     3'600'000;  ///< an hour, longer than the timeout of any operation
 
 /// The pause before attempt `number` (from 1). Half of it is random, so that clients that failed together do not retry
-/// together. `chance` is a random number.
-[[nodiscard]] inline std::int64_t pause_ns(Pause kind, std::uint32_t number, std::uint64_t chance) noexcept {
+/// together. `random_bits` is a random number.
+[[nodiscard]] inline std::int64_t pause_ns(BackoffKind kind, std::uint32_t number, std::uint64_t random_bits) noexcept {
     constexpr std::int64_t kMs = 1'000'000;
-    const std::int64_t base = kind == Pause::region ? 2 * kMs : 100 * kMs;
-    const std::int64_t cap = kind == Pause::region ? 500 * kMs : 10000 * kMs;
+    const std::int64_t base = kind == BackoffKind::region ? 2 * kMs : 100 * kMs;
+    const std::int64_t cap = kind == BackoffKind::region ? 500 * kMs : 10000 * kMs;
     const std::int64_t whole = std::min(cap, base << std::min<std::uint32_t>(number - 1, 20));
-    return whole / 2 + static_cast<std::int64_t>(chance % static_cast<std::uint64_t>(whole / 2 + 1));
+    return whole / 2 + static_cast<std::int64_t>(random_bits % static_cast<std::uint64_t>(whole / 2 + 1));
 }
 
-/// The backoff after a store has reported that it is busy. `named_ms` is the store's suggestion (0: none). The result
-/// is at least that long, plus up to 50 % jitter. A short suggestion grows with the attempts.
-[[nodiscard]] inline std::int64_t busy_pause_ns(std::uint64_t named_ms, std::uint32_t number,
-                                                std::uint64_t chance) noexcept {
-    if (named_ms == 0) {
-        return pause_ns(Pause::busy, number, chance);
+/// The backoff after a store has reported that it is busy. `suggested_ms` is the store's suggestion (0: none). The
+/// result is at least that long, plus up to 50 % jitter. A short suggestion grows with the attempts.
+[[nodiscard]] inline std::int64_t busy_backoff_ns(std::uint64_t suggested_ms, std::uint32_t number,
+                                                  std::uint64_t random_bits) noexcept {
+    if (suggested_ms == 0) {
+        return pause_ns(BackoffKind::busy, number, random_bits);
     }
-    const auto named = static_cast<std::int64_t>(std::min(named_ms, kMaxSuggestedBackoffMs)) * 1'000'000;
-    const auto more = static_cast<std::int64_t>(chance % (static_cast<std::uint64_t>(named) / 2 + 1));
-    return std::max(named + more, pause_ns(Pause::region, number, chance));
+    const auto suggested = static_cast<std::int64_t>(std::min(suggested_ms, kMaxSuggestedBackoffMs)) * 1'000'000;
+    const auto more = static_cast<std::int64_t>(random_bits % (static_cast<std::uint64_t>(suggested) / 2 + 1));
+    return std::max(suggested + more, pause_ns(BackoffKind::region, number, random_bits));
 }
 
 }  // namespace ycsbpy::tikv

@@ -18,7 +18,8 @@ class FollowerReads {
     /// Return a copy of the Region that addresses a random replica; valid until the next call. Only stores for which
     /// `is_usable(store_id)` are chosen. Falls back to the leader if there is none.
     template <class IsUsable>
-    [[nodiscard]] const CachedRegion& choose(const CachedRegion& region, std::uint64_t chance, IsUsable&& is_usable) {
+    [[nodiscard]] const CachedRegion& choose(const CachedRegion& region, std::uint64_t random_bits,
+                                             IsUsable&& is_usable) {
         _usable.clear();
         for (std::size_t i = 0; i != region.replicas; ++i) {
             const Replica one = region.replica(i);
@@ -29,7 +30,7 @@ class FollowerReads {
         if (_usable.empty()) {
             return region;
         }
-        const Replica replica = _usable[below(chance, _usable.size())];
+        const Replica replica = _usable[below(random_bits, _usable.size())];
         if (replica.store_id == region.store_id) {
             return region;
         }

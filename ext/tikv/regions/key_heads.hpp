@@ -16,12 +16,12 @@
 namespace ycsbpy::tikv {
 
 /// The common prefix of some keys.
-class CommonStart {
+class CommonPrefix {
   public:
-    CommonStart() = default;
+    CommonPrefix() = default;
 
     /// The common prefix of all keys from `first` to `last`, limited to the size of `_bytes`.
-    CommonStart(std::string_view first, std::string_view last) {
+    CommonPrefix(std::string_view first, std::string_view last) {
         const std::size_t max_size = std::min({first.size(), last.size(), _bytes.size()});
         while (_size < max_size && first[_size] == last[_size]) {
             _bytes[_size] = first[_size];
@@ -54,7 +54,7 @@ class CommonStart {
 /// How many of the sorted keys are less than or equal to `key`. `start` is their common prefix, `heads` has their
 /// heads, and `keys.key_at(i)` returns the key with index `i`.
 template <class Keys>
-[[nodiscard]] std::size_t count_up_to(std::string_view key, const CommonStart& start,
+[[nodiscard]] std::size_t count_up_to(std::string_view key, const CommonPrefix& start,
                                       std::span<const std::uint64_t> heads, const Keys& keys) {
     if (heads.empty()) {
         return 0;

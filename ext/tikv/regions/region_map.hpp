@@ -33,7 +33,7 @@
 
 namespace ycsbpy::tikv {
 
-using kvproto::LedRegion;
+using kvproto::RegionWithLeader;
 
 /// A voting peer of a Region that stores data (neither a learner nor a witness).
 struct Replica {
@@ -47,7 +47,7 @@ struct alignas(64) CachedRegion {
     std::uint64_t revision = 0;  ///< changes with each update of this entry
     std::uint32_t end_size = 0;
     std::uint16_t context_size = 0;
-    bool reaches_next = false;             ///< the next Region in the leaf starts where this one ends
+    bool adjoins_next = false;             ///< the next Region in the leaf starts where this one ends
     std::array<char, 41> short_context{};  ///< a copy of the context, if it fits
 
     const char* text = nullptr;  ///< start key, end key, context and replicas, concatenated
@@ -110,7 +110,7 @@ class RegionLeaf {
             std::memcpy(out, _regions[i].text, _regions[i].text_size());
             _regions[i].set_text(out);
             out += _regions[i].text_size();
-            _regions[i].reaches_next = i + 1 != _regions.size() && regions[i].end() == regions[i + 1].start();
+            _regions[i].adjoins_next = i + 1 != _regions.size() && regions[i].end() == regions[i + 1].start();
         }
     }
 
@@ -134,7 +134,7 @@ class RegionLeaf {
     }
 
   private:
-    CommonStart _common;  ///< common prefix of all start keys but the first, which is often empty
+    CommonPrefix _common;  ///< common prefix of all start keys but the first, which is often empty
     std::vector<CachedRegion> _regions;
     alignas(64) std::array<std::uint64_t, kMaxRegions> _heads{};
     std::unique_ptr<char[]> _texts;
@@ -150,7 +150,7 @@ class RegionSnapshot {
     RegionSnapshot(Leaves leaves, std::shared_ptr<const Addresses> addresses)
         : _leaves(std::move(leaves)), _addresses(std::move(addresses)) {
         if (_leaves.size() > 1) {
-            _common = CommonStart(key_at(0), key_at(_leaves.size() - 2));
+            _common = CommonPrefix(key_at(0), key_at(_leaves.size() - 2));
         }
         _heads.reserve(_leaves.size());
         for (std::size_t i = 1; i < _leaves.size(); ++i) {
@@ -169,8 +169,8 @@ class RegionSnapshot {
     /// waits for memory only once per step.
     void find(std::span<const std::string_view> keys, std::span<const CachedRegion*> regions) const {
         std::ranges::fill(regions, nullptr);
-        for (std::size_t from = 0; from < keys.size() && !_leaves.empty(); from += kGroup) {
-            const std::size_t count = std::min(kGroup, keys.size() - from);
+        for (std::size_t from = 0; from < keys.size() && !_leaves.empty(); from += kLookupBatchSize) {
+            const std::size_t count = std::min(kLookupBatchSize, keys.size() - from);
             find_group(keys.subspan(from, count), regions.subspan(from, count));
         }
     }
@@ -202,13 +202,13 @@ class RegionSnapshot {
     }
 
     /// Whether the Region of a key and the address of its leader are known.
-    [[nodiscard]] bool locates(std::string_view key) const {
+    [[nodiscard]] bool can_route(std::string_view key) const {
         const CachedRegion* const region = find(key);
         return region != nullptr && address(region->store_id) != nullptr;
     }
 
     /// The key ranges of all Regions that a store leads. Adjacent ranges are merged.
-    [[nodiscard]] std::vector<KeyRange> led_by(std::uint64_t store_id) const {
+    [[nodiscard]] std::vector<KeyRange> ranges_led_by(std::uint64_t store_id) const {
         std::vector<KeyRange> ranges;
         for (const auto& leaf : _leaves) {
             for (const CachedRegion& region : leaf->regions()) {
@@ -235,7 +235,7 @@ class RegionSnapshot {
     [[nodiscard]] std::string_view key_at(std::size_t i) const noexcept { return _leaves[i + 1]->start(); }
 
   private:
-    static constexpr std::size_t kGroup = 16;
+    static constexpr std::size_t kLookupBatchSize = 16;
 
     /// How many Regions of a leaf start at or before a key. `leaf` must be `leaf_of(key)`.
     [[nodiscard]] std::size_t count_in(std::size_t leaf, std::string_view key) const {
@@ -244,7 +244,7 @@ class RegionSnapshot {
 
     [[gnu::flatten]] void find_group(std::span<const std::string_view> keys,
                                      std::span<const CachedRegion*> regions) const {
-        std::array<std::size_t, kGroup> leaf_indexes;
+        std::array<std::size_t, kLookupBatchSize> leaf_indexes;
         for (std::size_t i = 0; i != keys.size(); ++i) {
             leaf_indexes[i] = leaf_of(keys[i]);
             _leaves[leaf_indexes[i]]->prefetch();
@@ -257,7 +257,7 @@ class RegionSnapshot {
         }
         for (std::size_t i = 0; i != keys.size(); ++i) {
             const CachedRegion* const region = regions[i];
-            if (region != nullptr && !region->reaches_next && region->end_size != 0 && keys[i] >= region->end()) {
+            if (region != nullptr && !region->adjoins_next && region->end_size != 0 && keys[i] >= region->end()) {
                 regions[i] = nullptr;
             }
         }
@@ -265,7 +265,7 @@ class RegionSnapshot {
 
     Leaves _leaves;
     std::shared_ptr<const Addresses> _addresses;
-    CommonStart _common;  ///< common prefix of the start keys of all leaves but the first
+    CommonPrefix _common;  ///< common prefix of the start keys of all leaves but the first
     std::vector<std::uint64_t> _heads;
 };
 
@@ -283,19 +283,21 @@ class RegionMap {
 
     /// Add Regions reported by PD or a store. Each replaces all cached Regions that it overlaps, unless one of those is
     /// newer (by version, then by conf_ver). Returns whether the map has changed.
-    bool learn(std::vector<LedRegion> reported) {
-        std::erase_if(reported, [&](LedRegion& one) { return one.leader.id == 0 || !has_good_bounds(one.region); });
+    bool update_regions(std::vector<RegionWithLeader> reported) {
+        std::erase_if(reported, [&](RegionWithLeader& one) {
+            return one.leader.id == 0 || !decode_and_check_bounds(one.region);
+        });
         keep_newest(reported);
         const auto before = latest().first;
-        std::erase_if(reported, [&](const LedRegion& one) { return is_known(*before, one); });
-        bool is_news = false;
-        for (std::span<const LedRegion> rest = reported; !rest.empty();) {
-            const std::lock_guard lock(_writing);
-            const auto some = rest.first(count_near(rest));
-            is_news = merge(some) || is_news;
+        std::erase_if(reported, [&](const RegionWithLeader& one) { return is_known(*before, one); });
+        bool has_changed = false;
+        for (std::span<const RegionWithLeader> rest = reported; !rest.empty();) {
+            const std::lock_guard lock(_write_mutex);
+            const auto some = rest.first(merge_batch_size(rest));
+            has_changed = merge(some) || has_changed;
             rest = rest.subspan(some.size());
         }
-        return is_news;
+        return has_changed;
     }
 
     /// Set the leader of the Region that holds a key. Does nothing and returns false if the cached Region no longer has
@@ -316,20 +318,20 @@ class RegionMap {
     /// Remove the Region that holds a key, if the cached Region still has this revision.
     bool forget(std::string_view key, std::uint64_t revision) {
         return edit(key, revision, [this](std::vector<CachedRegion>& regions, std::size_t position) {
-            _forgotten.push_back({std::string(regions[position].start()), std::string(regions[position].end())});
+            _invalidated.push_back({std::string(regions[position].start()), std::string(regions[position].end())});
             regions.erase(regions.begin() + static_cast<std::ptrdiff_t>(position));
         });
     }
 
     /// The key ranges of the Regions that `forget` has removed since the last call.
-    std::vector<KeyRange> take_forgotten() {
-        const std::lock_guard lock(_writing);
-        return std::exchange(_forgotten, {});
+    std::vector<KeyRange> take_invalidated() {
+        const std::lock_guard lock(_write_mutex);
+        return std::exchange(_invalidated, {});
     }
 
     /// Set the address of a store. An empty address removes it.
     void set_address(std::uint64_t store_id, const std::string& address) {
-        const std::lock_guard lock(_writing);
+        const std::lock_guard lock(_write_mutex);
         const std::string* const known = _latest->address(store_id);
         if (known == nullptr ? address.empty() : *known == address) {
             return;
@@ -353,16 +355,16 @@ class RegionMap {
     [[nodiscard]] std::uint64_t version() const noexcept { return _version.load(std::memory_order_acquire); }
     /// The latest snapshot, and its version.
     [[nodiscard]] std::pair<std::shared_ptr<const RegionSnapshot>, std::uint64_t> latest() const {
-        const std::lock_guard lock(_publishing);
+        const std::lock_guard lock(_publish_mutex);
         return {_latest, version()};
     }
 
   private:
     /// Limits on the Regions and leaves merged at once. They bound how long other writers wait for the lock.
-    static constexpr std::size_t kAtOnce = 1024;
-    static constexpr std::size_t kLeavesAtOnce = 32;
+    static constexpr std::size_t kMaxRegionsPerMerge = 1024;
+    static constexpr std::size_t kMaxLeavesPerMerge = 32;
 
-    [[nodiscard]] bool has_good_bounds(kvproto::Region& region) const {
+    [[nodiscard]] bool decode_and_check_bounds(kvproto::Region& region) const {
         return (!_has_encoded_bounds || (decode_bound(region.start) && decode_bound(region.end))) &&
                (region.end.empty() || region.start < region.end);
     }
@@ -381,7 +383,7 @@ class RegionMap {
     }
 
     /// Whether a snapshot already has this Region with this leader.
-    [[nodiscard]] bool is_known(const RegionSnapshot& snapshot, const LedRegion& reported) const {
+    [[nodiscard]] bool is_known(const RegionSnapshot& snapshot, const RegionWithLeader& reported) const {
         const auto& [region, leader] = reported;
         const CachedRegion* const known = snapshot.find(region.start);
         return known != nullptr && known->start() == region.start && known->end() == region.end &&
@@ -389,11 +391,12 @@ class RegionMap {
     }
 
     /// Sort the Regions, and keep only the newest of those that overlap.
-    static void keep_newest(std::vector<LedRegion>& reported) {
-        std::ranges::sort(reported, {}, [](const LedRegion& one) -> const std::string& { return one.region.start; });
-        std::vector<LedRegion> kept;
+    static void keep_newest(std::vector<RegionWithLeader>& reported) {
+        std::ranges::sort(reported, {},
+                          [](const RegionWithLeader& one) -> const std::string& { return one.region.start; });
+        std::vector<RegionWithLeader> kept;
         kept.reserve(reported.size());
-        for (LedRegion& one : reported) {
+        for (RegionWithLeader& one : reported) {
             const auto overlaps = [&] {
                 return !kept.empty() && (kept.back().region.end.empty() || kept.back().region.end > one.region.start);
             };
@@ -431,35 +434,35 @@ class RegionMap {
         return packed;
     }
 
-    // ---- the caller must hold `_writing`
+    // ---- the caller must hold `_write_mutex`
 
     /// How many of these sorted Regions to merge at once. A merge copies all cached Regions between them.
-    [[nodiscard]] std::size_t count_near(std::span<const LedRegion> reported) const {
-        const auto some = reported.first(std::min(reported.size(), kAtOnce));
-        const std::size_t behind = _latest->leaf_of(reported.front().region.start) + kLeavesAtOnce;
-        if (behind >= _latest->leaves().size()) {
+    [[nodiscard]] std::size_t merge_batch_size(std::span<const RegionWithLeader> reported) const {
+        const auto some = reported.first(std::min(reported.size(), kMaxRegionsPerMerge));
+        const std::size_t end_leaf = _latest->leaf_of(reported.front().region.start) + kMaxLeavesPerMerge;
+        if (end_leaf >= _latest->leaves().size()) {
             return some.size();
         }
         const auto far = std::ranges::partition_point(
-            some, [&](const LedRegion& one) { return one.region.start < _latest->leaves()[behind]->start(); });
+            some, [&](const RegionWithLeader& one) { return one.region.start < _latest->leaves()[end_leaf]->start(); });
         return static_cast<std::size_t>(far - some.begin());
     }
 
     /// Merge sorted Regions that do not overlap into the cached ones. Returns whether the map has changed.
-    bool merge(std::span<const LedRegion> reported) {
+    bool merge(std::span<const RegionWithLeader> reported) {
         const auto& leaves = _latest->leaves();
         const std::string& end = reported.back().region.end;
         const std::size_t first = leaves.empty() ? 0 : _latest->leaf_of(reported.front().region.start);
-        const std::size_t behind = leaves.empty() || end.empty() ? leaves.size() : _latest->leaf_of(end) + 1;
+        const std::size_t end_leaf = leaves.empty() || end.empty() ? leaves.size() : _latest->leaf_of(end) + 1;
         std::vector<CachedRegion> known;
-        for (std::size_t i = first; i != behind; ++i) {
+        for (std::size_t i = first; i != end_leaf; ++i) {
             known.insert(known.end(), leaves[i]->regions().begin(), leaves[i]->regions().end());
         }
         std::vector<CachedRegion> merged;
         merged.reserve(known.size() + reported.size());
         std::vector<std::string> texts;
         texts.reserve(reported.size());
-        bool is_news = false;
+        bool has_changed = false;
         auto old = known.begin();
         for (const auto& [region, leader] : reported) {
             while (old != known.end() && old->end_size != 0 && old->end() <= region.start) {
@@ -489,21 +492,21 @@ class RegionMap {
                 merged.push_back(made);
                 ++_revisions;
                 old = next;
-                is_news = true;
+                has_changed = true;
             }
         }
         merged.insert(merged.end(), old, known.end());
-        if (is_news) {
-            replace(first, behind, merged);
+        if (has_changed) {
+            replace(first, end_leaf, merged);
         }
-        return is_news;
+        return has_changed;
     }
 
     /// Call `change(regions, place)` with a copy of the leaf that holds the key's Region, and publish the result. Does
     /// nothing and returns false if the cached Region no longer has this revision.
     template <class Change>
     bool edit(std::string_view key, std::uint64_t revision, Change&& change) {
-        const std::lock_guard lock(_writing);
+        const std::lock_guard lock(_write_mutex);
         const CachedRegion* const known = _latest->find(key);
         if (known == nullptr || known->revision != revision) {
             return false;
@@ -516,25 +519,25 @@ class RegionMap {
         return true;
     }
 
-    /// Publish a snapshot in which these Regions replace the leaves from `first` to `behind` (exclusive).
-    void replace(std::size_t first, std::size_t behind, std::span<const CachedRegion> regions) {
+    /// Publish a snapshot in which these Regions replace the leaves from `first` to `end_leaf` (exclusive).
+    void replace(std::size_t first, std::size_t end_leaf, std::span<const CachedRegion> regions) {
         const auto& present = _latest->leaves();
         const std::size_t pieces = (regions.size() + RegionLeaf::kMaxRegions - 1) / RegionLeaf::kMaxRegions;
         RegionSnapshot::Leaves leaves;
-        leaves.reserve(present.size() + first - behind + pieces);
+        leaves.reserve(present.size() + first - end_leaf + pieces);
         leaves.assign(present.begin(), present.begin() + static_cast<std::ptrdiff_t>(first));
         for (std::size_t i = 0; i != pieces; ++i) {
             const std::size_t from = regions.size() * i / pieces;
             const std::size_t to = regions.size() * (i + 1) / pieces;
             leaves.push_back(std::make_shared<const RegionLeaf>(regions.subspan(from, to - from)));
         }
-        leaves.insert(leaves.end(), present.begin() + static_cast<std::ptrdiff_t>(behind), present.end());
-        publish(std::make_shared<RegionSnapshot>(std::move(leaves), with_leaders_of(regions)));
+        leaves.insert(leaves.end(), present.begin() + static_cast<std::ptrdiff_t>(end_leaf), present.end());
+        publish(std::make_shared<RegionSnapshot>(std::move(leaves), addresses_including(regions)));
     }
 
     /// The addresses of stores, with an empty entry for each new store that leads one of these Regions, or has a
     /// replica that is kept.
-    [[nodiscard]] std::shared_ptr<const RegionSnapshot::Addresses> with_leaders_of(
+    [[nodiscard]] std::shared_ptr<const RegionSnapshot::Addresses> addresses_including(
         std::span<const CachedRegion> regions) const {
         std::shared_ptr<const RegionSnapshot::Addresses> all = _latest->addresses();
         const auto add = [&all](std::uint64_t store_id) {
@@ -554,7 +557,7 @@ class RegionMap {
     }
 
     void publish(std::shared_ptr<const RegionSnapshot> next) {
-        const std::lock_guard lock(_publishing);
+        const std::lock_guard lock(_publish_mutex);
         _latest.swap(next);
         _version.fetch_add(1, std::memory_order_release);
     }
@@ -564,12 +567,12 @@ class RegionMap {
     std::uint64_t _keyspace_id;
     bool _has_encoded_bounds;
     bool _keeps_replicas;
-    std::mutex _writing;             ///< held while a new snapshot is built
-    mutable std::mutex _publishing;  ///< held only while `_latest` is copied or replaced
+    std::mutex _write_mutex;            ///< held while a new snapshot is built
+    mutable std::mutex _publish_mutex;  ///< held only while `_latest` is copied or replaced
     std::shared_ptr<const RegionSnapshot> _latest = std::make_shared<RegionSnapshot>();
     std::atomic<std::uint64_t> _version{0};
     std::uint64_t _revisions = 0;
-    std::vector<KeyRange> _forgotten;
+    std::vector<KeyRange> _invalidated;
 };
 
 /// One thread's view of the Region cache.

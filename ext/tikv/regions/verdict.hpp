@@ -15,12 +15,12 @@ namespace ycsbpy::tikv {
 /// What an error guarantees about whether the request was applied.
 enum class ApplyGuarantee : std::uint8_t {
     nothing,          ///< the request may have been applied, or may still be applied
-    attempt_dead,     ///< this attempt was not applied and never will be
+    not_applied,      ///< this attempt was not applied and never will be
     always_rejected,  ///< no attempt of the same request will ever be applied
 };
 
 /// What to do next if the operation may be retried.
-enum class Next : std::uint8_t {
+enum class RetryAction : std::uint8_t {
     at_once,     ///< retry immediately with the updated Region cache
     relocate,    ///< ask PD for the Region, and retry after a short pause
     pause,       ///< retry the same Region after a short pause
@@ -28,54 +28,54 @@ enum class Next : std::uint8_t {
     give_up,
 };
 
-struct Verdict {
+struct RetryVerdict {
     ApplyGuarantee guarantee;
-    Next next;
+    RetryAction next;
 };
 
-[[nodiscard]] constexpr Verdict judge(kvproto::RegionErrorKind kind) noexcept {
+[[nodiscard]] constexpr RetryVerdict verdict_for(kvproto::RegionErrorKind kind) noexcept {
     using enum kvproto::RegionErrorKind;
     switch (kind) {
         case not_leader:
         case epoch_not_match:
-            return {ApplyGuarantee::attempt_dead,
-                    Next::at_once};  // if the error has newer Region information; otherwise the caller relocates
+            return {ApplyGuarantee::not_applied,
+                    RetryAction::at_once};  // if the error has newer Region information; otherwise the caller relocates
         case key_not_in_region:
         case store_not_match:
         case mismatch_peer_id:
         case is_witness:
         case recovery_in_progress:
-            return {ApplyGuarantee::attempt_dead, Next::relocate};
+            return {ApplyGuarantee::not_applied, RetryAction::relocate};
         case server_is_busy:
         case disk_full:
-            return {ApplyGuarantee::attempt_dead, Next::long_pause};
+            return {ApplyGuarantee::not_applied, RetryAction::long_pause};
         case region_not_initialized:
         case max_timestamp_not_synced:
         case proposal_in_merging_mode:
         case flashback_in_progress:
         case flashback_not_prepared:
-            return {ApplyGuarantee::attempt_dead, Next::pause};
+            return {ApplyGuarantee::not_applied, RetryAction::pause};
         case raft_entry_too_large:
-            return {ApplyGuarantee::always_rejected, Next::give_up};
+            return {ApplyGuarantee::always_rejected, RetryAction::give_up};
         // Stores also return these errors for requests that were proposed before the peer lost its leadership or was
         // removed. The new leader may still commit such a request.
         case region_not_found:
-            return {ApplyGuarantee::nothing, Next::relocate};
+            return {ApplyGuarantee::nothing, RetryAction::relocate};
         case stale_command:
         case read_index_not_ready:
         case data_is_not_ready:
         case bucket_version_not_match:
         case undetermined_result:
         case message_only:
-            return {ApplyGuarantee::nothing, Next::pause};
+            return {ApplyGuarantee::nothing, RetryAction::pause};
     }
-    return {ApplyGuarantee::nothing, Next::pause};
+    return {ApplyGuarantee::nothing, RetryAction::pause};
 }
 
 /// A classified error: its stable name, whether the request may have been applied, and how to retry.
-struct Meaning {
+struct ClassifiedError {
     std::string_view name;
-    Verdict verdict;
+    RetryVerdict verdict;
 };
 
 namespace detail {
@@ -90,15 +90,16 @@ namespace detail {
                        [](char a, char b) { return lower(a) == b; }) != text.end();
 }
 
-struct Known {
+struct ErrorPattern {
     std::string_view part;  ///< substring of the message, in lower case
-    Meaning meaning;
+    ClassifiedError classified;
 };
 
 /// Classify an error message by the first pattern that it contains; null if there is none.
-[[nodiscard]] inline const Meaning* meaning_of(std::string_view text, std::span<const Known> texts) noexcept {
-    const auto known = std::ranges::find_if(texts, [&](const Known& one) { return contains(text, one.part); });
-    return known == texts.end() ? nullptr : &known->meaning;
+[[nodiscard]] inline const ClassifiedError* match_error_text(std::string_view text,
+                                                             std::span<const ErrorPattern> texts) noexcept {
+    const auto known = std::ranges::find_if(texts, [&](const ErrorPattern& one) { return contains(text, one.part); });
+    return known == texts.end() ? nullptr : &known->classified;
 }
 
 }  // namespace detail
@@ -106,30 +107,30 @@ struct Known {
 /// Classify a Region error. Some TiKV errors have no field in `errorpb.Error` and can only be recognised by their
 /// message. The messages listed here are sent before the request is proposed to Raft. Others (disk errors, engine
 /// errors, a dropped callback) may be sent afterwards.
-[[nodiscard]] inline Meaning region_error(const kvproto::RegionError& error) noexcept {
-    static constexpr Verdict kNotProposed{ApplyGuarantee::attempt_dead, Next::pause};
-    static constexpr std::array<detail::Known, 3> kMessages{{
+[[nodiscard]] inline ClassifiedError region_error(const kvproto::RegionError& error) noexcept {
+    static constexpr RetryVerdict kNotProposed{ApplyGuarantee::not_applied, RetryAction::pause};
+    static constexpr std::array<detail::ErrorPattern, 3> kMessages{{
         {"raft: proposal dropped", {"proposal_dropped", kNotProposed}},  // usually during a leader transfer
         {"discard due to", {"request_discarded", kNotProposed}},         // the Region's queue was closed
         {"deadline is exceeded", {"deadline_exceeded", kNotProposed}},   // newer versions return `server_is_busy`
     }};
     if (error.kind == kvproto::RegionErrorKind::message_only) {
-        if (const Meaning* const known = detail::meaning_of(error.message, kMessages)) {
+        if (const ClassifiedError* const known = detail::match_error_text(error.message, kMessages)) {
             return *known;
         }
     }
     // Requests that still waited when the peer was removed. Others have the message "region N not found".
     if (error.kind == kvproto::RegionErrorKind::region_not_found && error.message == "region is not found") {
-        return {"region_not_found", {ApplyGuarantee::attempt_dead, Next::relocate}};
+        return {"region_not_found", {ApplyGuarantee::not_applied, RetryAction::relocate}};
     }
-    return {kvproto::kRegionErrorNames[static_cast<std::size_t>(error.kind)], judge(error.kind)};
+    return {kvproto::kRegionErrorNames[static_cast<std::size_t>(error.kind)], verdict_for(error.kind)};
 }
 
 /// Classify the `error` text of a response. The texts listed here reject an invalid request. After any other, the
 /// request may have been applied.
-[[nodiscard]] inline Meaning store_error(std::string_view text) noexcept {
-    static constexpr Verdict kRefused{ApplyGuarantee::always_rejected, Next::give_up};
-    static constexpr std::array<detail::Known, 12> kTexts{{
+[[nodiscard]] inline ClassifiedError store_error(std::string_view text) noexcept {
+    static constexpr RetryVerdict kRefused{ApplyGuarantee::always_rejected, RetryAction::give_up};
+    static constexpr std::array<detail::ErrorPattern, 12> kTexts{{
         {"max key size exceeded", {"key_too_large", kRefused}},
         {"keytoolarge", {"key_too_large", kRefused}},
         {"invalid cf name", {"invalid_cf", kRefused}},
@@ -143,8 +144,8 @@ struct Known {
         {"invalidkeymode", {"invalid_key_mode", kRefused}},
         {"invalidkeyrangemode", {"invalid_key_mode", kRefused}},
     }};
-    const Meaning* const known = detail::meaning_of(text, kTexts);
-    return known != nullptr ? *known : Meaning{"store_error", {ApplyGuarantee::nothing, Next::give_up}};
+    const ClassifiedError* const known = detail::match_error_text(text, kTexts);
+    return known != nullptr ? *known : ClassifiedError{"store_error", {ApplyGuarantee::nothing, RetryAction::give_up}};
 }
 
 }  // namespace ycsbpy::tikv

@@ -21,8 +21,8 @@
 namespace ycsbpy::engine {
 
 /// Limits of one request. A store replicates a write request as one log entry, so large requests delay others.
-inline constexpr std::size_t kPartRows = 512;
-inline constexpr std::size_t kPartBytes = std::size_t{1} << 20;
+inline constexpr std::size_t kMaxRequestRows = 512;
+inline constexpr std::size_t kMaxRequestBytes = std::size_t{1} << 20;
 
 /// How many of a part's first rows fit in one request: rows of the given Region, up to the limits above. Rows with the
 /// same key stay together, because their order matters. `value_size(i)` is what row i adds to the request in addition
@@ -37,9 +37,9 @@ template <class ValueSize>
     for (std::size_t i = 0; i < part.size(); ++i) {
         const BatchRow& row = batch.rows[part[i]];
         bytes += row.key.size() + value_size(part[i]);
-        const bool is_enough = i >= kPartRows || bytes > kPartBytes;
+        const bool is_full = i >= kMaxRequestRows || bytes > kMaxRequestBytes;
         if (i != 0 && is_new_key(i) &&
-            (is_enough || !region.contains(prefix.empty() ? row.key : key.assign(prefix).append(row.key)))) {
+            (is_full || !region.contains(prefix.empty() ? row.key : key.assign(prefix).append(row.key)))) {
             return i;
         }
     }
@@ -47,17 +47,17 @@ template <class ValueSize>
 }
 
 /// The values in a RawBatchGet response, by key. Keys that do not exist are absent.
-class FoundValues {
+class BatchGetValues {
   public:
     /// Decode a batch get response. Returns false if it is invalid or reports an error for a key.
     [[nodiscard]] bool read(const kvproto::Response& response) {
         bool good = true;
         _pairs.clear();
-        good = kvproto::each_pair(response,
-                                  [&](const kvproto::Pair& pair) {
-                                      good = good && !pair.has_error;
-                                      _pairs.emplace_back(pair.key, pair.value);
-                                  }) &&
+        good = kvproto::for_each_pair(response,
+                                      [&](const kvproto::Pair& pair) {
+                                          good = good && !pair.has_error;
+                                          _pairs.emplace_back(pair.key, pair.value);
+                                      }) &&
                good;
         std::sort(_pairs.begin(), _pairs.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
         return good;

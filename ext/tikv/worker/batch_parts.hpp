@@ -1,7 +1,7 @@
 // How a worker handles batches: it divides them into parts, and processes the responses to the parts.
 //
-// A part is represented by a `Client` of the worker, so it shares the code for timeouts, retries and finding Regions.
-// Only its requests and responses differ. The operation ends when its last part has ended.
+// A part is represented by a `ClientContext` of the worker, so it shares the code for timeouts, retries and finding
+// Regions. Only its requests and responses differ. The operation ends when its last part has ended.
 #pragma once
 
 #include <algorithm>
@@ -35,7 +35,7 @@ class BatchParts {
         begin_part(client, index, self().first_stage(client.op.kind), _all_rows);
     }
 
-    /// Start a part of a batch with these rows. `cut_part` splits it by Region when it is sent.
+    /// Start a part of a batch with these rows. `split_batch_part` splits it by Region when it is sent.
     void begin_part(Client& client, std::uint32_t index, Stage stage, const std::vector<std::uint32_t>& rows) {
         client.wait = Wait::parts;
         ++client.turn;
@@ -56,7 +56,7 @@ class BatchParts {
             _free_parts.pop_back();
         }
         Client& part = self()._clients[number];
-        self().make_fresh(part);
+        self().reset_client(part);
         part.owner = index;
         part.times = {owner.times.kind};
         part.call = owner.call;
@@ -70,7 +70,7 @@ class BatchParts {
 
     /// Split off the rows of a batch part that do not fit in one request to the Region. Returns the index of the new
     /// part, or `kNoClient` if all rows fit.
-    [[nodiscard]] std::uint32_t cut_part(Client& part, const tikv::CachedRegion& region) {
+    [[nodiscard]] std::uint32_t split_batch_part(Client& part, const tikv::CachedRegion& region) {
         const Batch& batch = batch_of(part);
         const std::size_t stay =
             rows_that_fit(batch, part.rows, self()._plan.key_prefix, region, [&](std::uint32_t row) {
@@ -91,9 +91,9 @@ class BatchParts {
     }
 
     /// Process the response to a part's read. Rows that exist continue to the next stage, if there is one.
-    void part_read(Client& part, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
+    void on_part_read(Client& part, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Batch& batch = batch_of(part);
-        FoundValues found;
+        BatchGetValues found;
         if (!found.read(response)) {
             return self().finish(part, index, Outcome::failed, "bad_row", "the response cannot be read", now);
         }
@@ -101,16 +101,16 @@ class BatchParts {
         std::erase_if(part.rows, [&](std::uint32_t number) {
             BatchRow& row = batch.rows[number];
             const std::string_view* const value = found.find(whole.assign(self()._plan.key_prefix).append(row.key));
-            return !row_read(part, batch, number, value);
+            return !check_batch_row(part, batch, number, value);
         });
         if (part.rows.empty() || part.op.kind == OpKind::read) {
             return self().finish(part, index, Outcome::ok, {}, {}, now);
         }
         part.key = batch.rows[part.rows.front()].key;
         if (is_last_read(part)) {
-            chain(part, batch);
+            chain_same_key_updates(part, batch);
         }
-        if (self()._plan.transactions.are_on) {  // all rows are written together when all parts have read
+        if (self()._plan.transactions.enabled) {  // all rows are written together when all parts have read
             return self().finish(part, index, Outcome::ok, {}, {}, now);
         }
         self().next_stage(part, index, part.stage == Stage::read ? Stage::read_for_update : Stage::write);
@@ -119,11 +119,11 @@ class BatchParts {
     /// Whether this read fetches the values that the update will modify. A transaction reads them only once.
     [[nodiscard]] bool is_last_read(const Client& part) {
         return part.stage == Stage::read_for_update ||
-               (self()._plan.transactions.are_on && part.op.kind != OpKind::read);
+               (self()._plan.transactions.enabled && part.op.kind != OpKind::read);
     }
 
     /// If several rows of a part update the same record, apply each update to the result of the previous one.
-    void chain(const Client& part, Batch& batch) {
+    void chain_same_key_updates(const Client& part, Batch& batch) {
         for (std::size_t i = 1; i < part.rows.size(); ++i) {
             BatchRow& row = batch.rows[part.rows[i]];
             const BatchRow& before = batch.rows[part.rows[i - 1]];
@@ -134,9 +134,9 @@ class BatchParts {
     }
 
     /// Check one row that was read. Returns false if its outcome is final.
-    bool row_read(const Client& part, Batch& batch, std::uint32_t number, const std::string_view* value) {
+    bool check_batch_row(const Client& part, Batch& batch, std::uint32_t number, const std::string_view* value) {
         BatchRow& row = batch.rows[number];
-        if (const auto problem = self().problem_of(row.op, part.stage, row.key, value); !problem.error.empty()) {
+        if (const auto problem = self().verify_read(row.op, part.stage, row.key, value); !problem.error.empty()) {
             batch.settle({number}, Outcome::failed, problem.error, problem.detail);
             return false;
         }
@@ -150,8 +150,8 @@ class BatchParts {
         return true;
     }
 
-    void part_done(Client& part, std::uint32_t index, Outcome outcome, std::string_view error, std::string_view detail,
-                   std::int64_t now) {
+    void finish_batch_part(Client& part, std::uint32_t index, Outcome outcome, std::string_view error,
+                           std::string_view detail, std::int64_t now) {
         Client& owner = self()._clients[part.owner];
         Batch& batch = *owner.batch;
         batch.settle(part.rows, outcome, error, detail);
@@ -163,7 +163,7 @@ class BatchParts {
         _free_parts.push_back(index);
         std::erase(batch.parts, index);
         if (batch.parts.empty()) {
-            if (self()._plan.transactions.are_on && self().continue_batch(owner, part.owner)) {
+            if (self()._plan.transactions.enabled && self().continue_batch(owner, part.owner)) {
                 return;
             }
             const bool is_write = owner.op.kind != OpKind::read;

@@ -15,12 +15,12 @@
 namespace ycsbpy::engine {
 
 /// How many rows the next request of a scan asks for.
-[[nodiscard]] inline std::uint64_t page_of(const Call& call) noexcept {
-    return std::min<std::uint64_t>(call.limit - call.count, kPageRows);
+[[nodiscard]] inline std::uint64_t scan_page_limit(const Call& call) noexcept {
+    return std::min<std::uint64_t>(call.limit - call.count, kMaxScanPageRows);
 }
 
 /// Where the next request of a scan begins. It ends at `call.bound`.
-[[nodiscard]] inline kvproto::SplitKey origin_of(const Call& call) noexcept {
+[[nodiscard]] inline kvproto::SplitKey scan_start_key(const Call& call) noexcept {
     return {call.is_reverse ? call.end : call.start, {}};
 }
 
@@ -40,7 +40,7 @@ inline void write_raw_call(const Client& client, http2::Buffer& out, std::string
     };
     const bool is_read = client.stage == Stage::read;
     if (call.kind == CallKind::scan) {
-        commands::raw_scan(out, context, origin_of(call), page_of(call), call.bound, options,
+        commands::raw_scan(out, context, scan_start_key(call), scan_page_limit(call), call.bound, options,
                            {call.is_reverse, call.is_keys_only});
     } else if (call.kind == CallKind::swap) {
         kvproto::write_swap(out, context, key(0), call.expects_value ? &call.expected : nullptr, row(0).value, options);
@@ -50,9 +50,9 @@ inline void write_raw_call(const Client& client, http2::Buffer& out, std::string
         value(0, commands::raw_put(out, context, key(0), size(0), options));
     } else if (client.is_part()) {
         const Command command = is_read ? Command::raw_batch_get : Command::raw_batch_delete;
-        commands::raw_batch_keys(out, command, context, client.rows.size(), key, options);
+        commands::raw_batch_get_or_delete(out, command, context, client.rows.size(), key, options);
     } else {
-        commands::raw_key(out, is_read ? Command::raw_get : Command::raw_delete, context, key(0), options);
+        commands::raw_get_or_delete(out, is_read ? Command::raw_get : Command::raw_delete, context, key(0), options);
     }
 }
 

@@ -38,7 +38,7 @@ struct CallRow {
 };
 
 /// The timestamp that reads the newest version of a key.
-inline constexpr std::uint64_t kLatest = ~std::uint64_t{0};
+inline constexpr std::uint64_t kLatestTimestamp = ~std::uint64_t{0};
 
 /// A transaction's state, passed in and out with each call because the engine keeps none between calls.
 struct CallTransaction {
@@ -48,7 +48,7 @@ struct CallTransaction {
     std::string primary;              ///< the key that was locked first
     std::string last_locked;          ///< the largest key that is locked
     bool is_pessimistic = false;
-    bool is_alone = false;  ///< the transaction has only this call, so the engine retries it after conflicts
+    bool is_single_call = false;  ///< the transaction has only this call, so the engine retries it after conflicts
 };
 
 /// The fields of a call that are reset to their defaults when the object is reused.
@@ -97,7 +97,7 @@ struct alignas(64) Call : CallOptions {
 };
 
 /// Passes calls from one thread to another.
-class CallLane {
+class CallChannel {
   public:
     /// A file descriptor that is readable while calls are queued.
     [[nodiscard]] int fd() const noexcept { return _waker.fd(); }
@@ -113,7 +113,7 @@ class CallLane {
         lock.unlock();
         calls.clear();
         if (is_first) {
-            _waker.give();
+            _waker.notify();
         }
     }
 
@@ -134,7 +134,7 @@ class CallLane {
         for (const Call* const call : calls) {
             __builtin_prefetch(call);
             __builtin_prefetch(&call->outcome);
-            __builtin_prefetch(&call->transaction.is_alone);
+            __builtin_prefetch(&call->transaction.is_single_call);
         }
         for (Call* const call : calls) {
             for (const CallRow& row : call->rows()) {
@@ -152,8 +152,8 @@ class CallLane {
 /// Owns the pool of calls and the queues to and from the engine. The engine's thread may use only the queues.
 class CallQueue {
   public:
-    CallLane sent;
-    CallLane ended;
+    CallChannel sent;
+    CallChannel ended;
 
     [[nodiscard]] Call* make(CallKind kind) {
         if (_free.empty()) {

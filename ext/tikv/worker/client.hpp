@@ -15,7 +15,7 @@ namespace ycsbpy::engine {
 
 /// The maximum rows per scan request, as in TiKV's Go client. For a transactional scan, a store allocates memory for
 /// all rows at once, and exits if that fails.
-inline constexpr std::uint64_t kPageRows = 10'240;
+inline constexpr std::uint64_t kMaxScanPageRows = 10'240;
 
 /// The current request of an operation. Each value lists its raw / transactional command.
 enum class Stage : std::uint8_t {
@@ -63,10 +63,10 @@ struct Client : PhaseClient {
     bool uncertain = false;       ///< an earlier attempt of this write may have been applied
     std::string_view last_error;  ///< name of the last error; must be a string literal
     std::string last_detail;
-    TimeAccount times;
+    ClientTiming times;
 
     /// The row limit for the next request of a scan.
-    [[nodiscard]] std::uint64_t page() const noexcept { return std::min(op.scan_length - scanned, kPageRows); }
+    [[nodiscard]] std::uint64_t page() const noexcept { return std::min(op.scan_length - scanned, kMaxScanPageRows); }
     [[nodiscard]] bool is_part() const noexcept { return owner != kNoClient; }
     [[nodiscard]] bool writes() const noexcept {
         return stage == Stage::write || stage == Stage::remove || stage == Stage::commit;

@@ -29,7 +29,7 @@ class CommandWriter {
         switch (client.stage) {
             case Stage::read:
             case Stage::read_for_update:
-                commands::raw_key(out, kvproto::Command::raw_get, context, key, _options);
+                commands::raw_get_or_delete(out, kvproto::Command::raw_get, context, key, _options);
                 break;
             case Stage::write:
                 write_value(client, [&](std::size_t size) {
@@ -38,7 +38,7 @@ class CommandWriter {
                 });
                 break;
             case Stage::remove:
-                commands::raw_key(out, kvproto::Command::raw_delete, context, key, _options);
+                commands::raw_get_or_delete(out, kvproto::Command::raw_delete, context, key, _options);
                 break;
             case Stage::scan:
                 commands::raw_scan(out, context, {client.key, {}}, client.page(), _plan.key_end, _options);
@@ -57,7 +57,7 @@ class CommandWriter {
         if (part.stage != Stage::write) {
             const auto command =
                 part.stage == Stage::remove ? kvproto::Command::raw_batch_delete : kvproto::Command::raw_batch_get;
-            kvproto::commands::raw_batch_keys(out, command, context, count, key, _options);
+            kvproto::commands::raw_batch_get_or_delete(out, command, context, count, key, _options);
         } else {
             write_values(part, batch, [&](auto&& size, auto&& value) {
                 kvproto::commands::raw_batch_put(out, context, count, key, size, value, _options);
@@ -72,8 +72,8 @@ class CommandWriter {
             write_row(client.op, client.key, reserve(OperationSource::row_size(client.op)));
             return;
         }
-        const RowUpdate update(client.row, _layout, client.op.values, client.op.given);
-        write_changed(update, client.op, client.key, reserve(update.size()));
+        const RowUpdate update(client.row, _layout, client.op.values, client.op.external_bytes);
+        write_updated_row(update, client.op, client.key, reserve(update.size()));
     }
 
     /// Call `write(value_size, write_value)` with functions for the new values of a part's rows. `write_value(i, out)`
@@ -89,19 +89,19 @@ class CommandWriter {
         std::vector<RowUpdate> changed;
         changed.reserve(part.rows.size());
         for (std::size_t i = 0; i < part.rows.size(); ++i) {
-            changed.emplace_back(row(i).value, _layout, row(i).op.values, row(i).op.given);
+            changed.emplace_back(row(i).value, _layout, row(i).op.values, row(i).op.external_bytes);
         }
         write([&](std::size_t i) { return changed[i].size(); },
               [&](std::size_t i, char* destination) {
-                  return write_changed(changed[i], row(i).op, row(i).key, destination);
+                  return write_updated_row(changed[i], row(i).op, row(i).key, destination);
               });
     }
 
     /// The new content of a row after its update is applied.
     [[nodiscard]] std::string changed(const BatchRow& row) const {
-        const RowUpdate update(row.value, _layout, row.op.values, row.op.given);
+        const RowUpdate update(row.value, _layout, row.op.values, row.op.external_bytes);
         std::string made(update.size(), '\0');
-        write_changed(update, row.op, row.key, made.data());
+        write_updated_row(update, row.op, row.key, made.data());
         return made;
     }
 
@@ -120,7 +120,7 @@ class CommandWriter {
         return end;
     }
 
-    char* write_changed(const RowUpdate& update, const Operation& op, std::string_view key, char* out) const {
+    char* write_updated_row(const RowUpdate& update, const Operation& op, std::string_view key, char* out) const {
         update.write(out, [&](const ValuePlan& plan, char* destination) {
             return _source.write_value(op, plan, key, destination);
         });

@@ -28,38 +28,39 @@ template <class Owner, class Connection = StoreConnection<Owner>>
 class Connections {
   public:
     /// The event id that signals finished DNS lookups.
-    static constexpr std::uint32_t kNames = 0xFFFFFFFE;
+    static constexpr std::uint32_t kDnsEventId = 0xFFFFFFFE;
 
-    /// Opens `width` connections to each store, for `clients` clients. Uses TLS if `tls` is not null. `first_id` is
+    /// Opens `pool_size` connections to each store, for `clients` clients. Uses TLS if `tls` is not null. `first_id` is
     /// added to the numbers of connections to get their ids in the reactor.
-    Connections(Owner& owner, loop::Reactor& reactor, loop::Resolver& resolver, std::uint32_t width,
+    Connections(Owner& owner, loop::Reactor& reactor, loop::Resolver& resolver, std::uint32_t pool_size,
                 std::uint64_t clients, const loop::TlsContext* tls, std::uint64_t first_id = 0)
         : _owner(owner),
           _reactor(reactor),
           _resolver(resolver),
           _tls(tls),
           _first_id(first_id),
-          _width(width),
-          _fill(fill_of(width, clients)),
+          _pool_size(pool_size),
+          _commands_per_message(commands_per_message(pool_size, clients)),
           _read_buffer(kReadBufferBytes) {
-        _reactor.add(_looked_up->fd(), loop::kReadable, _first_id + kNames);
+        _reactor.add(_dns_waker->fd(), loop::kReadable, _first_id + kDnsEventId);
     }
 
-    [[nodiscard]] Connection& at(std::uint32_t number) noexcept { return *_all[number]; }
+    [[nodiscard]] Connection& at(std::uint32_t number) noexcept { return *_by_number[number]; }
 
     /// The connection to use for the next command to a store. Opens one if necessary.
     [[nodiscard, gnu::flatten]] std::uint32_t connection_to(std::uint64_t store_id, const std::string& address) {
         Pool& pool = _pools[store_id];
         if (pool.numbers.empty()) {
-            pool.numbers.resize(_width, kNone);
+            pool.numbers.resize(_pool_size, kNone);
         }
         if (const std::uint32_t present = pool.numbers[pool.next];
-            is_good(present, store_id, address) && _all[present]->is_filling(_fill)) {
+            is_usable_for(present, store_id, address) &&
+            _by_number[present]->has_underfull_batch(_commands_per_message)) {
             return present;
         }
-        pool.next = (pool.next + 1) % _width;
+        pool.next = (pool.next + 1) % _pool_size;
         std::uint32_t& number = pool.numbers[pool.next];
-        if (!is_good(number, store_id, address)) {
+        if (!is_usable_for(number, store_id, address)) {
             number = connect(store_id, address);
         }
         return number;
@@ -68,43 +69,43 @@ class Connections {
     /// Start to reconnect to a store that was unreachable, unless a connection is already open or being opened.
     void probe(std::uint64_t store_id, const std::string& address) {
         Pool& pool = _pools[store_id];
-        pool.numbers.resize(_width, kNone);
-        if (std::ranges::none_of(pool.numbers, [&](auto number) { return is_good(number, store_id, address); })) {
+        pool.numbers.resize(_pool_size, kNone);
+        if (std::ranges::none_of(pool.numbers, [&](auto number) { return is_usable_for(number, store_id, address); })) {
             pool.numbers[pool.next] = connect(store_id, address);
         }
     }
 
     /// Open all connections to a store in advance.
     void prepare(std::uint64_t store_id, const std::string& address) {
-        for (std::size_t i = 0; i < _width; ++i) {
+        for (std::size_t i = 0; i < _pool_size; ++i) {
             static_cast<void>(connection_to(store_id, address));
         }
     }
 
     /// Whether any connection is still being established.
     [[nodiscard]] bool is_any_opening() const {
-        return std::ranges::any_of(_all, [](const auto& connection) {
+        return std::ranges::any_of(_by_number, [](const auto& connection) {
             return connection != nullptr && !connection->is_lost() && !connection->is_ready();
         });
     }
 
     /// Whether a raw write to this store has succeeded recently, on any connection.
-    [[nodiscard]] bool is_writing(std::uint64_t store_id, std::int64_t now) const {
-        return std::ranges::any_of(_all, [&](const auto& connection) {
-            return connection != nullptr && connection->store_id() == store_id && connection->is_writing(now);
+    [[nodiscard]] bool has_recent_write(std::uint64_t store_id, std::int64_t now) const {
+        return std::ranges::any_of(_by_number, [&](const auto& connection) {
+            return connection != nullptr && connection->store_id() == store_id && connection->has_recent_write(now);
         });
     }
 
     void socket_event(std::uint32_t number, std::uint32_t events) {
-        if (number == kNames) {
+        if (number == kDnsEventId) {
             take_lookups();
             return;
         }
-        if (number >= _all.size() || _all[number] == nullptr) {
+        if (number >= _by_number.size() || _by_number[number] == nullptr) {
             return;
         }
-        _all[number]->event((events & (loop::kWritable | loop::kFailed)) != 0,
-                            (events & (loop::kReadable | loop::kFailed)) != 0, _read_buffer, loop::now_ns());
+        _by_number[number]->event((events & (loop::kWritable | loop::kFailed)) != 0,
+                                  (events & (loop::kReadable | loop::kFailed)) != 0, _read_buffer, loop::now_ns());
         mark_dirty(number);
     }
 
@@ -122,7 +123,7 @@ class Connections {
         std::swap(_flushing, _dirty);
         for (const std::uint32_t number : _flushing) {
             _states[number].is_dirty = false;
-            if (_all[number] != nullptr) {
+            if (_by_number[number] != nullptr) {
                 flush(number);
             }
         }
@@ -134,16 +135,16 @@ class Connections {
         while (!_lost.empty()) {
             const std::uint32_t number = _lost.back();
             _lost.pop_back();
-            if (_all[number] == nullptr || !_all[number]->is_lost()) {
+            if (_by_number[number] == nullptr || !_by_number[number]->is_lost()) {
                 continue;
             }
-            if (_all[number]->fd() >= 0) {
-                _reactor.remove(_all[number]->fd());
+            if (_by_number[number]->fd() >= 0) {
+                _reactor.remove(_by_number[number]->fd());
             }
             _free.push_back(number);
-            std::ranges::replace(_pools[_all[number]->store_id()].numbers, number, kNone);
+            std::ranges::replace(_pools[_by_number[number]->store_id()].numbers, number, kNone);
             _lookups.erase(number);
-            return std::move(_all[number]);
+            return std::move(_by_number[number]);
         }
         return nullptr;
     }
@@ -151,22 +152,22 @@ class Connections {
     /// Check for each connection whether its store still responds, then call `visit(connection)`.
     template <class Visit>
     void check_responses(std::int64_t now, Visit&& visit) {
-        for (std::uint32_t number = 0; number < _all.size(); ++number) {
-            if (_all[number] != nullptr) {
-                _all[number]->check_responses(now);
-                visit(*_all[number]);
+        for (std::uint32_t number = 0; number < _by_number.size(); ++number) {
+            if (_by_number[number] != nullptr) {
+                _by_number[number]->check_responses(now);
+                visit(*_by_number[number]);
                 mark_dirty(number);
             }
         }
     }
 
     void close() {
-        for (const auto& connection : _all) {
+        for (const auto& connection : _by_number) {
             if (connection != nullptr) {
-                connection->lose("closed", {});
+                connection->mark_lost("closed", {});
             }
         }
-        _all.clear();
+        _by_number.clear();
     }
 
   private:
@@ -181,7 +182,7 @@ class Connections {
     };
 
     /// A connection's registration in the event loop.
-    struct State {
+    struct PollState {
         std::uint32_t watched = 0;  ///< the connection's `sockets()` when its socket was registered
         bool watches_write = false;
         bool is_dirty = false;
@@ -189,31 +190,31 @@ class Connections {
 
     /// How many commands go to one connection before the next is used: its share of the clients, so that all
     /// connections are used if there are many clients, but at least `kMinCommandsPerMessage`.
-    [[nodiscard]] static std::size_t fill_of(std::uint32_t width, std::uint64_t clients) noexcept {
-        return static_cast<std::size_t>(std::max(kMinCommandsPerMessage, clients / width));
+    [[nodiscard]] static std::size_t commands_per_message(std::uint32_t pool_size, std::uint64_t clients) noexcept {
+        return static_cast<std::size_t>(std::max(kMinCommandsPerMessage, clients / pool_size));
     }
 
-    [[nodiscard]] bool is_good(std::uint32_t number, std::uint64_t store_id, const std::string& address) const {
-        return number != kNone && _all[number] != nullptr && _all[number]->is_usable() &&
-               _all[number]->store_id() == store_id && _all[number]->address() == address;
+    [[nodiscard]] bool is_usable_for(std::uint32_t number, std::uint64_t store_id, const std::string& address) const {
+        return number != kNone && _by_number[number] != nullptr && _by_number[number]->is_usable() &&
+               _by_number[number]->store_id() == store_id && _by_number[number]->address() == address;
     }
 
     [[nodiscard, gnu::noinline]] std::uint32_t connect(std::uint64_t store_id, const std::string& address) {
         std::uint32_t number = 0;
         if (_free.empty()) {
-            number = static_cast<std::uint32_t>(_all.size());
-            _all.emplace_back();
+            number = static_cast<std::uint32_t>(_by_number.size());
+            _by_number.emplace_back();
             _states.emplace_back();
         } else {
             number = _free.back();
             _free.pop_back();
         }
-        _all[number] = std::make_unique<Connection>(_owner, store_id, address, _tls);
+        _by_number[number] = std::make_unique<Connection>(_owner, store_id, address, _tls);
         _states[number].watched = 0;
-        if (auto endpoints = loop::endpoints_of(address, AI_NUMERICHOST); !endpoints.empty()) {
-            _all[number]->dial(std::move(endpoints));
+        if (auto endpoints = loop::resolve_endpoints(address, AI_NUMERICHOST); !endpoints.empty()) {
+            _by_number[number]->dial(std::move(endpoints));
         } else {
-            _lookups[number] = _resolver.look_up(address, _looked_up);
+            _lookups[number] = _resolver.look_up(address, _dns_waker);
         }
         mark_dirty(number);
         return number;
@@ -221,12 +222,12 @@ class Connections {
 
     /// Connect to the hosts whose DNS lookup has finished.
     void take_lookups() {
-        _looked_up->take();
+        _dns_waker->take();
         std::erase_if(_lookups, [this](const auto& one) {
             std::vector<loop::Endpoint> endpoints;
             const bool is_done = one.second->take(endpoints);
             if (is_done) {
-                _all[one.first]->dial(std::move(endpoints));
+                _by_number[one.first]->dial(std::move(endpoints));
                 mark_dirty(one.first);
             }
             return is_done;
@@ -234,7 +235,7 @@ class Connections {
     }
 
     void flush(std::uint32_t number) {
-        Connection& connection = *_all[number];
+        Connection& connection = *_by_number[number];
         connection.flush();
         if (connection.is_lost()) {
             _lost.push_back(number);
@@ -244,7 +245,7 @@ class Connections {
             return;
         }
         const bool wants = connection.wants_write() || connection.is_connecting();
-        State& state = _states[number];
+        PollState& state = _states[number];
         if (state.watched != connection.sockets()) {  // the old socket, if any, is closed
             state.watched = connection.sockets();
             state.watches_write = wants;
@@ -261,13 +262,13 @@ class Connections {
     loop::Resolver& _resolver;
     const loop::TlsContext* _tls;
     std::uint64_t _first_id;
-    std::size_t _width;
-    std::size_t _fill;
+    std::size_t _pool_size;
+    std::size_t _commands_per_message;
     std::vector<std::byte> _read_buffer;
     std::map<std::uint64_t, Pool> _pools;  ///< a hash table would need a division for each command
-    std::vector<std::unique_ptr<Connection>> _all;
-    std::vector<State> _states;
-    std::shared_ptr<const loop::Waker> _looked_up = std::make_shared<const loop::Waker>();
+    std::vector<std::unique_ptr<Connection>> _by_number;
+    std::vector<PollState> _states;
+    std::shared_ptr<const loop::Waker> _dns_waker = std::make_shared<const loop::Waker>();
     std::unordered_map<std::uint32_t, std::shared_ptr<loop::Lookup>> _lookups;
     std::vector<std::uint32_t> _dirty;
     std::vector<std::uint32_t> _flushing;  ///< swapped with `_dirty`, so that `flush` does not allocate

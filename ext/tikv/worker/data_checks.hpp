@@ -22,23 +22,23 @@ template <class Worker>
 class DataChecks {
   protected:
     /// An error in the data that a read returned. `error` is empty if the data is valid.
-    struct Problem {
+    struct DataError {
         std::string_view error;
         std::string detail;
     };
 
     /// Verify the result of a read. `value` is null if the record does not exist.
-    [[nodiscard]] Problem problem_of(const Operation& op, Stage stage, std::string_view key,
-                                     const std::string_view* value) {
+    [[nodiscard]] DataError verify_read(const Operation& op, Stage stage, std::string_view key,
+                                        const std::string_view* value) {
         if (is_absent(op.record)) [[unlikely]] {
             const bool is_checked = self()._plan.strict != nullptr || self()._source.spec().dataintegrity;
-            return wrong(record_violation(key, is_checked && value != nullptr ? kNeverWritten : ""));
+            return make_wrong_data_error(record_violation(key, is_checked && value != nullptr ? kNeverWritten : ""));
         }
         if (stage == Stage::read && self()._plan.strict != nullptr) {
-            return wrong(strictly_checked(op, key, value));  // also finds values that cannot be decoded
+            return make_wrong_data_error(verify_strictly(op, key, value));  // also finds values that cannot be decoded
         }
         if (value != nullptr) {
-            if (std::string problem = row_problem(*value, self()._row_layout); !problem.empty()) {
+            if (std::string problem = row_decode_error(*value, self()._row_layout); !problem.empty()) {
                 return {"bad_row", std::move(problem)};
             }
         }
@@ -47,9 +47,9 @@ class DataChecks {
             return {};
         }
         if (value != nullptr) {
-            return wrong(record_violation(key, difference(spec, key, op.read_field, *value)));
+            return make_wrong_data_error(record_violation(key, difference(spec, key, op.read_field, *value)));
         }
-        return wrong(record_violation(key, missing_record(spec)));
+        return make_wrong_data_error(record_violation(key, missing_record_message(spec)));
     }
 
     /// Log the writes of an operation that has ended.
@@ -68,12 +68,12 @@ class DataChecks {
     }
 
   private:
-    [[nodiscard]] static Problem wrong(std::string detail) {
-        return detail.empty() ? Problem() : Problem{"wrong_data", std::move(detail)};
+    [[nodiscard]] static DataError make_wrong_data_error(std::string detail) {
+        return detail.empty() ? DataError() : DataError{"wrong_data", std::move(detail)};
     }
 
-    [[nodiscard]] std::string strictly_checked(const Operation& op, std::string_view key,
-                                               const std::string_view* value) {
+    [[nodiscard]] std::string verify_strictly(const Operation& op, std::string_view key,
+                                              const std::string_view* value) {
         integrity::StrictData& strict = *self()._plan.strict;
         integrity::Difference difference = strict.check(op.record, value);
         if (difference.owner) {

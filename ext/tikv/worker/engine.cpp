@@ -19,7 +19,7 @@ namespace ycsbpy::engine {
 
 namespace {
 
-Plan fitted(Plan plan) {
+Plan limit_threads(Plan plan) {
     plan.threads =
         static_cast<std::uint32_t>(std::max<std::uint64_t>(1, std::min<std::uint64_t>(plan.threads, plan.clients)));
     return plan;
@@ -27,13 +27,13 @@ Plan fitted(Plan plan) {
 
 /// Create a placeholder source for an engine that only serves calls from Python.
 OperationSource unused_source() {
-    return OperationSource::for_given({""}, false, nullptr);
+    return OperationSource::for_external({""}, false, nullptr);
 }
 
 }  // namespace
 
-struct Engine::Parts {
-    Parts(Plan plan, const OperationSource& drawn) : source(drawn), shared(fitted(std::move(plan))) {}
+struct Engine::Impl {
+    Impl(Plan plan, const OperationSource& drawn) : source(drawn), shared(limit_threads(std::move(plan))) {}
 
     /// Create the workers and divide clients and connections among them. The number of stores must be known: there are
     /// fewer threads if each would have few clients for each store, and fewer connections if too few files may be open.
@@ -61,18 +61,18 @@ struct Engine::Parts {
     template <class Use>
     void for_each(Use&& use) {
         for (const auto& worker : workers) {
-            worker->between_passes([&] { use(*worker); });
+            worker->with_counts_locked([&] { use(*worker); });
         }
     }
 
     OperationSource source;
     Shared shared;
-    Wanted pending_queries;
+    PdQueries pending_queries;
     std::vector<std::unique_ptr<Worker>> workers;
 };
 
 Engine::Engine(Plan plan, const OperationSource& source)
-    : PhaseEngine(plan, source), _parts(std::make_unique<Parts>(std::move(plan), source)) {}
+    : PhaseEngine(plan, source), _impl(std::make_unique<Impl>(std::move(plan), source)) {}
 
 Engine::Engine(Plan plan) : Engine(std::move(plan), unused_source()) {}
 
@@ -87,26 +87,26 @@ bool Engine::has_tls() noexcept {
 
 // ---- the control plane
 
-Learnt Engine::learn(std::string_view reply, std::uint32_t field) {
-    std::vector<tikv::LedRegion> regions;
-    if (!kvproto::read_led_regions(reply, field, regions)) {
+RegionScanSummary Engine::update_regions(std::string_view reply, std::uint32_t field) {
+    std::vector<tikv::RegionWithLeader> regions;
+    if (!kvproto::read_regions_with_leaders(reply, field, regions)) {
         throw std::invalid_argument("PD's response cannot be read");
     }
-    Learnt learnt{regions.size(), regions.empty() ? std::string() : regions.back().region.end};
-    _parts->shared.regions.learn(std::move(regions));
-    return learnt;
+    RegionScanSummary summary{regions.size(), regions.empty() ? std::string() : regions.back().region.end};
+    _impl->shared.regions.update_regions(std::move(regions));
+    return summary;
 }
 
 void Engine::set_pd_leader(const std::string& address, std::uint64_t cluster_id) {
-    _parts->shared.set_pd_leader({address, cluster_id});
+    _impl->shared.set_pd_leader({address, cluster_id});
 }
 
 void Engine::set_address(std::uint64_t store_id, const std::string& address) {
-    _parts->shared.regions.set_address(store_id, address);
+    _impl->shared.regions.set_address(store_id, address);
 }
 
 tikv::RegionMap& Engine::regions() noexcept {
-    return _parts->shared.regions;
+    return _impl->shared.regions;
 }
 
 std::vector<std::uint64_t> Engine::stores_without_address() const {
@@ -119,74 +119,74 @@ std::vector<std::uint64_t> Engine::stores_without_address() const {
     return missing;
 }
 
-Wanted Engine::pd_queries(std::int64_t wait_ns) {
-    return _parts->pending_queries = _parts->shared.take_due_pd_queries(wait_ns);
+PdQueries Engine::pd_queries(std::int64_t wait_ns) {
+    return _impl->pending_queries = _impl->shared.take_due_pd_queries(wait_ns);
 }
 
 void Engine::on_response(std::string problem) {
-    _parts->shared.reply(std::exchange(_parts->pending_queries, {}), std::move(problem));
+    _impl->shared.reply(std::exchange(_impl->pending_queries, {}), std::move(problem));
 }
 
 std::optional<LockQuery> Engine::take_lock_query(std::int64_t wait_ns) {
-    return _parts->shared.lock_queries.take(wait_ns);
+    return _impl->shared.lock_queries.take(wait_ns);
 }
 
 void Engine::complete_lock_query(LockResolution reply) {
-    _parts->shared.inboxes.at(reply.ticket.thread).put(std::move(reply));
+    _impl->shared.inboxes.at(reply.lock_ticket.thread).put(std::move(reply));
 }
 
 // ---- the threads
 
 PhasePlan& Engine::plan() noexcept {
-    return _parts->shared.plan;
+    return _impl->shared.plan;
 }
 
 SharedPhase& Engine::shared() const noexcept {
-    return _parts->shared;
+    return _impl->shared;
 }
 
 std::vector<LoopThread*> Engine::make_workers() {
-    _parts->make_workers();
+    _impl->make_workers();
     std::vector<LoopThread*> all;
-    for (const auto& worker : _parts->workers) {
+    for (const auto& worker : _impl->workers) {
         all.push_back(worker.get());
     }
     return all;
 }
 
-void Engine::all_ended() {
-    _parts->shared.pd_queries.close();
-    _parts->shared.lock_queries.close();
+void Engine::on_all_threads_ended() {
+    _impl->shared.pd_queries.close();
+    _impl->shared.lock_queries.close();
 }
 
 // ---- results
 
 std::vector<LostStore> Engine::lost_stores() {
-    StoreContacts all;
-    _parts->for_each([&](const Worker& one) { all.add(one.stores()); });
+    StoreHealthTracker all;
+    _impl->for_each([&](const Worker& one) { all.add(one.stores()); });
     return all.lost(loop::now_ns());
 }
 
 std::map<std::uint64_t, std::string> Engine::addresses() const {
-    const auto known = _parts->shared.regions.latest().first;
+    const auto known = _impl->shared.regions.latest().first;
     return {known->addresses()->begin(), known->addresses()->end()};
 }
 
-std::vector<StoreRow> Engine::take_store_counts() {
+std::vector<StoreStatsRow> Engine::take_store_counts() {
     StoreCounts all;
-    _parts->for_each([&](Worker& one) { one.store_counts().move_to(all); });
+    _impl->for_each([&](Worker& one) { one.store_counts().move_to(all); });
     return all.rows();
 }
 
-std::vector<TimeRow> Engine::take_times() {
-    std::vector<TimeRow> rows;
-    _parts->for_each([&](Worker& one) { one.times().move_to(rows); });
+std::vector<TimeBreakdownRow> Engine::take_times() {
+    std::vector<TimeBreakdownRow> rows;
+    _impl->for_each([&](Worker& one) { one.times().move_to(rows); });
     return rows;
 }
 
-std::vector<SentKey> Engine::take_keys() {
+std::vector<SampledRequest> Engine::take_keys() {
     KeySample all(static_cast<std::uint64_t>(loop::now_ns()));
-    _parts->for_each([&](Worker& one) { one.key_sample().move_to(all); });
+    _impl->for_each([&](Worker& one) { one.key_sample().move_to(all); });
     return all.take();
 }
 

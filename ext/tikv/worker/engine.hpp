@@ -35,9 +35,9 @@ class Engine final : public PhaseEngine {
 
     // ---- the control plane: call these from one thread, before and during the phase
 
-    /// Add the Regions in a response from PD to the map; see `kvproto::read_led_regions`. Throws std::invalid_argument
-    /// if the response cannot be decoded.
-    Learnt learn(std::string_view reply, std::uint32_t field);
+    /// Add the Regions in a response from PD to the map; see `kvproto::read_regions_with_leaders`. Throws
+    /// std::invalid_argument if the response cannot be decoded.
+    RegionScanSummary update_regions(std::string_view reply, std::uint32_t field);
 
     /// Set the member of PD that gives out timestamps. Only for transactions.
     void set_pd_leader(const std::string& address, std::uint64_t cluster_id);
@@ -51,7 +51,7 @@ class Engine final : public PhaseEngine {
     [[nodiscard]] std::vector<std::uint64_t> stores_without_address() const;
 
     /// Take the threads' pending PD queries. Waits up to `wait_ns` for the first. Returns at once after the phase.
-    [[nodiscard]] Wanted pd_queries(std::int64_t wait_ns);
+    [[nodiscard]] PdQueries pd_queries(std::int64_t wait_ns);
 
     /// Notify the threads that the last PD queries are complete and the Region cache is up to date. `problem` is the
     /// error message if PD did not respond.
@@ -70,22 +70,22 @@ class Engine final : public PhaseEngine {
     [[nodiscard]] std::map<std::uint64_t, std::string> addresses() const;
 
     /// Return and reset each store's service times and number of failed requests.
-    [[nodiscard]] std::vector<StoreRow> take_store_counts();
+    [[nodiscard]] std::vector<StoreStatsRow> take_store_counts();
 
     /// Return and reset the latency breakdown. Rows with the same kind and name must be added.
-    [[nodiscard]] std::vector<TimeRow> take_times();
+    [[nodiscard]] std::vector<TimeBreakdownRow> take_times();
 
     /// A uniform sample of the requests since the last call.
-    [[nodiscard]] std::vector<SentKey> take_keys();
+    [[nodiscard]] std::vector<SampledRequest> take_keys();
 
   private:
     [[nodiscard]] PhasePlan& plan() noexcept override;
     [[nodiscard]] SharedPhase& shared() const noexcept override;
     [[nodiscard]] std::vector<LoopThread*> make_workers() override;
-    void all_ended() override;
+    void on_all_threads_ended() override;
 
-    struct Parts;
-    std::unique_ptr<Parts> _parts;
+    struct Impl;
+    std::unique_ptr<Impl> _impl;
 };
 
 }  // namespace ycsbpy::engine

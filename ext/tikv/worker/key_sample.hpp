@@ -19,40 +19,41 @@ namespace ycsbpy::engine {
 
 class KeySample {
   public:
-    explicit KeySample(std::uint64_t seed) noexcept : _rng(mix64(seed), kGolden) {}
+    explicit KeySample(std::uint64_t seed) noexcept : _rng(mix64(seed), kGoldenGamma) {}
 
     void sent(std::string_view key, const tikv::CachedRegion& region) {
         if (--_until_next == 0) [[unlikely]] {
             _keys.push_back({std::string(key), region.id, region.store_id});
-            thin_out(_one_in);
-            _until_next = 1 + below(_rng.next(), 2 * _one_in - 1);  // random, because requests may come in a pattern
+            downsample(_sampling_interval);
+            _until_next =
+                1 + below(_rng.next(), 2 * _sampling_interval - 1);  // random, because requests may come in a pattern
         }
     }
 
     /// Add this sample to that of other threads, and start a new one.
     void move_to(KeySample& all) {
-        thin_out(all._one_in);
-        all.thin_out(_one_in);
+        downsample(all._sampling_interval);
+        all.downsample(_sampling_interval);
         std::ranges::move(_keys, std::back_inserter(all._keys));
-        all.thin_out(_one_in);
+        all.downsample(_sampling_interval);
         _keys.clear();
-        _one_in = _until_next = 1;
+        _sampling_interval = _until_next = 1;
     }
 
-    [[nodiscard]] std::vector<SentKey> take() noexcept { return std::move(_keys); }
+    [[nodiscard]] std::vector<SampledRequest> take() noexcept { return std::move(_keys); }
 
   private:
     static constexpr std::size_t kMaxSamples = 256;
 
-    void thin_out(std::uint64_t one_in) {
-        for (; _keys.size() > kMaxSamples || _one_in < one_in; _one_in *= 2) {
-            std::erase_if(_keys, [this](const SentKey&) { return _rng.next() % 2 == 0; });
+    void downsample(std::uint64_t interval) {
+        for (; _keys.size() > kMaxSamples || _sampling_interval < interval; _sampling_interval *= 2) {
+            std::erase_if(_keys, [this](const SampledRequest&) { return _rng.next() % 2 == 0; });
         }
     }
 
     SplitMix64 _rng;
-    std::vector<SentKey> _keys;
-    std::uint64_t _one_in = 1;
+    std::vector<SampledRequest> _keys;
+    std::uint64_t _sampling_interval = 1;
     std::uint64_t _until_next = 1;
 };
 

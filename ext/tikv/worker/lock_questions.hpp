@@ -23,13 +23,14 @@ class LockQueryQueue {
             const std::lock_guard lock(_mutex);
             _queries.push_back(std::move(query));
         }
-        _some.notify_one();
+        _not_empty.notify_one();
     }
 
     /// Take the oldest query. Waits up to `wait_ns` for one, unless the queue is closed.
     [[nodiscard]] std::optional<LockQuery> take(std::int64_t wait_ns) {
         std::unique_lock lock(_mutex);
-        _some.wait_for(lock, std::chrono::nanoseconds(wait_ns), [this] { return _is_closed || !_queries.empty(); });
+        _not_empty.wait_for(lock, std::chrono::nanoseconds(wait_ns),
+                            [this] { return _is_closed || !_queries.empty(); });
         if (_queries.empty()) {
             return std::nullopt;
         }
@@ -43,12 +44,12 @@ class LockQueryQueue {
             const std::lock_guard lock(_mutex);
             _is_closed = true;
         }
-        _some.notify_all();
+        _not_empty.notify_all();
     }
 
   private:
     std::mutex _mutex;
-    std::condition_variable _some;
+    std::condition_variable _not_empty;
     std::deque<LockQuery> _queries;
     bool _is_closed = false;
 };

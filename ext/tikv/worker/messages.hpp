@@ -14,7 +14,7 @@ namespace ycsbpy::engine {
 // ---- queries and their results
 
 /// The routing information to fetch from PD: Regions of key ranges, store addresses, and PD's leader.
-struct Wanted {
+struct PdQueries {
     std::vector<tikv::KeyRange> ranges;
     std::vector<std::uint64_t> stores;
     bool pd_leader = false;
@@ -33,7 +33,7 @@ struct LockTicket {
 /// A request to resolve a lock that blocks a client. If `lock` is empty, it requests the commit status of the client's
 /// own transaction.
 struct LockQuery {
-    LockTicket ticket;
+    LockTicket lock_ticket;
     std::uint64_t start_ts = 0;
     std::string lock;  ///< an encoded kvrpcpb.LockInfo
     bool is_write = false;
@@ -43,21 +43,21 @@ struct LockQuery {
 };
 
 /// The result of resolving a lock. The first four values match `ycsbpy.databases.tikv.lock_queries.LockState`.
-enum class LockState : std::uint8_t { removed = 0, ignored = 1, committed = 2, alive = 3, not_found_out = 4 };
+enum class LockState : std::uint8_t { removed = 0, ignored = 1, committed = 2, alive = 3, unresolved = 4 };
 
 struct LockResolution {
-    LockTicket ticket;
-    LockState state = LockState::not_found_out;
+    LockTicket lock_ticket;
+    LockState state = LockState::unresolved;
     std::int64_t pause_ns = 0;
     std::uint64_t commit_ts = 0;  ///< commit timestamp of the client's own transaction; 0: it was rolled back
-    std::string problem;          ///< the error message for `not_found_out`
+    std::string problem;          ///< the error message for `unresolved`
 };
 
 // ---- reports
 
 /// Summary of a response from PD: the number of Regions, and the end key of the last one as PD encodes it (empty: it is
 /// unbounded).
-struct Learnt {
+struct RegionScanSummary {
     std::size_t count = 0;
     std::string end;
 };
@@ -72,21 +72,21 @@ struct LostStore {
 
 /// The request statistics of one store. `service` is a packed histogram (`recording/coarse_counts.hpp`) of successful
 /// requests and those without a response. `failed` counts all unsuccessful requests, even retried ones.
-struct StoreRow {
+struct StoreStatsRow {
     std::uint64_t id = 0;
     std::string service;
     std::uint64_t failed = 0;
 };
 
 /// One component of the latency breakdown, summed over the operations of one kind (`time_sums.hpp`).
-struct TimeRow {
+struct TimeBreakdownRow {
     std::uint32_t kind = 0;
     std::string name;
     std::uint64_t sum = 0;
 };
 
 /// The first key of a request, and where it was sent.
-struct SentKey {
+struct SampledRequest {
     std::string key;
     std::uint64_t region_id = 0;
     std::uint64_t store_id = 0;

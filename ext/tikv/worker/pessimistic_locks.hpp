@@ -47,7 +47,7 @@ class PessimisticLocks {
                 txn.primary = row;
             }
         }
-        lock_rest(client, index, now);
+        lock_remaining_keys(client, index, now);
     }
 
     void write_lock(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
@@ -55,12 +55,12 @@ class PessimisticLocks {
         Transaction& txn = *client.transaction;
         txn.locking =
             rows_that_fit(*client.batch, client.rows, {}, region, [](std::uint32_t) { return std::size_t{0}; });
-        const kvproto::Locking locking{call.transaction.primary,
-                                       txn.start_ts,
-                                       txn.for_update_ts,
-                                       lock_ttl_for_age_ms(client.sent_ns - client.start_ns),
-                                       call.transaction.last_locked.empty() && call.count == 1,
-                                       call.kind == CallKind::lock};
+        const kvproto::LockOptions locking{call.transaction.primary,
+                                           txn.start_ts,
+                                           txn.for_update_ts,
+                                           lock_ttl_for_age_ms(client.sent_ns - client.start_ns),
+                                           call.transaction.last_locked.empty() && call.count == 1,
+                                           call.kind == CallKind::lock};
         kvproto::commands::kv_lock(out, region.context(), locking, txn.locking, [&](std::size_t i) {
             return std::string_view(call.row_buffer[client.rows[i]].key);
         });
@@ -70,12 +70,12 @@ class PessimisticLocks {
         Call& call = *client.call;
         const std::size_t count = client.transaction->locking;
         const auto row = [&](std::size_t i) -> CallRow& { return call.row_buffer[client.rows[i]]; };
-        if (call.kind == CallKind::lock && !kvproto::read_locked(response.body, count, row)) {
+        if (call.kind == CallKind::lock && !kvproto::read_locked_values(response.body, count, row)) {
             return self().finish(client, index, Outcome::failed, "store_error", "the response cannot be read", now);
         }
         call.transaction.last_locked = std::max(call.transaction.last_locked, row(count - 1).key);
         client.rows.erase(client.rows.begin(), client.rows.begin() + static_cast<std::ptrdiff_t>(count));
-        lock_rest(client, index, now);
+        lock_remaining_keys(client, index, now);
     }
 
     [[nodiscard]] static bool locks_out_of_order(const Client& client) noexcept {
@@ -91,7 +91,7 @@ class PessimisticLocks {
         for (const CallRow& row : call.rows()) {
             keys.push_back(row.key);
         }
-        self().new_helper(end, std::move(keys));
+        self().start_background_client(end, std::move(keys));
     }
 
     /// Send a heartbeat in the background. The primary's lock decides how long all locks last.
@@ -99,22 +99,23 @@ class PessimisticLocks {
         Transaction beat;
         beat.start_ts = given.start_ts;
         beat.renewal_ms = lock_ttl_for_age_ms(now - given.began_ns);
-        self().new_helper(beat, {given.primary});
+        self().start_background_client(beat, {given.primary});
     }
 
   private:
     static constexpr std::int64_t kMaxLockTtlNs = 20'000'000'000;
-    static constexpr std::int64_t kSpareNs = 3'000'000'000;  ///< how long a lock outlasts a short timeout
+    static constexpr std::int64_t kLockTtlMarginNs = 3'000'000'000;  ///< how long a lock outlasts a short timeout
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
     /// The time to live of a lock, which counts from the start of its transaction.
     [[nodiscard]] std::uint64_t lock_ttl_for_age_ms(std::int64_t age_ns) noexcept {
-        return static_cast<std::uint64_t>(age_ns + std::min(kMaxLockTtlNs, self()._plan.timeout_ns + kSpareNs)) /
+        return static_cast<std::uint64_t>(age_ns +
+                                          std::min(kMaxLockTtlNs, self()._plan.timeout_ns + kLockTtlMarginNs)) /
                1'000'000;
     }
 
-    void lock_rest(Client& client, std::uint32_t index, std::int64_t now) {
+    void lock_remaining_keys(Client& client, std::uint32_t index, std::int64_t now) {
         if (!client.rows.empty()) {
             client.key = client.call->row_buffer[client.rows.front()].key;
             self().next_stage(client, index, Stage::lock);

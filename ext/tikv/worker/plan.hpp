@@ -21,8 +21,8 @@ enum class ReplicaRead : std::uint8_t { leader = 0, follower = 1, mixed = 2 };
 
 /// How operations use transactions.
 struct TransactionOptions {
-    bool are_on = false;  ///< each operation or batch is one transaction; otherwise, the raw commands are used
-    bool one_pc = true;   ///< allow one-phase commit
+    bool enabled = false;  ///< each operation or batch is one transaction; otherwise, the raw commands are used
+    bool one_pc = true;    ///< allow one-phase commit
     bool async_commit = true;
     std::uint32_t timestamps = 1;  ///< with 2, one-phase and async commits fetch a second timestamp as their minimum
     std::uint64_t retries = 0;     ///< maximum retries of a transaction after write conflicts

@@ -30,69 +30,70 @@ class PdQueryQueue {
     void query_range(tikv::KeyRange range) {
         const std::lock_guard lock(_mutex);
         if (!is_query_pending(range.start)) {
-            Topic& topic = _ranges[range.start];
-            topic.end = std::move(range.end);
-            topic.want(loop::now_ns());
-            _some.notify_one();
+            QueryState& query = _ranges[range.start];
+            query.end = std::move(range.end);
+            query.enqueue(loop::now_ns());
+            _not_empty.notify_one();
         }
     }
 
     /// Queue a query for a store's address and the current leaders of its Regions. It is repeated until the store
-    /// responds (`store_responded`) or `kSuspectNs` has passed, because PD learns of new leaders with a delay.
+    /// responds (`store_responded`) or `kSuspectStoreQueryNs` has passed, because PD learns of new leaders with a
+    /// delay.
     void suspect_store(std::uint64_t store_id) {
         const std::lock_guard lock(_mutex);
-        Topic& topic = _stores[store_id];
-        topic.wanted_until_ns = loop::now_ns() + kSuspectNs;
-        topic.want(loop::now_ns());
-        _some.notify_one();
+        QueryState& query = _stores[store_id];
+        query.repeat_until_ns = loop::now_ns() + kSuspectStoreQueryNs;
+        query.enqueue(loop::now_ns());
+        _not_empty.notify_one();
     }
     /// Queue a query for PD's current leader.
     void query_pd_leader() {
         const std::lock_guard lock(_mutex);
-        _pd_leader.want(loop::now_ns());
-        _some.notify_one();
+        _pd_leader.enqueue(loop::now_ns());
+        _not_empty.notify_one();
     }
     /// Stop querying PD about a store, because the store sent data at `received_ns`.
     void store_responded(std::uint64_t store_id, std::int64_t received_ns) {
         const std::lock_guard lock(_mutex);
         const auto found = _stores.find(store_id);
-        if (found != _stores.end() && received_ns > found->second.wanted_until_ns - kSuspectNs) {
-            found->second.wanted_until_ns = 0;
+        if (found != _stores.end() && received_ns > found->second.repeat_until_ns - kSuspectStoreQueryNs) {
+            found->second.repeat_until_ns = 0;
         }
     }
 
     /// Take all due queries. Waits up to `wait_ns` for the first one. Returns at once after `close`.
-    [[nodiscard]] Wanted take(std::int64_t wait_ns) {
+    [[nodiscard]] PdQueries take(std::int64_t wait_ns) {
         const std::int64_t until = loop::now_ns() + wait_ns;
         std::unique_lock lock(_mutex);
         for (;;) {
             const std::int64_t now = loop::now_ns();
-            Wanted wanted = take_due(now);
+            PdQueries wanted = take_due(now);
             if (_is_closed || !wanted.empty() || now >= until) {
                 return wanted;
             }
             const std::int64_t due = next_due();
-            _some.wait_for(lock, std::chrono::nanoseconds((due < 0 ? until : std::min(due, until)) - now));
+            _not_empty.wait_for(lock, std::chrono::nanoseconds((due < 0 ? until : std::min(due, until)) - now));
         }
     }
 
     /// Mark PD queries as completed, successfully or not, and start their backoff.
-    void completed(const Wanted& wanted) {
+    void completed(const PdQueries& wanted) {
         const std::lock_guard lock(_mutex);
         const std::int64_t now = loop::now_ns();
         if (wanted.pd_leader) {
-            _pd_leader.rest(now, _chance.next());
+            _pd_leader.start_backoff(now, _rng.next());
         }
         for (const tikv::KeyRange& range : wanted.ranges) {
             if (const auto found = _ranges.find(range.start); found != _ranges.end()) {
-                found->second.rest(now, _chance.next());
+                found->second.start_backoff(now, _rng.next());
             }
         }
         for (const std::uint64_t store_id : wanted.stores) {
             if (const auto found = _stores.find(store_id); found != _stores.end()) {
-                found->second.rest(now, _chance.next());
-                if (now < found->second.wanted_until_ns) {
-                    found->second.want(now);
+                found->second.start_backoff(now, _rng.next());
+                if (now < found->second.repeat_until_ns) {
+                    found->second.enqueue(now);
                 }
             }
         }
@@ -109,39 +110,39 @@ class PdQueryQueue {
             const std::lock_guard lock(_mutex);
             _is_closed = true;
         }
-        _some.notify_all();
+        _not_empty.notify_all();
     }
 
   private:
-    static constexpr std::int64_t kSuspectNs = 20'000'000'000;
-    static constexpr std::int64_t kQuietNs = 1'000'000'000;  ///< idle time after which the backoff is reset
+    static constexpr std::int64_t kSuspectStoreQueryNs = 20'000'000'000;
+    static constexpr std::int64_t kBackoffResetNs = 1'000'000'000;  ///< idle time after which the backoff is reset
 
-    struct Topic {
+    struct QueryState {
         std::string end;                   ///< for a key range: its exclusive end
-        std::int64_t wanted_until_ns = 0;  ///< for a store: repeat the query until this time
+        std::int64_t repeat_until_ns = 0;  ///< for a store: repeat the query until this time
         std::int64_t due_ns = 0;           ///< earliest time of the next query
-        std::uint32_t times = 0;           ///< number of queries in short succession
-        bool is_wanted = false;
+        std::uint32_t attempts = 0;        ///< number of queries in short succession
+        bool is_queued = false;
         bool is_in_flight = false;  ///< sent to PD, but not completed yet
 
-        [[nodiscard]] bool is_over(std::int64_t now) const noexcept {
-            return !is_wanted && !is_in_flight && now >= due_ns + kQuietNs;
+        [[nodiscard]] bool is_expired(std::int64_t now) const noexcept {
+            return !is_queued && !is_in_flight && now >= due_ns + kBackoffResetNs;
         }
-        void want(std::int64_t now) noexcept {
-            if (is_over(now)) {
-                times = 0;
+        void enqueue(std::int64_t now) noexcept {
+            if (is_expired(now)) {
+                attempts = 0;
                 due_ns = now;
             }
-            is_wanted = !is_in_flight;
+            is_queued = !is_in_flight;
         }
-        void rest(std::int64_t now, std::uint64_t chance) noexcept {
+        void start_backoff(std::int64_t now, std::uint64_t random_bits) noexcept {
             is_in_flight = false;
-            due_ns = now + tikv::pause_ns(tikv::Pause::region, ++times, chance);
+            due_ns = now + tikv::pause_ns(tikv::BackoffKind::region, ++attempts, random_bits);
         }
         [[nodiscard]] bool take(std::int64_t now) noexcept {
-            const bool is_due = is_wanted && due_ns <= now;
+            const bool is_due = is_queued && due_ns <= now;
             if (is_due) {
-                is_wanted = false;
+                is_queued = false;
                 is_in_flight = true;
             }
             return is_due;
@@ -153,21 +154,21 @@ class PdQueryQueue {
         if (behind == _ranges.begin()) {
             return false;
         }
-        const Topic& topic = std::prev(behind)->second;
-        return (topic.is_wanted || topic.is_in_flight) && (topic.end.empty() || key < topic.end);
+        const QueryState& query = std::prev(behind)->second;
+        return (query.is_queued || query.is_in_flight) && (query.end.empty() || key < query.end);
     }
 
-    [[nodiscard]] Wanted take_due(std::int64_t now) {
-        Wanted wanted;
-        std::erase_if(_ranges, [&](const auto& topic) { return topic.second.is_over(now); });
-        std::erase_if(_stores, [&](const auto& topic) { return topic.second.is_over(now); });
-        for (auto& [start, topic] : _ranges) {
-            if (topic.take(now)) {
-                wanted.ranges.push_back({start, topic.end});
+    [[nodiscard]] PdQueries take_due(std::int64_t now) {
+        PdQueries wanted;
+        std::erase_if(_ranges, [&](const auto& query) { return query.second.is_expired(now); });
+        std::erase_if(_stores, [&](const auto& query) { return query.second.is_expired(now); });
+        for (auto& [start, query] : _ranges) {
+            if (query.take(now)) {
+                wanted.ranges.push_back({start, query.end});
             }
         }
-        for (auto& [store_id, topic] : _stores) {
-            if (topic.take(now)) {
+        for (auto& [store_id, query] : _stores) {
+            if (query.take(now)) {
                 wanted.stores.push_back(store_id);
             }
         }
@@ -176,11 +177,11 @@ class PdQueryQueue {
     }
 
     [[nodiscard]] std::int64_t next_due() const noexcept {
-        std::int64_t first = _pd_leader.is_wanted ? _pd_leader.due_ns : -1;
-        const auto scan = [&](const auto& topics) {
-            for (const auto& [name, topic] : topics) {
-                if (topic.is_wanted && (first < 0 || topic.due_ns < first)) {
-                    first = topic.due_ns;
+        std::int64_t first = _pd_leader.is_queued ? _pd_leader.due_ns : -1;
+        const auto scan = [&](const auto& queries) {
+            for (const auto& [name, query] : queries) {
+                if (query.is_queued && (first < 0 || query.due_ns < first)) {
+                    first = query.due_ns;
                 }
             }
         };
@@ -190,11 +191,11 @@ class PdQueryQueue {
     }
 
     std::mutex _mutex;
-    std::condition_variable _some;
-    std::map<std::string, Topic, std::less<>> _ranges;  ///< by start key
-    std::map<std::uint64_t, Topic> _stores;
-    Topic _pd_leader;
-    SplitMix64 _chance{kGolden, kGolden};
+    std::condition_variable _not_empty;
+    std::map<std::string, QueryState, std::less<>> _ranges;  ///< by start key
+    std::map<std::uint64_t, QueryState> _stores;
+    QueryState _pd_leader;
+    SplitMix64 _rng{kGoldenGamma, kGoldenGamma};
     bool _is_closed = false;
 };
 

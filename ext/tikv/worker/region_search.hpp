@@ -20,12 +20,12 @@ namespace ycsbpy::engine {
 
 /// Looks up unknown Regions, and handles Region errors. A CRTP base of `Worker`.
 template <class Worker>
-class RegionSearch {
+class RegionLookup {
   protected:
     /// Ask PD for the Regions in the unknown key range around a key.
     void query_regions_around(std::string_view key) {
         tikv::KeyRange gap = self()._regions.snapshot()->gap_around(key);
-        const tikv::KeyRange table = table_of(key);
+        const tikv::KeyRange table = table_range_of(key);
         gap.start = std::max(gap.start, table.start);
         gap.end = gap.end.empty() ? table.end : std::min(gap.end, table.end);
         self()._shared.pd_queries.query_range(std::move(gap));
@@ -48,10 +48,10 @@ class RegionSearch {
             if (client.wait != Wait::region) {
                 continue;
             }
-            const std::string_view key = self().whole_key(client);
+            const std::string_view key = self().full_key(client);
             const auto response =
                 std::ranges::find_if(responses, [&](const auto& one) { return one->has_no_leader_for(key); });
-            if (response == responses.end() || self()._regions.snapshot()->locates(key)) {
+            if (response == responses.end() || self()._regions.snapshot()->can_route(key)) {
                 client.sent_ns = now;
                 self().issue(index);
                 continue;
@@ -60,7 +60,7 @@ class RegionSearch {
             const std::string_view problem = (*response)->problem;
             self().attempt_failed(client, index, "no_region",
                                   problem.empty() ? "PD knows no leader of the Region" : problem,
-                                  {tikv::ApplyGuarantee::attempt_dead, tikv::Next::pause}, now);
+                                  {tikv::ApplyGuarantee::not_applied, tikv::RetryAction::pause}, now);
         }
     }
 
@@ -68,50 +68,50 @@ class RegionSearch {
         kvproto::RegionError error;
         if (!kvproto::read_region_error(response.region_error, error)) {
             self().attempt_failed(client, index, "region_error", "it cannot be read",
-                                  {tikv::ApplyGuarantee::nothing, tikv::Next::relocate}, now);
+                                  {tikv::ApplyGuarantee::nothing, tikv::RetryAction::relocate}, now);
             return;
         }
         if (error.kind == kvproto::RegionErrorKind::store_not_match) {  // another store has this address by now
             self()._shared.pd_queries.suspect_store(client.store_id);
-            self()._links.at(client.connection).leave();
+            self()._connections.at(client.connection).close_when_idle();
         }
         auto [name, verdict] = tikv::region_error(error);
-        if (verdict.next == tikv::Next::at_once && !learn(client, error)) {
-            verdict.next = tikv::Next::relocate;
+        if (verdict.next == tikv::RetryAction::at_once && !update_regions(client, error)) {
+            verdict.next = tikv::RetryAction::relocate;
             if (error.kind == kvproto::RegionErrorKind::not_leader) {
                 // The Region exists, but its new leader is unknown. PD may learn of it before this store does.
-                refresh_region(self().whole_key(client));
-                verdict.next = tikv::Next::pause;
+                refresh_region(self().full_key(client));
+                verdict.next = tikv::RetryAction::pause;
             }
         }
         self().attempt_failed(client, index, name, error.message, verdict, now, error.backoff_ms);
     }
 
     /// Update the Region map from an error. Returns true if the request can be retried without a pause, because the map
-    /// has changed since it was sent. This is limited to the first `kQuickAttempts` attempts.
-    bool learn(const Client& client, kvproto::RegionError& error) {
-        const std::string_view key = self().whole_key(client);
+    /// has changed since it was sent. This is limited to the first `kMaxImmediateAttempts` attempts.
+    bool update_regions(const Client& client, kvproto::RegionError& error) {
+        const std::string_view key = self().full_key(client);
         if (error.kind == kvproto::RegionErrorKind::not_leader && error.leader.id != 0) {
             self()._shared.regions.set_leader(key, client.revision, error.leader);
         }
-        std::vector<tikv::LedRegion> reported;
+        std::vector<tikv::RegionWithLeader> reported;
         for (kvproto::Region& region : error.current) {
             if (const kvproto::Peer* const here = region.peer_on(client.store_id); here != nullptr) {
                 const kvproto::Peer leader = *here;
                 reported.push_back({std::move(region), leader});
             }
         }
-        self()._shared.regions.learn(std::move(reported));
+        self()._shared.regions.update_regions(std::move(reported));
         const tikv::CachedRegion* const region = self()._regions.find(key);
-        return client.attempts < kQuickAttempts && region != nullptr && region->revision != client.revision;
+        return client.attempts < kMaxImmediateAttempts && region != nullptr && region->revision != client.revision;
     }
 
   private:
-    static constexpr std::uint32_t kQuickAttempts = 8;  ///< attempts of one request without a pause
+    static constexpr std::uint32_t kMaxImmediateAttempts = 8;  ///< attempts of one request without a pause
 
     /// The key range of the table that holds a key. Calls from Python can use any table, whose name follows the
     /// keyspace prefix and ends with a colon.
-    [[nodiscard]] tikv::KeyRange table_of(std::string_view key) {
+    [[nodiscard]] tikv::KeyRange table_range_of(std::string_view key) {
         const Plan& plan = self()._plan;
         if (plan.calls == nullptr) {
             return {plan.key_prefix, plan.key_end};

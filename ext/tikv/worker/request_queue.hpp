@@ -34,17 +34,17 @@ class RequestQueue {
     /// Send all queued requests to the leaders of their Regions.
     void send_queued() {
         for (std::size_t next = 0; next != _queue.size();) {  // sending may queue more requests
-            std::array<Queued, kGroup> group;
-            std::array<std::string_view, kGroup> keys;
+            std::array<QueuedRequest, kLookupBatchSize> group;
+            std::array<std::string_view, kLookupBatchSize> keys;
             std::size_t count = 0;
-            for (; next != _queue.size() && count != kGroup; ++next) {
+            for (; next != _queue.size() && count != kLookupBatchSize; ++next) {
                 if (is_current(_queue[next])) {
                     group[count] = _queue[next];
-                    keys[count] = self().whole_key(self()._clients[_queue[next].client], _key_buffers[count]);
+                    keys[count] = self().full_key(self()._clients[_queue[next].client], _key_buffers[count]);
                     ++count;
                 }
             }
-            std::array<const tikv::CachedRegion*, kGroup> regions;
+            std::array<const tikv::CachedRegion*, kLookupBatchSize> regions;
             self()._regions.find(std::span(keys).first(count), std::span(regions).first(count));
             for (std::size_t i = 0; i != count; ++i) {
                 if (is_current(group[i])) {
@@ -56,22 +56,24 @@ class RequestQueue {
     }
 
   private:
-    static constexpr std::size_t kGroup = 16;
+    static constexpr std::size_t kLookupBatchSize = 16;
 
-    struct Queued {
+    struct QueuedRequest {
         std::uint32_t client;
         std::uint64_t turn;
     };
 
     /// Whether the client still waits for this request to be sent. Its operation may have timed out.
-    [[nodiscard]] bool is_current(const Queued& queued) { return self()._clients[queued.client].turn == queued.turn; }
+    [[nodiscard]] bool is_current(const QueuedRequest& queued) {
+        return self()._clients[queued.client].turn == queued.turn;
+    }
 
     /// Choose the replica for a request. Only the first attempt of a read may go to a follower.
     [[nodiscard]] const tikv::CachedRegion& replica_for(const Client& client, const tikv::CachedRegion& region) {
         if (client.attempts != 0 || (client.stage != Stage::read && client.stage != Stage::scan)) {
             return region;
         }
-        return self()._followers.choose(region, self()._chance.next(), [this](std::uint64_t store_id) {
+        return self()._followers.choose(region, self()._rng.next(), [this](std::uint64_t store_id) {
             const std::string* const address = self()._regions.address(store_id);
             return address != nullptr && !self().stores().is_unreachable(store_id, *address);
         });
@@ -80,7 +82,7 @@ class RequestQueue {
     /// Send a request to the leader of its Region. If the leader is unknown, ask PD first.
     void send(std::uint32_t index, std::string_view key, const tikv::CachedRegion* region) {
         Client& client = self()._clients[index];
-        if (self()._plan.transactions.timestamps == 2 && self().takes_latest_timestamp(client, index)) {
+        if (self()._plan.transactions.timestamps == 2 && self().wait_for_min_commit_ts(client, index)) {
             return;
         }
         if (region != nullptr && region->replicas != 0) [[unlikely]] {
@@ -97,7 +99,7 @@ class RequestQueue {
             }
             return;
         }
-        if (client.call != nullptr && client.stage == Stage::scan && !self().cut_scan(client, *region)) {
+        if (client.call != nullptr && client.stage == Stage::scan && !self().clamp_scan_to_region(client, *region)) {
             return issue(index);
         }
         client.revision = region->revision;
@@ -106,24 +108,24 @@ class RequestQueue {
             self().wait_for_store(client, index, *address);
             return;
         }
-        const bool is_transactional = self()._plan.transactions.are_on;
+        const bool is_transactional = self()._plan.transactions.enabled;
         std::uint32_t rest = kNoClient;
         if (client.is_part()) {
-            rest = self().cut_part(client, *region);
+            rest = self().split_batch_part(client, *region);
         } else if (is_transactional) {
-            self().cut_commit(client, *region);
+            self().split_commit_keys(client, *region);
         }
-        client.connection = self()._links.connection_to(client.store_id, *address);
+        client.connection = self()._connections.connection_to(client.store_id, *address);
         ++client.attempts;
         ++self()._requests;
         self()._key_sample.sent(key, *region);
         client.wait = Wait::response;
         ++client.turn;
-        auto& connection = self()._links.at(client.connection);
+        auto& connection = self()._connections.at(client.connection);
         http2::Buffer& commands = client.call != nullptr && client.call->kind == CallKind::swap
                                       ? connection.swap(index, client.slot)
                                       : connection.command(index, client.slot, self()._plan.batch_limit);
-        self()._links.mark_dirty(client.connection);
+        self()._connections.mark_dirty(client.connection);
         if (is_transactional) {
             self().write_transactional(client, commands, *region);
         } else if (client.call != nullptr) {
@@ -140,8 +142,8 @@ class RequestQueue {
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
-    std::vector<Queued> _queue;
-    std::array<http2::Buffer, kGroup> _key_buffers;  ///< buffers for the full keys of one group of requests
+    std::vector<QueuedRequest> _queue;
+    std::array<http2::Buffer, kLookupBatchSize> _key_buffers;  ///< buffers for the full keys of one group of requests
 };
 
 }  // namespace ycsbpy::engine

@@ -15,7 +15,7 @@
 namespace ycsbpy::engine {
 
 /// Why a value cannot be decoded as a row; empty if it can. `layout` is kept from row to row.
-[[nodiscard]] inline std::string row_problem(std::string_view value, RowLayout& layout) {
+[[nodiscard]] inline std::string row_decode_error(std::string_view value, RowLayout& layout) {
     try {
         layout.read(value);
     } catch (const std::invalid_argument& error) {

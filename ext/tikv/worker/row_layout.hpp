@@ -33,7 +33,7 @@ class RowLayout {
 
     /// Update the cached layout to match this row. Throws like `row::Reader` if the row is invalid.
     void read(std::string_view row) {
-        if (!fits(row)) {
+        if (!matches(row)) {
             decode(row);
         }
     }
@@ -55,7 +55,7 @@ class RowLayout {
     static constexpr std::size_t kWord = sizeof(std::uint64_t);
     static constexpr std::size_t kNoSize = ~std::size_t{0};
 
-    [[nodiscard]] bool fits(std::string_view row) const noexcept {
+    [[nodiscard]] bool matches(std::string_view row) const noexcept {
         if (row.size() != _size) {
             return false;
         }

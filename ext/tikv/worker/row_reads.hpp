@@ -19,7 +19,7 @@ class RowReads {
   protected:
     void read_done(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         const auto problem =
-            self().problem_of(client.op, client.stage, client.key, response.not_found ? nullptr : &response.value);
+            self().verify_read(client.op, client.stage, client.key, response.not_found ? nullptr : &response.value);
         if (!problem.error.empty()) {
             return self().finish(client, index, Outcome::failed, problem.error, problem.detail, now);
         }
@@ -31,7 +31,7 @@ class RowReads {
                 return self().finish(client, index, Outcome::ok, {}, {}, now);
             }
             client.read_ns = now;
-            if (!self()._plan.transactions.are_on) {  // a transaction would read the same value again
+            if (!self()._plan.transactions.enabled) {  // a transaction would read the same value again
                 self().next_stage(client, index, Stage::read_for_update);
                 return;
             }
@@ -44,13 +44,13 @@ class RowReads {
         std::string problem;
         std::uint64_t rows = 0;
         std::string_view last;
-        const bool good = kvproto::each_pair(response, [&](const kvproto::Pair& pair) {
+        const bool good = kvproto::for_each_pair(response, [&](const kvproto::Pair& pair) {
             ++rows;
             last = pair.key;
             if (pair.has_error) {
                 problem = "the store could not read a row";
             } else if (problem.empty()) {
-                problem = row_problem(pair.value, self()._row_layout);
+                problem = row_decode_error(pair.value, self()._row_layout);
             }
         });
         if (!good || !problem.empty()) {
@@ -61,7 +61,7 @@ class RowReads {
         if (client.scanned >= client.op.scan_length) {
             return self().finish(client, index, Outcome::ok, {}, {}, now);
         }
-        if (rows >= kPageRows) {  // the Region may have more
+        if (rows >= kMaxScanPageRows) {  // the Region may have more
             client.key.assign(last).push_back('\0');
             return self().next_stage(client, index, Stage::scan);
         }

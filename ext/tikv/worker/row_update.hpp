@@ -1,7 +1,7 @@
 // Encodes an existing row with some fields changed, directly into the send buffer. The size is computed first.
 //
 // Fields stay in column order. Changed fields that the row did not have are added; fields of unknown columns are kept.
-// The caller must have checked that the row can be decoded (`row_problem`).
+// The caller must have checked that the row can be decoded (`row_decode_error`).
 #pragma once
 
 #include <algorithm>
@@ -21,12 +21,13 @@ namespace ycsbpy::engine {
 
 class RowUpdate {
   public:
-    /// Plan the update of a row. `layout` is a cache shared between rows. For an operation from Python, `given` has its
-    /// bytes, which include the names of fields that are not configured.
+    /// Plan the update of a row. `layout` is a cache shared between rows. For an operation from Python,
+    /// `external_bytes` has its bytes, which include the names of fields that are not configured.
     RowUpdate(std::string_view row, RowLayout& layout, const std::vector<ValuePlan>& changes,
-              std::span<const char> given = {}) {
-        if (changes.size() != 1 || changes.front().field >= row::kNamed || !cut_at(row, layout, changes.front())) {
-            take_apart(row, changes, given);
+              std::span<const char> external_bytes = {}) {
+        if (changes.size() != 1 || changes.front().field >= row::kFirstNamedColumn ||
+            !split_around_field(row, layout, changes.front())) {
+            decode_and_merge(row, changes, external_bytes);
         }
     }
 
@@ -35,15 +36,16 @@ class RowUpdate {
     /// Write exactly `size()` bytes. `write_value(plan, out)` writes a changed value and returns its end.
     template <class WriteValue>
     void write(char* out, WriteValue&& write_value) const {
-        if (_only != nullptr) {
-            out = row::write_header(_only->field, _only->length, out + _before.copy(out, _before.size()));
-            _after.copy(write_value(*_only, out), _after.size());
+        if (_single_change != nullptr) {
+            out = row::write_header(_single_change->field, _single_change->length,
+                                    out + _before.copy(out, _before.size()));
+            _after.copy(write_value(*_single_change, out), _after.size());
             return;
         }
         if (_parts.empty()) {
             *out = row::kEmptyRow;
         }
-        for (const Part& part : _parts) {
+        for (const OutputField& part : _parts) {
             out = row::write_header(part.column, part.length(), out);
             if (part.change != nullptr) {
                 out = write_value(*part.change, out);
@@ -55,9 +57,9 @@ class RowUpdate {
     }
 
   private:
-    static constexpr std::size_t kUsualFields = 16;
+    static constexpr std::size_t kTypicalFieldCount = 16;
 
-    struct Part {
+    struct OutputField {
         std::int64_t column;
         std::span<const unsigned char> value;
         const ValuePlan* change;
@@ -66,27 +68,27 @@ class RowUpdate {
 
     /// Split the row around the one changed field, so that the rest is copied in two pieces. Returns false unless the
     /// columns are in order and the field exists.
-    [[nodiscard]] bool cut_at(std::string_view row, RowLayout& layout, const ValuePlan& change) {
+    [[nodiscard]] bool split_around_field(std::string_view row, RowLayout& layout, const ValuePlan& change) {
         layout.read(row);
         const RowLayout::FieldLocation* const location = layout.find_in_order(change.field);
         if (location == nullptr) {
             return false;
         }
         _before = row.substr(0, location->begin);
-        _only = &change;
+        _single_change = &change;
         _after = row.substr(location->end);
         _size = _before.size() + row::header_size(change.field, change.length) + change.length + _after.size();
         return true;
     }
 
     /// Replace or append a field that is stored by name. The new value begins with that name.
-    void change_named(const ValuePlan& change, std::span<const char> given) {
-        const std::string_view value(given.data() + change.state, change.length);
+    void update_named_field(const ValuePlan& change, std::span<const char> external_bytes) {
+        const std::string_view value(external_bytes.data() + change.state, change.length);
         const std::string_view name = value.substr(0, value.find(row::kEndOfName) + 1);
-        std::int64_t column = row::kNamed + static_cast<std::int64_t>(_parts.size());
-        for (Part& part : _parts) {
+        std::int64_t column = row::kFirstNamedColumn + static_cast<std::int64_t>(_parts.size());
+        for (OutputField& part : _parts) {
             const std::string_view stored(reinterpret_cast<const char*>(part.value.data()), part.value.size());
-            if (part.column >= row::kNamed && stored.starts_with(name)) {
+            if (part.column >= row::kFirstNamedColumn && stored.starts_with(name)) {
                 part.change = &change;
                 return;
             }
@@ -97,32 +99,33 @@ class RowUpdate {
         _parts.push_back({column, {}, &change});
     }
 
-    void take_apart(std::string_view row, const std::vector<ValuePlan>& changes, std::span<const char> given) {
-        _parts.reserve(kUsualFields);
+    void decode_and_merge(std::string_view row, const std::vector<ValuePlan>& changes,
+                          std::span<const char> external_bytes) {
+        _parts.reserve(kTypicalFieldCount);
         row::Reader reader(as_row(row));
         while (!reader.done()) {
             const row::Field field = reader.next();
             _parts.push_back({field.column, field.value, nullptr});
         }
         for (const ValuePlan& change : changes) {
-            if (change.field >= row::kNamed) {
-                change_named(change, given);
+            if (change.field >= row::kFirstNamedColumn) {
+                update_named_field(change, external_bytes);
                 continue;
             }
             const auto column = static_cast<std::int64_t>(change.field);
             const auto location =
-                std::find_if(_parts.begin(), _parts.end(), [&](const Part& p) { return p.column == column; });
+                std::find_if(_parts.begin(), _parts.end(), [&](const OutputField& p) { return p.column == column; });
             if (location != _parts.end()) {
                 location->change = &change;
             } else {
                 _parts.push_back({column, {}, &change});
             }
         }
-        const auto before = [](const Part& a, const Part& b) { return a.column < b.column; };
+        const auto before = [](const OutputField& a, const OutputField& b) { return a.column < b.column; };
         if (!std::is_sorted(_parts.begin(), _parts.end(), before)) {  // std::stable_sort always allocates
             std::stable_sort(_parts.begin(), _parts.end(), before);
         }
-        for (const Part& part : _parts) {
+        for (const OutputField& part : _parts) {
             _size += row::header_size(part.column, part.length()) + part.length();
         }
         if (_parts.empty()) {
@@ -131,9 +134,9 @@ class RowUpdate {
     }
 
     std::string_view _before;
-    const ValuePlan* _only = nullptr;  ///< the only changed field; null if the row is in `_parts`
+    const ValuePlan* _single_change = nullptr;  ///< the only changed field; null if the row is in `_parts`
     std::string_view _after;
-    std::vector<Part> _parts;
+    std::vector<OutputField> _parts;
     std::size_t _size = 0;
 };
 

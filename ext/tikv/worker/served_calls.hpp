@@ -27,7 +27,7 @@ namespace ycsbpy::engine {
 
 /// Executes key-value calls from Python. A CRTP base of `Worker`.
 template <class Worker>
-class ServedCalls {
+class PythonCallHandler {
   protected:
     void take_calls() {
         self()._plan.calls->sent.take(_taken);
@@ -54,7 +54,7 @@ class ServedCalls {
             return self().begin_parts(client, index);
         }
         if (call.kind == CallKind::scan) {
-            return scan_rest(client, index);
+            return continue_scan(client, index);
         }
         client.key = call.row_buffer.front().key;
         self().issue(index);
@@ -62,7 +62,7 @@ class ServedCalls {
 
     /// Limit the next scan request to a Region. If a reverse scan must start in a later Region, move the client's key
     /// there and return false.
-    [[nodiscard]] static bool cut_scan(Client& client, const tikv::CachedRegion& region) {
+    [[nodiscard]] static bool clamp_scan_to_region(Client& client, const tikv::CachedRegion& region) {
         Call& call = *client.call;
         const bool ends_early = !region.end().empty() && region.end() < call.end;
         if (!call.is_reverse) {
@@ -80,22 +80,22 @@ class ServedCalls {
     void on_call_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Call& call = *client.call;
         if (client.writes()) {
-            self()._links.at(client.connection).write_succeeded(now);
+            self()._connections.at(client.connection).write_succeeded(now);
             if (call.kind == CallKind::swap) {
-                const kvproto::Swapped swapped = kvproto::read_swapped(response.body);
+                const kvproto::CasResult swapped = kvproto::read_cas_result(response.body);
                 call.has_swapped = swapped.has_swapped;
-                found(call.row_buffer.front(), swapped.was_absent ? nullptr : &swapped.before);
+                set_row_value(call.row_buffer.front(), swapped.was_absent ? nullptr : &swapped.before);
             }
         } else if (call.kind == CallKind::scan) {
-            return scanned(client, index, response, now);
+            return on_scan_response(client, index, response, now);
         } else if (!client.is_part()) {
-            found(call.row_buffer.front(), response.not_found ? nullptr : &response.value);
+            set_row_value(call.row_buffer.front(), response.not_found ? nullptr : &response.value);
         } else if (_values.read(response)) {
             for (const std::uint32_t row : client.rows) {
-                found(call.row_buffer[row], _values.find(call.row_buffer[row].key));
+                set_row_value(call.row_buffer[row], _values.find(call.row_buffer[row].key));
             }
         } else {
-            return unreadable(client, index, response, now);
+            return fail_unreadable(client, index, response, now);
         }
         self().finish(client, index, Outcome::ok, {}, {}, now);
     }
@@ -116,7 +116,7 @@ class ServedCalls {
         client.wait = Wait::nothing;
         ++client.turn;
         _free[client.batch != nullptr].push_back(index);
-        give_back(call, outcome);
+        queue_result(call, outcome);
     }
 
   private:
@@ -126,15 +126,15 @@ class ServedCalls {
         std::ranges::sort(call.rows(), {}, &CallRow::key);
         if (call.kind == CallKind::roll_back) {
             self().unlock(call);
-            return give_back(call, Outcome::ok);
+            return queue_result(call, Outcome::ok);
         }
         if (call.kind == CallKind::renew) {
             self().renew_locks(call.transaction, now);
-            return give_back(call, Outcome::ok);
+            return queue_result(call, Outcome::ok);
         }
-        const bool is_transactional = self()._plan.transactions.are_on;
+        const bool is_transactional = self()._plan.transactions.enabled;
         const bool is_read = call.kind == CallKind::get || call.kind == CallKind::scan;
-        const std::uint32_t index = free_client(call.count > 1 || (is_transactional && !is_read));
+        const std::uint32_t index = acquire_client(call.count > 1 || (is_transactional && !is_read));
         Client& client = self()._clients[index];
         client.call = &call;
         client.op.kind = kind_of(call);
@@ -144,7 +144,7 @@ class ServedCalls {
         ++self()._running;
         ++self()._begun;
         self()._operations.add(index);
-        self().make_fresh(client);
+        self().reset_client(client);
         if (client.batch != nullptr) {
             client.batch->begin(call.count);
             for (std::size_t i = 0; i < call.count; ++i) {
@@ -166,7 +166,7 @@ class ServedCalls {
         return call.row_buffer.front().change == Change::remove ? OpKind::remove : OpKind::insert;
     }
 
-    [[nodiscard]] std::uint32_t free_client(bool has_batch) {
+    [[nodiscard]] std::uint32_t acquire_client(bool has_batch) {
         if (std::vector<std::uint32_t>& free = _free[has_batch]; !free.empty()) {
             const std::uint32_t index = free.back();
             free.pop_back();
@@ -176,24 +176,24 @@ class ServedCalls {
         self()._clients.add();
         Client& client = self()._clients[index];
         client.batch = has_batch ? std::make_shared<Batch>() : nullptr;
-        client.transaction = self()._plan.transactions.are_on ? std::make_shared<Transaction>() : nullptr;
+        client.transaction = self()._plan.transactions.enabled ? std::make_shared<Transaction>() : nullptr;
         return index;
     }
 
-    void give_back(Call& call, Outcome outcome) {
+    void queue_result(Call& call, Outcome outcome) {
         call.outcome = static_cast<int>(outcome);
         _ended.push_back(&call);
     }
 
-    static void found(CallRow& row, const std::string_view* value) {
+    static void set_row_value(CallRow& row, const std::string_view* value) {
         row.exists = value != nullptr;
         row.value = row.exists ? *value : std::string_view();
     }
 
-    void unreadable(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
+    void fail_unreadable(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         kvproto::KeyError error;
         bool good = true;
-        good = kvproto::each_pair(
+        good = kvproto::for_each_pair(
                    response,
                    [&](const kvproto::Pair& pair) { good = good && kvproto::read_key_error(pair.error, error); }) &&
                good;
@@ -205,8 +205,8 @@ class ServedCalls {
     // ---- scans
 
     /// Send the next request of a scan. A reverse scan looks up its Region with a key just below the end of its range;
-    /// `cut_scan` corrects a wrong guess.
-    void scan_rest(Client& client, std::uint32_t index) {
+    /// `clamp_scan_to_region` corrects a wrong guess.
+    void continue_scan(Client& client, std::uint32_t index) {
         const Call& call = *client.call;
         client.key = call.is_reverse ? call.end : call.start;
         if (call.is_reverse && client.key.back() == '\0') {
@@ -218,18 +218,19 @@ class ServedCalls {
         self().next_stage(client, index, Stage::scan);
     }
 
-    void scanned(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
+    void on_scan_response(Client& client, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Call& call = *client.call;
-        const std::uint64_t full = call.count + page_of(call);
+        const std::uint64_t full = call.count + scan_page_limit(call);
         bool good = true;
-        good = kvproto::each_pair(response,
-                                  [&](const kvproto::Pair& pair) {
-                                      good = good && !pair.has_error && pair.key >= call.start && pair.key < call.end;
-                                      call.add({}, pair.key, pair.value, Change::none)->exists = true;
-                                  }) &&
+        good = kvproto::for_each_pair(response,
+                                      [&](const kvproto::Pair& pair) {
+                                          good =
+                                              good && !pair.has_error && pair.key >= call.start && pair.key < call.end;
+                                          call.add({}, pair.key, pair.value, Change::none)->exists = true;
+                                      }) &&
                good;
         if (!good) {
-            return unreadable(client, index, response, now);
+            return fail_unreadable(client, index, response, now);
         }
         if (call.count >= full) {  // the Region may have more
             call.bound = call.rows().back().key;
@@ -239,13 +240,13 @@ class ServedCalls {
         if (call.count >= call.limit || call.start >= call.end) {
             return self().finish(client, index, Outcome::ok, {}, {}, now);
         }
-        scan_rest(client, index);
+        continue_scan(client, index);
     }
 
     std::vector<Call*> _taken;
     std::vector<Call*> _ended;
     std::array<std::vector<std::uint32_t>, 2> _free;  ///< idle clients: [0] without a batch, [1] with one
-    FoundValues _values;
+    BatchGetValues _values;
 };
 
 }  // namespace ycsbpy::engine

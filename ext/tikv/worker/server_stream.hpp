@@ -30,7 +30,7 @@ namespace ycsbpy::engine {
 /// A connection with one long-lived gRPC stream. The base class of `StoreConnection` and `TimestampStream`.
 class ServerStream {
   public:
-    enum class State : std::uint8_t { resolving, connecting, securing, open, lost };
+    enum class State : std::uint8_t { resolving, connecting, handshaking, open, lost };
 
     ServerStream(const ServerStream&) = delete;
     ServerStream& operator=(const ServerStream&) = delete;
@@ -50,7 +50,7 @@ class ServerStream {
     [[nodiscard]] bool is_unresponsive() const noexcept { return !_is_ready || _is_stalled; }
     /// How many sockets were opened so far. Each new socket must be registered with the reactor.
     [[nodiscard]] std::uint32_t sockets() const noexcept { return _sockets; }
-    [[nodiscard]] bool is_usable() const noexcept { return _state != State::lost && !_leaving; }
+    [[nodiscard]] bool is_usable() const noexcept { return _state != State::lost && !_is_draining; }
     [[nodiscard]] const std::string& address() const noexcept { return _address; }
     /// Why the connection was lost: the name of an error.
     [[nodiscard]] std::string_view reason() const noexcept { return _reason; }
@@ -65,7 +65,7 @@ class ServerStream {
     /// Whether requests have been in flight for at least a second without any data received. If the connection is
     /// ready, this includes the time for the answer to a PING.
     [[nodiscard]] bool is_late(std::int64_t now) const noexcept {
-        return _stalled_since_ns != 0 && now - _stalled_since_ns >= (_is_ready ? kStallNs : kLateNs);
+        return _stalled_since_ns != 0 && now - _stalled_since_ns >= (_is_ready ? kStallNs : kBusyPingAfterNs);
     }
 
     // ---- time
@@ -79,10 +79,10 @@ class ServerStream {
         }
         if (_is_ready) {
             ping_if_silent(now);
-        } else if (_state == State::connecting && now - _dialled_ns >= kConnectNs) {
+        } else if (_state == State::connecting && now - _dialled_ns >= kConnectTimeoutNs) {
             dial_next("it did not accept the connection in time");
-        } else if (_state > State::connecting && now - _dialled_ns >= kReadyNs) {
-            lose("store_unreachable", "it accepted the connection, but does not respond");
+        } else if (_state > State::connecting && now - _dialled_ns >= kHandshakeTimeoutNs) {
+            mark_lost("store_unreachable", "it accepted the connection, but does not respond");
         }
     }
 
@@ -97,12 +97,12 @@ class ServerStream {
     /// Handle an event of the socket.
     void event(bool writable, bool readable_now, std::span<std::byte> buffer, std::int64_t now_ns) {
         if (_state == State::connecting && writable) {
-            connected();
-        } else if (_state == State::securing) {
-            secure();
+            on_connect_result();
+        } else if (_state == State::handshaking) {
+            continue_handshake();
         }
         if (_state == State::open && readable_now) {
-            readable(buffer, now_ns);
+            read_socket(buffer, now_ns);
         }
     }
 
@@ -121,7 +121,7 @@ class ServerStream {
             const std::size_t count = _http2.wants_write() ? _http2.gather(iovecs) : 0;
             if (count == 0) {
                 if (_wire.has_unsent() && _wire.write({}) == loop::kConnectionLost) {
-                    lose("connection_lost", _wire.problem("the connection was reset"));
+                    mark_lost("connection_lost", _wire.problem("the connection was reset"));
                 }
                 _wants_write = _wire.has_unsent();
                 return;
@@ -133,7 +133,7 @@ class ServerStream {
             const auto written = _wire.write(std::span(iovecs).first(count));
             _http2.wrote(written > 0 ? static_cast<std::size_t>(written) : 0);
             if (written == loop::kConnectionLost) {
-                lose("connection_lost", _wire.problem("the connection was reset"));
+                mark_lost("connection_lost", _wire.problem("the connection was reset"));
                 return;
             }
             if (static_cast<std::size_t>(written) < all) {
@@ -144,9 +144,9 @@ class ServerStream {
     }
 
     /// Send no new requests. The connection is closed when all requests have a response.
-    void leave() noexcept { _leaving = true; }
+    void close_when_idle() noexcept { _is_draining = true; }
 
-    void lose(std::string_view reason, std::string detail) {
+    void mark_lost(std::string_view reason, std::string detail) {
         if (_state == State::lost) {
             return;
         }
@@ -164,7 +164,7 @@ class ServerStream {
         }
     }
     void on_head(http2::StreamRef stream, http2::Fields fields, bool end) {
-        went_on(stream, call_of(stream).on_head(fields, end));
+        on_call_progress(stream, call_of(stream).on_head(fields, end));
     }
     void on_data(http2::StreamRef stream, http2::Bytes data, bool end) {
         const auto on_message = [&](http2::Bytes message) {
@@ -174,17 +174,17 @@ class ServerStream {
                 _broken = true;
             }
         };
-        went_on(stream, call_of(stream).on_data(data, end, on_message));
+        on_call_progress(stream, call_of(stream).on_data(data, end, on_message));
     }
     void on_trailers(http2::StreamRef stream, http2::Fields fields) {
-        went_on(stream, call_of(stream).on_trailers(fields));
+        on_call_progress(stream, call_of(stream).on_trailers(fields));
     }
     void on_closed(http2::StreamRef stream, const http2::Closed& closed) {
-        went_on(stream, call_of(stream).on_closed(closed));
+        on_call_progress(stream, call_of(stream).on_closed(closed));
     }
     void on_released(std::uint64_t tag, http2::Sent sent) { released(tag, sent); }
     void on_pong(std::uint64_t) noexcept {}
-    void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) noexcept { _leaving = true; }
+    void on_goaway(std::uint32_t, http2::ErrorCode, std::string_view) noexcept { _is_draining = true; }
 
   protected:
     /// Create the stream without connecting; see `dial`. Uses TLS if `tls` is not null, which must then outlive the
@@ -223,12 +223,14 @@ class ServerStream {
 
   private:
     static constexpr std::int64_t kSecond = 1'000'000'000;
-    static constexpr std::int64_t kConnectNs = 2 * kSecond;  ///< timeout for connecting to one address
-    static constexpr std::int64_t kReadyNs = 5 * kSecond;    ///< timeout including TLS and the HTTP/2 settings
+    static constexpr std::int64_t kConnectTimeoutNs = 2 * kSecond;    ///< timeout for connecting to one address
+    static constexpr std::int64_t kHandshakeTimeoutNs = 5 * kSecond;  ///< timeout including TLS and the HTTP/2 settings
     /// wait for data before a PING, with requests in flight
-    static constexpr std::int64_t kLateNs = 1 * kSecond;
-    static constexpr std::int64_t kStallNs = 3 * kSecond / 2;  ///< `kLateNs` plus time for the response to the PING
-    static constexpr std::int64_t kIdleNs = 10 * kSecond;      ///< idle time before a PING, without requests in flight
+    static constexpr std::int64_t kBusyPingAfterNs = 1 * kSecond;
+    static constexpr std::int64_t kStallNs =
+        3 * kSecond / 2;  ///< `kBusyPingAfterNs` plus time for the response to the PING
+    static constexpr std::int64_t kIdlePingAfterNs =
+        10 * kSecond;  ///< idle time before a PING, without requests in flight
     static constexpr std::int64_t kPingTimeoutNs = 3 * kSecond;  ///< timeout for the response to a PING
 
     /// Called when the server has sent its first HTTP/2 settings.
@@ -258,7 +260,7 @@ class ServerStream {
         return stream.id == _stream ? _call : _unary[stream.id].call;
     }
 
-    void went_on(http2::StreamRef stream, grpc::Progress progress) {
+    void on_call_progress(http2::StreamRef stream, grpc::Progress progress) {
         if (stream.id != _stream && progress == grpc::Progress::finished && _state != State::lost) {
             const auto unary = _unary.extract(stream.id);
             _http2.reset(stream.id, unary.mapped().call.reset_code());
@@ -275,50 +277,50 @@ class ServerStream {
     }
 
     /// Handle the result of a TCP connection attempt.
-    void connected() {
+    void on_connect_result() {
         const int error = loop::connect_error(_wire.fd());
         if (error != 0) {
             dial_next(std::system_category().message(error));
         } else if (_wire.is_plain()) {
-            opened();
+            mark_open();
         } else {
-            _state = State::securing;
-            secure();
+            _state = State::handshaking;
+            continue_handshake();
         }
     }
 
     /// Continue the TLS handshake.
-    void secure() {
+    void continue_handshake() {
         switch (_wire.handshake()) {
             case loop::TlsSession::Handshake::done:
-                opened();
+                mark_open();
                 break;
             case loop::TlsSession::Handshake::failed:
-                lose("tls_failed", _wire.problem(""));
+                mark_lost("tls_failed", _wire.problem(""));
                 break;
             case loop::TlsSession::Handshake::waiting:
                 _wants_write = _wire.has_unsent();
         }
     }
 
-    void readable(std::span<std::byte> buffer, std::int64_t now_ns) {
+    void read_socket(std::span<std::byte> buffer, std::int64_t now_ns) {
         for (;;) {
             const auto count = _wire.read(buffer);
-            if (count == loop::kNothingYet) {
+            if (count == loop::kWouldBlock) {
                 return;
             }
             if (count <= 0) {
-                lose("connection_lost",
-                     count == 0 ? "the server closed the connection" : _wire.problem("the connection was reset"));
+                mark_lost("connection_lost",
+                          count == 0 ? "the server closed the connection" : _wire.problem("the connection was reset"));
                 return;
             }
             _received_ns = now_ns;
             if (!_http2.receive(buffer.first(static_cast<std::size_t>(count)), static_cast<std::uint64_t>(now_ns))) {
-                lose("connection_lost", _http2.failure().reason);
+                mark_lost("connection_lost", _http2.failure().reason);
                 return;
             }
             if (_call.progress() == grpc::Progress::finished || _broken) {
-                lose("connection_lost", _broken ? std::string("a response cannot be read") : ended());
+                mark_lost("connection_lost", _broken ? std::string("a response cannot be read") : format_status());
                 return;
             }
             if (static_cast<std::size_t>(count) < buffer.size()) {
@@ -340,29 +342,29 @@ class ServerStream {
             }
             problem = std::system_category().message(errno);
         }
-        lose("store_unreachable", std::move(problem));
+        mark_lost("store_unreachable", std::move(problem));
     }
 
-    void opened() {
+    void mark_open() {
         _state = State::open;
         _wants_write = true;
     }
 
     void ping_if_silent(std::int64_t now) {
-        if (_leaving && is_idle()) {
-            lose("connection_lost", "it is no longer used");
+        if (_is_draining && is_idle()) {
+            mark_lost("connection_lost", "it is no longer used");
         } else if (_pinged_ns > _received_ns) {
             if (now - _pinged_ns >= kPingTimeoutNs) {
                 _is_stalled = true;
-                lose("connection_lost", "the server no longer responds");
+                mark_lost("connection_lost", "the server no longer responds");
             }
-        } else if (now - _received_ns >= (in_flight() != 0 ? kLateNs : kIdleNs)) {
+        } else if (now - _received_ns >= (in_flight() != 0 ? kBusyPingAfterNs : kIdlePingAfterNs)) {
             _http2.ping(0);
             _pinged_ns = now;
         }
     }
 
-    [[nodiscard]] std::string ended() const {
+    [[nodiscard]] std::string format_status() const {
         return std::string(grpc::name(_call.status().code)) + ": " + _call.status().message;
     }
 
@@ -378,7 +380,7 @@ class ServerStream {
     std::uint32_t _sockets = 0;
     State _state = State::resolving;
     bool _is_ready = false;
-    bool _leaving = false;
+    bool _is_draining = false;
     bool _broken = false;
     bool _wants_write = true;
     std::string_view _reason;

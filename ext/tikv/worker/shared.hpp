@@ -41,12 +41,12 @@ struct PdQueryResult {
     std::vector<tikv::KeyRange> ranges;                  ///< sorted, without overlaps
     std::string problem;                                 ///< why the query failed; empty on success
     std::shared_ptr<const tikv::RegionSnapshot> result;  ///< the Region cache after PD's response
-    std::vector<tikv::KeyRange> forgotten;               ///< Regions that clients invalidated during the query; sorted
+    std::vector<tikv::KeyRange> invalidated;             ///< Regions that clients invalidated during the query; sorted
 
     /// Whether the query covered a key but PD returned no leader for it. The current cache cannot show this, because a
     /// client may invalidate the Region at any time after PD's response.
     [[nodiscard]] bool has_no_leader_for(std::string_view key) const {
-        return tikv::contains(ranges, key) && !result->locates(key) && !tikv::contains(forgotten, key);
+        return tikv::contains(ranges, key) && !result->can_route(key) && !tikv::contains(invalidated, key);
     }
 };
 
@@ -58,16 +58,16 @@ class Inbox {
             const std::lock_guard lock(_mutex);
             _pd_results.push_back(std::move(completed));
         }
-        _waker.give();
+        _waker.notify();
     }
     void put(LockResolution reply) {
         {
             const std::lock_guard lock(_mutex);
             _lock_resolutions.push_back(std::move(reply));
         }
-        _waker.give();
+        _waker.notify();
     }
-    void wake() const noexcept { _waker.give(); }
+    void wake() const noexcept { _waker.notify(); }
 
     [[nodiscard]] std::vector<std::shared_ptr<const PdQueryResult>> take() {
         _waker.take();
@@ -94,7 +94,7 @@ struct Shared final : SharedPhase {
           plan(std::move(given)),
           tls(plan.tls.ca.empty() ? nullptr : std::make_unique<const loop::TlsContext>(plan.tls)),
           regions(static_cast<std::uint64_t>(plan.timeout_ns / 1'000'000), plan.api_version, plan.keyspace_id,
-                  plan.transactions.are_on, plan.replica_read != ReplicaRead::leader),
+                  plan.transactions.enabled, plan.replica_read != ReplicaRead::leader),
           inboxes(plan.threads) {}
 
     Plan plan;                                          ///< constant while threads run
@@ -106,23 +106,23 @@ struct Shared final : SharedPhase {
     std::vector<Inbox> inboxes;
 
     /// Take the next PD queries. For each store that may be down, they include the key ranges of its Regions.
-    [[nodiscard]] Wanted take_due_pd_queries(std::int64_t wait_ns) {
-        Wanted wanted = pd_queries.take(wait_ns);
-        regions.take_forgotten();  // PD's response will be newer
+    [[nodiscard]] PdQueries take_due_pd_queries(std::int64_t wait_ns) {
+        PdQueries wanted = pd_queries.take(wait_ns);
+        regions.take_invalidated();  // PD's response will be newer
         const auto snapshot = regions.latest().first;
         for (const std::uint64_t store_id : wanted.stores) {
-            std::ranges::move(snapshot->led_by(store_id), std::back_inserter(wanted.ranges));
+            std::ranges::move(snapshot->ranges_led_by(store_id), std::back_inserter(wanted.ranges));
         }
         return wanted;
     }
 
     /// Notify all threads that these PD queries are complete. Update the Region cache with PD's response first.
-    void reply(Wanted wanted, std::string problem) {
+    void reply(PdQueries wanted, std::string problem) {
         pd_queries.completed(wanted);
         auto result = regions.latest().first;  // read first, so that any Region removed from it is listed below
         const auto completed =
             std::make_shared<PdQueryResult>(tikv::joined(std::move(wanted.ranges)), std::move(problem),
-                                            std::move(result), tikv::joined(regions.take_forgotten()));
+                                            std::move(result), tikv::joined(regions.take_invalidated()));
         for (Inbox& inbox : std::span(inboxes).first(plan.threads)) {  // there may be fewer threads than inboxes
             inbox.put(completed);
         }

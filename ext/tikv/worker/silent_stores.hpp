@@ -22,7 +22,7 @@ namespace ycsbpy::engine {
 template <class Worker>
 class UnresponsiveStores {
   protected:
-    [[nodiscard]] const StoreContacts& stores() const noexcept { return _stores; }
+    [[nodiscard]] const StoreHealthTracker& stores() const noexcept { return _stores; }
 
     /// Record that a store has sent its HTTP/2 settings on a new connection.
     void store_ready(std::uint64_t store_id, std::int64_t now) { data_received(store_id, now); }
@@ -35,17 +35,17 @@ class UnresponsiveStores {
         if (now < _next_check_ns) {
             return;
         }
-        const bool stood_still = _next_check_ns != 0 && now > _next_check_ns + 4 * kCheckNs;
-        _next_check_ns = now + kCheckNs;
-        if (stood_still) {
+        const bool was_delayed = _next_check_ns != 0 && now > _next_check_ns + 4 * kCheckIntervalNs;
+        _next_check_ns = now + kCheckIntervalNs;
+        if (was_delayed) {
             return;  // this thread was delayed: read waiting responses before judging the stores
         }
         self()._timestamps.check_responses(now);
-        _stores.forget_waiting();
+        _stores.reset_waiting_counts();
         const std::uint32_t oldest = self()._operations.oldest();
         bool some_are_late =
-            oldest != kNoClient && self()._clients[oldest].deadline_ns - self()._plan.timeout_ns <= now - kLateNs;
-        self()._links.check_responses(now, [&](const auto& connection) {
+            oldest != kNoClient && self()._clients[oldest].deadline_ns - self()._plan.timeout_ns <= now - kOverdueNs;
+        self()._connections.check_responses(now, [&](const auto& connection) {
             some_are_late = some_are_late || connection.is_late(now);
             data_received(connection.store_id(), connection.received_ns());
             if (connection.is_late(now) && !connection.is_lost()) {
@@ -58,7 +58,7 @@ class UnresponsiveStores {
         }
         for (const std::uint64_t store_id : _stores.to_retry(now)) {  // also if no operation waits for the store
             if (const std::string* const address = self()._regions.snapshot()->address(store_id); address != nullptr) {
-                self()._links.probe(store_id, *address);
+                self()._connections.probe(store_id, *address);
             } else {
                 _stores.forget(store_id);  // it was removed from the cluster
             }
@@ -67,7 +67,7 @@ class UnresponsiveStores {
 
     /// Remove lost connections, and retry or fail the requests that were in flight on them.
     void drain_lost(std::int64_t now) {
-        while (const auto connection = self()._links.take_lost()) {
+        while (const auto connection = self()._connections.take_lost()) {
             std::vector<std::pair<std::uint32_t, bool>> waiting;
             connection->drain([&](std::uint32_t client, bool unsent) { waiting.emplace_back(client, unsent); });
             _stores.data_received(connection->store_id(), connection->received_ns());
@@ -84,10 +84,10 @@ class UnresponsiveStores {
             }
             for (const auto& [index, unsent] : waiting) {
                 const bool is_dead = unsent || !connection->is_ready();
-                self().attempt_failed(
-                    self()._clients[index], index, name, connection->detail(),
-                    {is_dead ? tikv::ApplyGuarantee::attempt_dead : tikv::ApplyGuarantee::nothing, tikv::Next::pause},
-                    now);
+                self().attempt_failed(self()._clients[index], index, name, connection->detail(),
+                                      {is_dead ? tikv::ApplyGuarantee::not_applied : tikv::ApplyGuarantee::nothing,
+                                       tikv::RetryAction::pause},
+                                      now);
             }
         }
     }
@@ -99,18 +99,18 @@ class UnresponsiveStores {
             _stores.count_waiting(client.store_id);
         }
         if (_stores.may_retry(client.store_id, now)) {
-            self()._links.probe(client.store_id, address);
+            self()._connections.probe(client.store_id, address);
         }
         self()._shared.pd_queries.suspect_store(client.store_id);
         ++client.attempts;
         const auto [name, detail] = _stores.reason(client.store_id);
-        self().attempt_failed(client, index, name, detail, {tikv::ApplyGuarantee::attempt_dead, tikv::Next::pause},
-                              now);
+        self().attempt_failed(client, index, name, detail,
+                              {tikv::ApplyGuarantee::not_applied, tikv::RetryAction::pause}, now);
     }
 
   private:
-    static constexpr std::int64_t kCheckNs = 250'000'000;
-    static constexpr std::int64_t kLateNs = 1'000'000'000;  ///< a request is late after this time without a response
+    static constexpr std::int64_t kCheckIntervalNs = 250'000'000;
+    static constexpr std::int64_t kOverdueNs = 1'000'000'000;  ///< a request is late after this time without a response
 
     void data_received(std::uint64_t store_id, std::int64_t at) {
         _stores.data_received(store_id, at);
@@ -125,16 +125,16 @@ class UnresponsiveStores {
             if (client.wait != Wait::response) {
                 continue;
             }
-            auto& connection = self()._links.at(client.connection);
+            auto& connection = self()._connections.at(client.connection);
             const bool is_stalled = connection.is_late(now);
-            if (connection.is_lost() || (!is_stalled && now - client.sent_ns < kLateNs)) {
+            if (connection.is_lost() || (!is_stalled && now - client.sent_ns < kOverdueNs)) {
                 continue;  // `drain_lost` handles the requests of lost connections
             }
-            const std::string_view key = self().whole_key(client);
+            const std::string_view key = self().full_key(client);
             const tikv::CachedRegion* const region = self()._regions.find(key);
             const bool has_moved = region != nullptr && region->store_id != client.store_id;
             if (has_moved && !is_stalled && !self().may_send_twice(client) &&
-                self()._links.is_writing(client.store_id, now)) {
+                self()._connections.has_recent_write(client.store_id, now)) {
                 continue;  // a store also answers the writes that it proposed before it lost the leadership
             }
             if (is_stalled || has_moved) {  // all Regions of the store may have new leaders
@@ -146,16 +146,17 @@ class UnresponsiveStores {
                 continue;
             }
             const bool may_be_sent = connection.abandon(client.slot);
-            self().attempt_failed(
-                client, index, "store_silent", "the store did not respond, and another one is now the leader",
-                {may_be_sent ? tikv::ApplyGuarantee::nothing : tikv::ApplyGuarantee::attempt_dead, tikv::Next::at_once},
-                now);
+            self().attempt_failed(client, index, "store_silent",
+                                  "the store did not respond, and another one is now the leader",
+                                  {may_be_sent ? tikv::ApplyGuarantee::nothing : tikv::ApplyGuarantee::not_applied,
+                                   tikv::RetryAction::at_once},
+                                  now);
         }
     }
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
-    StoreContacts _stores;
+    StoreHealthTracker _stores;
     std::int64_t _next_check_ns = 0;
 };
 

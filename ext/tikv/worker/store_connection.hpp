@@ -42,12 +42,12 @@ class StoreConnection final : public ServerStream {
     /// Record that a raw write succeeded at time `now`.
     void write_succeeded(std::int64_t now) noexcept { _written_ns = now; }
     /// Whether a raw write has succeeded in the last seconds.
-    [[nodiscard]] bool is_writing(std::int64_t now) const noexcept { return now - _written_ns < kHungNs; }
+    [[nodiscard]] bool has_recent_write(std::int64_t now) const noexcept { return now - _written_ns < kWriteStallNs; }
 
     // ---- commands
 
     /// Whether the open batch has fewer than `fill` commands. False if there is no open batch.
-    [[nodiscard]] bool is_filling(std::size_t fill) const noexcept {
+    [[nodiscard]] bool has_underfull_batch(std::size_t fill) const noexcept {
         return _open != nullptr && !_open->is_swap && _open->ids.size() < fill;
     }
 
@@ -114,8 +114,9 @@ class StoreConnection final : public ServerStream {
 
   private:
     static constexpr unsigned kSlotBits = 24;
-    static constexpr std::size_t kKeep = std::size_t{4} << 20;
-    static constexpr std::int64_t kHungNs = 4'000'000'000;  ///< a store's disk hangs if no write succeeds for so long
+    static constexpr std::size_t kMaxRetainedBytes = std::size_t{4} << 20;
+    static constexpr std::int64_t kWriteStallNs =
+        4'000'000'000;  ///< a store's disk hangs if no write succeeds for so long
 
     struct Slot {
         std::uint32_t client = kNoClient;
@@ -135,7 +136,7 @@ class StoreConnection final : public ServerStream {
     void ready() override {
         _owner.store_ready(_store_id, received_ns());
         if (_has_abandoned) {
-            take_back();
+            discard_held_batches();
         }
     }
 
@@ -165,7 +166,7 @@ class StoreConnection final : public ServerStream {
             _unsent.push_back(batch->number);
         }
         batch->bytes.clear();
-        batch->bytes.shrink(kKeep);
+        batch->bytes.shrink(kMaxRetainedBytes);
         batch->ids.clear();
         _free_batches.push_back(tag);
     }
@@ -221,7 +222,7 @@ class StoreConnection final : public ServerStream {
     }
 
     /// Discard the unsent batches, because they contain abandoned commands. The owner resends the other commands.
-    void take_back() {
+    void discard_held_batches() {
         for (const Batch* const batch : std::exchange(_held, {})) {
             released(batch->entry, http2::Sent::nothing);
         }

@@ -19,41 +19,41 @@
 namespace ycsbpy::engine {
 
 /// The reachability of each store, as seen by one thread or merged from several.
-class StoreContacts {
+class StoreHealthTracker {
   public:
     /// Record that a store sent data at time `at`.
     void data_received(std::uint64_t store_id, std::int64_t at) {
-        Contact& contact = _contacts[store_id];
-        contact.received_ns = std::max(contact.received_ns, at);
-        if (contact.stalled_since_ns != 0 && contact.received_ns > contact.stalled_since_ns) {
-            contact.stalled_since_ns = 0;
-            contact.affected = contact.waiting = contact.counted = 0;
-            contact.failures = 0;
-            _unreachable_stores -= std::exchange(contact.is_unreachable, false) ? 1 : 0;
+        StoreHealth& health = _health[store_id];
+        health.received_ns = std::max(health.received_ns, at);
+        if (health.stalled_since_ns != 0 && health.received_ns > health.stalled_since_ns) {
+            health.stalled_since_ns = 0;
+            health.affected = health.waiting = health.counted = 0;
+            health.failures = 0;
+            _unreachable_stores -= std::exchange(health.is_unreachable, false) ? 1 : 0;
         }
     }
 
     /// Count operations that have been waiting for a store since `since`.
     void waiting(std::uint64_t store_id, const std::string& address, std::int64_t since, std::uint64_t operations) {
-        Contact& contact = mark_stalled(store_id, address, since);
-        contact.affected += operations - take(contact.counted, operations);
-        contact.waiting += operations;
+        StoreHealth& health = mark_stalled(store_id, address, since);
+        health.affected += operations - subtract_up_to(health.counted, operations);
+        health.waiting += operations;
     }
 
     /// Count operations that were waiting on a connection that was lost.
     void lost(std::uint64_t store_id, const std::string& address, std::int64_t at, std::uint64_t operations) {
-        Contact& contact = mark_stalled(store_id, address, at);
-        contact.affected += operations - take(contact.waiting, operations);
+        StoreHealth& health = mark_stalled(store_id, address, at);
+        health.affected += operations - subtract_up_to(health.waiting, operations);
     }
 
     /// Record that a connection was lost because the store did not respond. `error` must be a string literal.
     void unreachable(std::uint64_t store_id, std::int64_t at, std::string_view error, const std::string& detail) {
-        Contact& contact = _contacts.at(store_id);
-        contact.error = error;
-        contact.detail = detail;
-        if (at - contact.received_ns >= kLongNs) {
-            _unreachable_stores += std::exchange(contact.is_unreachable, true) ? 0 : 1;
-            contact.retry_ns = at + std::min(kMaxBackoffNs, kMinBackoffNs << std::min(contact.failures++, 10U));
+        StoreHealth& health = _health.at(store_id);
+        health.error = error;
+        health.detail = detail;
+        if (at - health.received_ns >= kUnreachableAfterNs) {
+            _unreachable_stores += std::exchange(health.is_unreachable, true) ? 0 : 1;
+            health.retry_ns = at + std::min(kMaxBackoffNs, kMinBackoffNs << std::min(health.failures++, 10U));
         }
     }
 
@@ -62,20 +62,20 @@ class StoreContacts {
         if (_unreachable_stores == 0) {
             return false;
         }
-        const auto found = _contacts.find(store_id);
-        return found != _contacts.end() && found->second.is_unreachable && found->second.address == address;
+        const auto found = _health.find(store_id);
+        return found != _health.end() && found->second.is_unreachable && found->second.address == address;
     }
 
     /// Whether it is time to reconnect to a store that is unreachable.
     [[nodiscard]] bool may_retry(std::uint64_t store_id, std::int64_t now) const {
-        return now >= _contacts.at(store_id).retry_ns;
+        return now >= _health.at(store_id).retry_ns;
     }
 
     /// The stores to which it is time to reconnect: those that are unreachable, and those that `lost` reports.
     [[nodiscard]] std::vector<std::uint64_t> to_retry(std::int64_t now) const {
         std::vector<std::uint64_t> due;
-        for (const auto& [store_id, contact] : _contacts) {
-            if ((contact.is_unreachable || contact.is_lost(now)) && now >= contact.retry_ns) {
+        for (const auto& [store_id, health] : _health) {
+            if ((health.is_unreachable || health.is_lost(now)) && now >= health.retry_ns) {
                 due.push_back(store_id);
             }
         }
@@ -84,53 +84,53 @@ class StoreContacts {
 
     /// Forget a store that was removed from the cluster.
     void forget(std::uint64_t store_id) {
-        _unreachable_stores -= _contacts.at(store_id).is_unreachable ? 1 : 0;
-        _contacts.erase(store_id);
+        _unreachable_stores -= _health.at(store_id).is_unreachable ? 1 : 0;
+        _health.erase(store_id);
     }
 
     /// Why a store is unreachable: the name of the error and its detail.
     [[nodiscard]] std::pair<std::string_view, std::string> reason(std::uint64_t store_id) const {
-        const Contact& contact = _contacts.at(store_id);
-        return {contact.error, contact.detail};
+        const StoreHealth& health = _health.at(store_id);
+        return {health.error, health.detail};
     }
 
     /// Count one more operation that waits for a store that is unreachable.
-    void count_waiting(std::uint64_t store_id) { ++_contacts.at(store_id).affected; }
+    void count_waiting(std::uint64_t store_id) { ++_health.at(store_id).affected; }
 
     /// Start a new count of waiting operations. Operations that moved to another leader still count as affected.
-    void forget_waiting() {
-        for (auto& [store_id, contact] : _contacts) {
-            contact.counted = std::exchange(contact.waiting, 0);
+    void reset_waiting_counts() {
+        for (auto& [store_id, health] : _health) {
+            health.counted = std::exchange(health.waiting, 0);
         }
     }
 
     /// Merge another thread's view of the stores.
-    void add(const StoreContacts& other) {
-        for (const auto& [store_id, theirs] : other._contacts) {
+    void add(const StoreHealthTracker& other) {
+        for (const auto& [store_id, theirs] : other._health) {
             if (theirs.stalled_since_ns != 0) {
                 mark_stalled(store_id, theirs.address, theirs.stalled_since_ns).affected += theirs.affected;
             }
-            _contacts[store_id].received_ns = std::max(_contacts[store_id].received_ns, theirs.received_ns);
+            _health[store_id].received_ns = std::max(_health[store_id].received_ns, theirs.received_ns);
         }
     }
 
     /// Stores that have not responded for at least a second.
     [[nodiscard]] std::vector<LostStore> lost(std::int64_t now) const {
         std::vector<LostStore> all;
-        for (const auto& [store_id, contact] : _contacts) {
-            if (contact.is_lost(now)) {
-                all.push_back({store_id, contact.address, contact.stalled_since_ns, contact.affected});
+        for (const auto& [store_id, health] : _health) {
+            if (health.is_lost(now)) {
+                all.push_back({store_id, health.address, health.stalled_since_ns, health.affected});
             }
         }
         return all;
     }
 
   private:
-    static constexpr std::int64_t kLongNs = 1'000'000'000;
+    static constexpr std::int64_t kUnreachableAfterNs = 1'000'000'000;
     static constexpr std::int64_t kMinBackoffNs = 50'000'000;
     static constexpr std::int64_t kMaxBackoffNs = 500'000'000;
 
-    struct Contact {
+    struct StoreHealth {
         std::string address;
         std::string_view error;  ///< error of the last connection that failed
         std::string detail;
@@ -145,25 +145,26 @@ class StoreContacts {
         std::int64_t retry_ns = 0;   ///< when to try the next connection
 
         [[nodiscard]] bool is_lost(std::int64_t now) const noexcept {
-            return stalled_since_ns != 0 && received_ns <= stalled_since_ns && now - stalled_since_ns >= kLongNs;
+            return stalled_since_ns != 0 && received_ns <= stalled_since_ns &&
+                   now - stalled_since_ns >= kUnreachableAfterNs;
         }
     };
 
     /// Subtract up to `limit` from a count, and return the amount subtracted.
-    static std::uint64_t take(std::uint64_t& count, std::uint64_t limit) noexcept {
+    static std::uint64_t subtract_up_to(std::uint64_t& count, std::uint64_t limit) noexcept {
         const std::uint64_t taken = std::min(count, limit);
         count -= taken;
         return taken;
     }
 
-    Contact& mark_stalled(std::uint64_t store_id, const std::string& address, std::int64_t since) {
-        Contact& contact = _contacts[store_id];
-        contact.address = address;
-        contact.stalled_since_ns = contact.stalled_since_ns == 0 ? since : std::min(contact.stalled_since_ns, since);
-        return contact;
+    StoreHealth& mark_stalled(std::uint64_t store_id, const std::string& address, std::int64_t since) {
+        StoreHealth& health = _health[store_id];
+        health.address = address;
+        health.stalled_since_ns = health.stalled_since_ns == 0 ? since : std::min(health.stalled_since_ns, since);
+        return health;
     }
 
-    std::map<std::uint64_t, Contact> _contacts;
+    std::map<std::uint64_t, StoreHealth> _health;
     std::size_t _unreachable_stores = 0;  ///< number of unreachable stores
 };
 

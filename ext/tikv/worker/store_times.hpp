@@ -18,11 +18,11 @@ namespace ycsbpy::engine {
 class StoreCounts {
   public:
     void on_response(std::uint64_t store_id, std::int64_t service_ns) {
-        of(store_id).service.record(static_cast<std::uint64_t>(std::max<std::int64_t>(service_ns, 0)));
+        times_of(store_id).service.record(static_cast<std::uint64_t>(std::max<std::int64_t>(service_ns, 0)));
     }
     /// Count a failed request. `waited_ns`, the wait without a response, is recorded as a lower bound of its latency.
     void failed(std::uint64_t store_id, std::int64_t waited_ns = 0) {
-        ++of(store_id).failed;
+        ++times_of(store_id).failed;
         if (waited_ns > 0) {
             on_response(store_id, waited_ns);
         }
@@ -32,7 +32,7 @@ class StoreCounts {
     void move_to(StoreCounts& all) {
         for (auto& [store_id, local] : _stores) {
             if (local.service.total() != 0 || local.failed != 0) {
-                StoreTimes& sum = all.of(store_id);
+                StoreTimes& sum = all.times_of(store_id);
                 sum.service.add(local.service);
                 local.service.clear();
                 sum.failed += std::exchange(local.failed, 0);
@@ -40,8 +40,8 @@ class StoreCounts {
         }
     }
 
-    [[nodiscard]] std::vector<StoreRow> rows() const {
-        std::vector<StoreRow> rows;
+    [[nodiscard]] std::vector<StoreStatsRow> rows() const {
+        std::vector<StoreStatsRow> rows;
         for (const auto& [store_id, times] : _stores) {
             rows.push_back({store_id, times.service.pack(), times.failed});
         }
@@ -54,7 +54,7 @@ class StoreCounts {
         std::uint64_t failed = 0;
     };
 
-    [[nodiscard]] StoreTimes& of(std::uint64_t store_id) {
+    [[nodiscard]] StoreTimes& times_of(std::uint64_t store_id) {
         if (_last == nullptr || _last_id != store_id) {  // responses of one store arrive together
             _last = &_stores[store_id];
             _last_id = store_id;

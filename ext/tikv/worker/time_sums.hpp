@@ -20,7 +20,7 @@
 namespace ycsbpy::engine {
 
 /// The per-client state of the latency breakdown.
-struct TimeAccount {
+struct ClientTiming {
     static constexpr std::uint32_t kNone = 0xFFFFFFFF;
 
     std::uint32_t kind = kNone;   ///< the kind of operation; `kNone` for background work
@@ -28,50 +28,51 @@ struct TimeAccount {
     std::int64_t delayed_ns = 0;  ///< when the last attempt was sent, if it has failed; otherwise 0
 };
 
-class TimeSums {
+class TimeBreakdown {
   public:
     /// Record a failed attempt. Its duration and the backoff after it count as retry or lock time.
-    void failed(TimeAccount& account, std::int64_t sent_ns, bool is_locked = false) {
-        end_delay(account, sent_ns);
-        account.delayed_ns = sent_ns;
-        account.is_locked = is_locked;
+    void failed(ClientTiming& timing, std::int64_t sent_ns, bool is_locked = false) {
+        end_delay(timing, sent_ns);
+        timing.delayed_ns = sent_ns;
+        timing.is_locked = is_locked;
     }
 
-    void on_response(TimeAccount& account, const kvproto::Response& response, std::int64_t sent_ns, std::int64_t now) {
-        if (account.kind == TimeAccount::kNone) {
+    void on_response(ClientTiming& timing, const kvproto::Response& response, std::int64_t sent_ns, std::int64_t now) {
+        if (timing.kind == ClientTiming::kNone) {
             return;
         }
-        const std::size_t type = kTypeOf[std::min<std::size_t>(response.command, kTypeOf.size() - 1)];
+        const std::size_t type = kTypeByCommand[std::min<std::size_t>(response.command, kTypeByCommand.size() - 1)];
         if (response.has_region_error || !response.error.empty() || response.command == 0) [[unlikely]] {
-            return failed(account, sent_ns, !response.has_region_error && kTypes[type].name.starts_with("kv_"));
+            return failed(timing, sent_ns, !response.has_region_error && kCommandTypes[type].name.starts_with("kv_"));
         }
-        end_delay(account, sent_ns);
-        Requests& requests = of(account).requests[type];
+        end_delay(timing, sent_ns);
+        RequestSums& requests = sums_of(timing).requests[type];
         ++requests.count;
-        requests.ns += between(sent_ns, now);
+        requests.ns += elapsed_ns(sent_ns, now);
         // Sample one response in eight. Decoding all of them would cost a few per cent of a transaction.
-        if (kTypes[type].details != 0 && (requests.count == 1 || mix64(requests.count) % 8 == 0)) {
-            add_details(requests, kTypes[type], response.body, between(sent_ns, now));
+        if (kCommandTypes[type].details != 0 && (requests.count == 1 || mix64(requests.count) % 8 == 0)) {
+            add_details(requests, kCommandTypes[type], response.body, elapsed_ns(sent_ns, now));
         }
     }
 
-    void waited_for_timestamp(TimeAccount& account, std::int64_t requested_ns, std::int64_t now) {
-        end_delay(account, requested_ns);
-        if (account.kind != TimeAccount::kNone) {
-            of(account).timestamps_ns += between(requested_ns, now);
+    void waited_for_timestamp(ClientTiming& timing, std::int64_t requested_ns, std::int64_t now) {
+        end_delay(timing, requested_ns);
+        if (timing.kind != ClientTiming::kNone) {
+            sums_of(timing).timestamps_ns += elapsed_ns(requested_ns, now);
         }
     }
 
     /// Add the time since the last failed attempt, if any, to the retry or lock time.
-    void end_delay(TimeAccount& account, std::int64_t now) {
-        if (account.delayed_ns != 0 && account.kind != TimeAccount::kNone) [[unlikely]] {
-            Sums& sums = of(account);
-            (account.is_locked ? sums.locks_ns : sums.retries_ns) += between(std::exchange(account.delayed_ns, 0), now);
+    void end_delay(ClientTiming& timing, std::int64_t now) {
+        if (timing.delayed_ns != 0 && timing.kind != ClientTiming::kNone) [[unlikely]] {
+            Sums& sums = sums_of(timing);
+            (timing.is_locked ? sums.locks_ns : sums.retries_ns) +=
+                elapsed_ns(std::exchange(timing.delayed_ns, 0), now);
         }
     }
 
     /// Append the sums that are not 0, and start from zero.
-    void move_to(std::vector<TimeRow>& rows) {
+    void move_to(std::vector<TimeBreakdownRow>& rows) {
         for (std::uint32_t kind = 0; kind != _kinds.size(); ++kind) {
             const Sums sums = std::exchange(_kinds[kind], {});
             const auto add = [&](std::string_view type, std::string_view name, std::uint64_t sum) {
@@ -82,15 +83,15 @@ class TimeSums {
             add("", "timestamps_ns", sums.timestamps_ns);
             add("", "locks_ns", sums.locks_ns);
             add("", "retries_ns", sums.retries_ns);
-            for (std::size_t i = 0; i != kTypes.size(); ++i) {
-                const Requests& requests = sums.requests[i];
-                add(kTypes[i].name, "count", requests.count);
-                add(kTypes[i].name, "ns", requests.ns);
-                add(kTypes[i].name, "detailed", requests.detailed);
-                add(kTypes[i].name, "detailed_ns", requests.detailed_ns);
-                add(kTypes[i].name, "store_ns", requests.store_ns);
+            for (std::size_t i = 0; i != kCommandTypes.size(); ++i) {
+                const RequestSums& requests = sums.requests[i];
+                add(kCommandTypes[i].name, "count", requests.count);
+                add(kCommandTypes[i].name, "ns", requests.ns);
+                add(kCommandTypes[i].name, "detailed", requests.detailed);
+                add(kCommandTypes[i].name, "detailed_ns", requests.detailed_ns);
+                add(kCommandTypes[i].name, "store_ns", requests.store_ns);
                 for (std::size_t stage = 0; stage != kStages.size(); ++stage) {
-                    add(kTypes[i].name, kStages[stage].name, requests.stages[stage]);
+                    add(kCommandTypes[i].name, kStages[stage].name, requests.stages[stage]);
                 }
             }
         }
@@ -99,13 +100,13 @@ class TimeSums {
   private:
     using Details = kvproto::ExecDetails;
 
-    struct Type {
+    struct CommandType {
         std::string_view name;  ///< as in TiKV's metrics
         std::uint32_t command;
         std::uint32_t details;  ///< number of the response's ExecDetailsV2 field; 0: there is none
         bool writes;
     };
-    static constexpr std::array<Type, 15> kTypes{{
+    static constexpr std::array<CommandType, 15> kCommandTypes{{
         {"other", 0, 0, false},
         {"kv_get", 1, 6, false},
         {"kv_scan", 2, 0, false},
@@ -122,10 +123,10 @@ class TimeSums {
         {"kv_pessimistic_lock", 23, 7, true},
         {"raw_compare_and_swap", 256, 0, true},
     }};
-    static constexpr auto kTypeOf = [] {
+    static constexpr auto kTypeByCommand = [] {
         std::array<std::uint8_t, 258> types{};  // the last one is for all greater numbers
-        for (std::uint8_t i = 0; i != kTypes.size(); ++i) {
-            types[kTypes[i].command] = i;
+        for (std::uint8_t i = 0; i != kCommandTypes.size(); ++i) {
+            types[kCommandTypes[i].command] = i;
         }
         return types;
     }();
@@ -152,7 +153,7 @@ class TimeSums {
         {"apply_ns", Details::write, 9, false},
     }};
 
-    struct Requests {
+    struct RequestSums {
         std::uint64_t count = 0;
         std::uint64_t ns = 0;
         std::uint64_t detailed = 0;     ///< sampled responses whose details are in the sums below
@@ -164,28 +165,29 @@ class TimeSums {
         std::uint64_t timestamps_ns = 0;
         std::uint64_t locks_ns = 0;
         std::uint64_t retries_ns = 0;
-        std::array<Requests, kTypes.size()> requests{};
+        std::array<RequestSums, kCommandTypes.size()> requests{};
     };
 
-    [[nodiscard]] static std::uint64_t between(std::int64_t from, std::int64_t to) noexcept {
+    [[nodiscard]] static std::uint64_t elapsed_ns(std::int64_t from, std::int64_t to) noexcept {
         return static_cast<std::uint64_t>(std::max<std::int64_t>(0, to - from));
     }
 
-    [[nodiscard]] Sums& of(const TimeAccount& account) {
-        if (account.kind >= _kinds.size()) [[unlikely]] {
-            _kinds.resize(account.kind + std::size_t{1});
+    [[nodiscard]] Sums& sums_of(const ClientTiming& timing) {
+        if (timing.kind >= _kinds.size()) [[unlikely]] {
+            _kinds.resize(timing.kind + std::size_t{1});
         }
-        return _kinds[account.kind];
+        return _kinds[timing.kind];
     }
 
-    static void add_details(Requests& requests, const Type& type, std::string_view response, std::uint64_t ns) {
+    static void add_details(RequestSums& requests, const CommandType& type, std::string_view response,
+                            std::uint64_t ns) {
         const Details details(response, type.details);
-        if (details.whole_ns() == 0) {
+        if (details.total_rpc_ns() == 0) {
             return;
         }
         ++requests.detailed;
         requests.detailed_ns += ns;
-        requests.store_ns += details.whole_ns();
+        requests.store_ns += details.total_rpc_ns();
         for (std::size_t i = 0; i != kStages.size(); ++i) {
             if (!type.writes || !kStages[i].only_reads) {
                 requests.stages[i] += details.stage_ns(kStages[i].part, kStages[i].field);

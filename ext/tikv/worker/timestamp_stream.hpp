@@ -23,7 +23,7 @@ class TimestampStream final : public ServerStream {
 
     [[nodiscard]] std::uint64_t store_id() const noexcept { return _id; }
     [[nodiscard]] std::size_t in_flight() const noexcept override { return _is_in_flight ? 1 : 0; }
-    [[nodiscard]] static bool is_filling(std::size_t) noexcept { return true; }
+    [[nodiscard]] static bool has_underfull_batch(std::size_t) noexcept { return true; }
 
     /// Request timestamps. The previous request must have been answered.
     void request_timestamps(std::uint64_t cluster_id, std::uint64_t count) {

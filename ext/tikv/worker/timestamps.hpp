@@ -34,29 +34,29 @@ class Timestamps {
     Timestamps(Owner& owner, Shared& shared, loop::Reactor& reactor)
         : _owner(owner),
           _shared(shared),
-          _links(*this, reactor, shared.resolver, 1, 1, shared.tls.get(), kFirstId),
-          _chance(SplitMix64{kGolden, kGolden}) {}
+          _connections(*this, reactor, shared.resolver, 1, 1, shared.tls.get(), kFirstId),
+          _rng(SplitMix64{kGoldenGamma, kGoldenGamma}) {}
 
     /// Queue a client's request for a timestamp. The result is ignored if the client's `turn` has changed by then.
-    void want(std::uint32_t client, std::uint64_t turn) { _waiting.push_back({client, turn}); }
+    void enqueue(std::uint32_t client, std::uint64_t turn) { _waiting.push_back({client, turn}); }
 
     /// Connect to PD before the first timestamp is needed.
     void prepare() {
         if (const auto pd = _shared.pd_leader(); pd != nullptr) {
-            _links.prepare(kPd, pd->address);
+            _connections.prepare(kPdPoolId, pd->address);
         }
-        static_cast<void>(_links.flush());
+        static_cast<void>(_connections.flush());
     }
-    [[nodiscard]] bool is_opening() const { return _links.is_any_opening(); }
+    [[nodiscard]] bool is_opening() const { return _connections.is_any_opening(); }
 
     void socket_event(std::uint64_t id, std::uint32_t events) {
-        _links.socket_event(static_cast<std::uint32_t>(id - kFirstId), events);
+        _connections.socket_event(static_cast<std::uint32_t>(id - kFirstId), events);
     }
 
     /// Send a request if clients wait and none is in flight.
     void flush(std::int64_t now) {
         request(now);
-        while (_links.flush()) {
+        while (_connections.flush()) {
             drain_lost(now);
         }
     }
@@ -69,18 +69,18 @@ class Timestamps {
     /// Check whether PD still responds. Call this a few times per second.
     void check_responses(std::int64_t now) {
         if (_in_flight.empty()) {
-            _links.check_responses(now, [](const auto&) {});
+            _connections.check_responses(now, [](const auto&) {});
             return;
         }
         const std::int64_t waited_ns = now - _sent_ns;
-        if (waited_ns >= kLateNs) {
+        if (waited_ns >= kLeaderRefreshAfterNs) {
             _shared.pd_queries.query_pd_leader();
         }
         const auto pd = _shared.pd_leader();
-        _links.check_responses(now, [&](auto& connection) {
+        _connections.check_responses(now, [&](auto& connection) {
             const bool is_replaced = connection.address() != pd->address;
             if (connection.in_flight() != 0 && (is_replaced || waited_ns >= kRequestTimeoutNs)) {
-                connection.lose("no_timestamp", is_replaced ? "PD has another leader" : "no response in time");
+                connection.mark_lost("no_timestamp", is_replaced ? "PD has another leader" : "no response in time");
             }
         });
     }
@@ -88,7 +88,7 @@ class Timestamps {
     /// The error of the last failed request to PD; empty after a success.
     [[nodiscard]] const std::string& problem() const noexcept { return _problem; }
 
-    void close() { _links.close(); }
+    void close() { _connections.close(); }
 
     // ---- called by connections
 
@@ -103,7 +103,7 @@ class Timestamps {
         _problem.clear();
         std::swap(_in_flight, _served);
         std::uint64_t timestamp = reported.last - reported.count;
-        for (const Waiting& one : _served) {
+        for (const WaitingClient& one : _served) {
             _owner.timestamp_arrived(one.client, one.turn, ++timestamp, now);
         }
         _served.clear();
@@ -111,12 +111,13 @@ class Timestamps {
     }
 
   private:
-    static constexpr std::uint64_t kPd = 0;  ///< placeholder for a store id in the connection pool
+    static constexpr std::uint64_t kPdPoolId = 0;  ///< placeholder for a store id in the connection pool
     static constexpr std::size_t kMaxPerRequest = 10'000;
-    static constexpr std::int64_t kLateNs = 1'000'000'000;            ///< wait before PD's leader is looked up again
+    static constexpr std::int64_t kLeaderRefreshAfterNs =
+        1'000'000'000;                                                ///< wait before PD's leader is looked up again
     static constexpr std::int64_t kRequestTimeoutNs = 3'000'000'000;  ///< wait before the request is retried
 
-    struct Waiting {
+    struct WaitingClient {
         std::uint32_t client;
         std::uint64_t turn;
     };
@@ -135,13 +136,13 @@ class Timestamps {
         _in_flight.assign(first, last);
         _waiting.erase(first, last);
         _sent_ns = now;
-        const std::uint32_t number = _links.connection_to(kPd, pd->address);
-        _links.at(number).request_timestamps(pd->cluster_id, _in_flight.size());
-        _links.mark_dirty(number);
+        const std::uint32_t number = _connections.connection_to(kPdPoolId, pd->address);
+        _connections.at(number).request_timestamps(pd->cluster_id, _in_flight.size());
+        _connections.mark_dirty(number);
     }
 
     void drain_lost(std::int64_t now) {
-        while (const auto connection = _links.take_lost()) {
+        while (const auto connection = _connections.take_lost()) {
             if (connection->in_flight() != 0) {
                 _waiting.insert(_waiting.begin(), _in_flight.begin(), _in_flight.end());
                 _in_flight.clear();
@@ -152,17 +153,17 @@ class Timestamps {
 
     void failed(std::string problem, std::int64_t now) {
         _problem = std::move(problem);
-        _next_try_ns = now + tikv::pause_ns(tikv::Pause::region, ++_failures, _chance.next());
+        _next_try_ns = now + tikv::pause_ns(tikv::BackoffKind::region, ++_failures, _rng.next());
         _shared.pd_queries.query_pd_leader();
     }
 
     Owner& _owner;
     Shared& _shared;
-    Connections<Timestamps, TimestampStream<Timestamps>> _links;
-    SplitMix64 _chance;
-    std::vector<Waiting> _waiting;
-    std::vector<Waiting> _in_flight;  ///< the clients that the request in flight serves
-    std::vector<Waiting> _served;     ///< scratch space, kept to avoid allocations
+    Connections<Timestamps, TimestampStream<Timestamps>> _connections;
+    SplitMix64 _rng;
+    std::vector<WaitingClient> _waiting;
+    std::vector<WaitingClient> _in_flight;  ///< the clients that the request in flight serves
+    std::vector<WaitingClient> _served;     ///< scratch space, kept to avoid allocations
     std::int64_t _sent_ns = 0;
     std::int64_t _next_try_ns = 0;
     std::uint64_t _last = 0;

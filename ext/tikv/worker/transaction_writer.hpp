@@ -33,15 +33,15 @@ struct Transaction {
     std::size_t primary = 0;          ///< index of the primary key in `rows`
     std::size_t locking = 0;          ///< number of keys in the current request for pessimistic locks
     std::vector<std::string> keys;    ///< the keys to commit, or to roll back
-    std::vector<std::string> others;  ///< secondary keys to commit after `keys`, which include the primary
-    std::uint32_t retry_count = 0;    ///< retries of the whole transaction
-    bool has_locks = false;           ///< a prewrite has succeeded
-    bool is_plain = false;            ///< a store has rejected one-phase commit and async commit
-    bool may_commit_itself = false;   ///< a prewrite was sent that can commit without another request
-    bool is_committed = false;        ///< committed by one-phase commit
-    bool may_be_committed = false;    ///< a prewrite whose response was lost may have committed it
-    bool is_settling = false;         ///< the control plane is resolving whether it was committed
-    bool is_helper = false;           ///< commits or rolls back keys in the background
+    std::vector<std::string> secondary_keys;  ///< secondary keys to commit after `keys`, which include the primary
+    std::uint32_t retry_count = 0;            ///< retries of the whole transaction
+    bool has_locks = false;                   ///< a prewrite has succeeded
+    bool needs_two_phase_commit = false;      ///< a store has rejected one-phase commit and async commit
+    bool prewrite_may_commit = false;         ///< a prewrite was sent that can commit without another request
+    bool is_committed = false;                ///< committed by one-phase commit
+    bool may_be_committed = false;            ///< a prewrite whose response was lost may have committed it
+    bool is_resolving_status = false;         ///< the control plane is resolving whether it was committed
+    bool is_background = false;               ///< commits or rolls back keys in the background
 };
 
 class TransactionWriter {
@@ -51,7 +51,7 @@ class TransactionWriter {
     /// Encode the read, scan or prewrite of an operation that is not a batch.
     void write(const Client& client, Transaction& txn, http2::Buffer& out, const tikv::CachedRegion& region) {
         namespace commands = kvproto::commands;
-        const std::string_view context = with_locks(region.context(), txn);
+        const std::string_view context = context_with_resolved_locks(region.context(), txn);
         const kvproto::SplitKey key{_plan.key_prefix, client.key};
         switch (client.stage) {
             case Stage::read:
@@ -60,8 +60,8 @@ class TransactionWriter {
                 break;
             case Stage::scan:
                 if (const Call* const call = client.call) {
-                    commands::kv_scan(out, context, origin_of(*call), page_of(*call), call->bound, txn.start_ts,
-                                      {call->is_reverse, call->is_keys_only});
+                    commands::kv_scan(out, context, scan_start_key(*call), scan_page_limit(*call), call->bound,
+                                      txn.start_ts, {call->is_reverse, call->is_keys_only});
                     break;
                 }
                 commands::kv_scan(out, context, {client.key, {}}, client.page(), end_of_scan(region), txn.start_ts);
@@ -74,7 +74,7 @@ class TransactionWriter {
             case Stage::remove:
                 prewrite_one(client, txn, out, context, kvproto::MutationOp::remove, 0);
                 break;
-            case Stage::commit:  // see `write_end`
+            case Stage::commit:  // see `write_commit_stage`
             case Stage::lock:    // see `PessimisticLocks`
                 break;
         }
@@ -83,7 +83,7 @@ class TransactionWriter {
     /// Write a read or a prewrite of one part of a batch. `start_ns` is when the batch began.
     void write_part(const Client& part, const Batch& batch, Transaction& txn, std::int64_t start_ns, http2::Buffer& out,
                     std::string_view region_context) {
-        const std::string_view context = with_locks(region_context, txn);
+        const std::string_view context = context_with_resolved_locks(region_context, txn);
         const auto key_of = [&](std::uint32_t row) { return kvproto::SplitKey{_plan.key_prefix, batch.rows[row].key}; };
         const auto key = [&](std::size_t i) { return key_of(part.rows[i]); };
         const std::size_t count = part.rows.size();
@@ -91,9 +91,9 @@ class TransactionWriter {
             kvproto::commands::kv_batch_get(out, context, count, key, txn.start_ts);
             return;
         }
-        const bool is_all = count == txn.rows.size();
-        const kvproto::Prewrite prewrite = prewrite_of(txn, key_of(txn.rows[txn.primary]), part.sent_ns - start_ns,
-                                                       count, is_all, txn.rows.size() <= kAsyncKeys);
+        const bool has_all_keys = count == txn.rows.size();
+        const kvproto::Prewrite prewrite = make_prewrite(txn, key_of(txn.rows[txn.primary]), part.sent_ns - start_ns,
+                                                         count, has_all_keys, txn.rows.size() <= kMaxAsyncCommitKeys);
         const bool has_primary = std::ranges::binary_search(part.rows, txn.rows[txn.primary]);
         const std::size_t secondaries = prewrite.may_commit_async && has_primary ? txn.rows.size() - 1 : 0;
         const auto secondary = [&](std::size_t i) { return key_of(txn.rows[i < txn.primary ? i : i + 1]); };
@@ -106,36 +106,37 @@ class TransactionWriter {
                   [&](std::size_t i) { return row(i).value.size(); },
                   [&](std::size_t i, char* destination) { return std::ranges::copy(row(i).value, destination).out; });
         } else if (part.stage == Stage::remove) {
-            write(Always{kvproto::MutationOp::remove}, kNoSize, kNoValue);
+            write(ConstantOp{kvproto::MutationOp::remove}, kNoSize, kNoValue);
         } else {
-            _rows.write_values(
-                part, batch, [&](auto&& size, auto&& value) { write(Always{kvproto::MutationOp::put}, size, value); });
+            _rows.write_values(part, batch, [&](auto&& size, auto&& value) {
+                write(ConstantOp{kvproto::MutationOp::put}, size, value);
+            });
         }
     }
 
     /// Write a commit, a rollback or a heartbeat.
-    static void write_end(const Transaction& txn, http2::Buffer& out, std::string_view context) {
+    static void write_commit_stage(const Transaction& txn, http2::Buffer& out, std::string_view context) {
         if (txn.renewal_ms != 0) {
             return kvproto::commands::kv_heart_beat(out, context, txn.keys.front(), txn.start_ts, txn.renewal_ms);
         }
         if (txn.commit_ts == 0 && txn.for_update_ts != 0) {
             return kvproto::commands::kv_unlock(out, context, txn.start_ts, txn.for_update_ts, txn.keys);
         }
-        kvproto::commands::kv_end(out, context, txn.start_ts, txn.commit_ts, txn.keys.size(),
-                                  [&](std::size_t i) { return kvproto::SplitKey{txn.keys[i], {}}; });
+        kvproto::commands::kv_commit_or_rollback(out, context, txn.start_ts, txn.commit_ts, txn.keys.size(),
+                                                 [&](std::size_t i) { return kvproto::SplitKey{txn.keys[i], {}}; });
     }
 
   private:
-    static constexpr std::uint64_t kLockMs = 3000;  ///< lock TTL, after which other transactions may remove the lock
-    static constexpr std::uint64_t kLongLockMs = 20'000;
+    static constexpr std::uint64_t kLockTtlMs = 3000;  ///< lock TTL, after which other transactions may remove the lock
+    static constexpr std::uint64_t kLargeTxnLockTtlMs = 20'000;
     /// how far in the future a store may set an async commit timestamp
-    static constexpr std::uint64_t kCommitMs = 2000;
+    static constexpr std::uint64_t kMaxCommitTsAheadMs = 2000;
     /// maximum keys for async commit, whose primary lock lists them all
-    static constexpr std::size_t kAsyncKeys = 256;
+    static constexpr std::size_t kMaxAsyncCommitKeys = 256;
     static constexpr auto kNoSize = [](std::size_t) { return std::size_t{0}; };
     static constexpr auto kNoValue = [](std::size_t, char* out) { return out; };
 
-    struct Always {
+    struct ConstantOp {
         kvproto::MutationOp op;
         kvproto::MutationOp operator()(std::size_t) const noexcept { return op; }
     };
@@ -144,10 +145,11 @@ class TransactionWriter {
     [[gnu::flatten]] char* prewrite_one(const Client& client, Transaction& txn, http2::Buffer& out,
                                         std::string_view context, kvproto::MutationOp op, std::size_t size) const {
         const kvproto::SplitKey key{_plan.key_prefix, client.key};
-        const kvproto::Prewrite prewrite = prewrite_of(txn, key, client.sent_ns - client.start_ns, 1, true, true);
+        const kvproto::Prewrite prewrite = make_prewrite(txn, key, client.sent_ns - client.start_ns, 1, true, true);
         char* value = nullptr;
         kvproto::commands::kv_prewrite(
-            out, context, prewrite, Always{op}, 1, [&](std::size_t) { return key; }, [&](std::size_t) { return size; },
+            out, context, prewrite, ConstantOp{op}, 1, [&](std::size_t) { return key; },
+            [&](std::size_t) { return size; },
             [&](std::size_t, char* destination) {
                 value = destination;
                 return destination + size;
@@ -156,25 +158,26 @@ class TransactionWriter {
         return value;
     }
 
-    /// Build the parameters of a prewrite. `age_ns` is the time since the operation began. `is_all` means that the
-    /// request has all keys of the transaction.
+    /// Build the parameters of a prewrite. `age_ns` is the time since the operation began. `has_all_keys` means that
+    /// the request has all keys of the transaction.
     ///
     /// Other TiKV clients fetch a second timestamp before the prewrite, as the minimum for the commit. It is not needed
     /// here, because the start timestamp is requested after the operation has begun. Every transaction that had ended
     /// before that has a commit timestamp of at most the start timestamp, and this one commits later than its start
     /// timestamp. Transactions that ended after the operation had begun are concurrent, so any order is valid.
-    [[nodiscard]] kvproto::Prewrite prewrite_of(Transaction& txn, const kvproto::SplitKey& primary, std::int64_t age_ns,
-                                                std::size_t count, bool is_all, bool is_small) const noexcept {
+    [[nodiscard]] kvproto::Prewrite make_prewrite(Transaction& txn, const kvproto::SplitKey& primary,
+                                                  std::int64_t age_ns, std::size_t count, bool has_all_keys,
+                                                  bool is_small) const noexcept {
         const std::uint64_t age_ms = static_cast<std::uint64_t>(age_ns) / 1'000'000;
-        kvproto::Prewrite prewrite{primary, txn.start_ts, age_ms + (is_small ? kLockMs : kLongLockMs), count, 0,
-                                   false,   false};
+        kvproto::Prewrite prewrite{
+            primary, txn.start_ts, age_ms + (is_small ? kLockTtlMs : kLargeTxnLockTtlMs), count, 0, false, false};
         prewrite.for_update_ts = txn.for_update_ts;
         prewrite.latest_ts = txn.latest_ts;
-        prewrite.may_commit_async = _plan.transactions.async_commit && !txn.is_plain && is_small;
-        prewrite.may_commit_at_once = _plan.transactions.one_pc && !txn.is_plain && is_all;
-        if (prewrite.may_commit_async || prewrite.may_commit_at_once) {
-            prewrite.max_commit_ts = txn.start_ts + kvproto::timestamp_of_ms(age_ms + kCommitMs);
-            txn.may_commit_itself = true;
+        prewrite.may_commit_async = _plan.transactions.async_commit && !txn.needs_two_phase_commit && is_small;
+        prewrite.try_one_pc = _plan.transactions.one_pc && !txn.needs_two_phase_commit && has_all_keys;
+        if (prewrite.may_commit_async || prewrite.try_one_pc) {
+            prewrite.max_commit_ts = txn.start_ts + kvproto::timestamp_of_ms(age_ms + kMaxCommitTsAheadMs);
+            txn.prewrite_may_commit = true;
         }
         return prewrite;
     }
@@ -185,7 +188,7 @@ class TransactionWriter {
     }
 
     /// The Region's context, with the locks that the transaction may ignore.
-    [[nodiscard]] std::string_view with_locks(std::string_view context, const Transaction& txn) {
+    [[nodiscard]] std::string_view context_with_resolved_locks(std::string_view context, const Transaction& txn) {
         return txn.seen_locks.empty() ? context : _context.assign(context).append(txn.seen_locks);
     }
 

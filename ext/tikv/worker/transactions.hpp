@@ -10,7 +10,7 @@
 // (`pessimistic_locks.hpp`).
 //
 // All requests are idempotent. A transaction may have been committed although its last response is an error or was
-// lost. The control plane then resolves its status (`settle`), and the outcome is unknown only if that fails.
+// lost. The control plane then resolves its status (`resolve_status`), and the outcome is unknown only if that fails.
 #pragma once
 
 #include <algorithm>
@@ -41,7 +41,7 @@ class Transactions {
     /// Begin the transaction of a client whose operation is ready.
     void begin_transaction(Client& client, std::uint32_t index) {
         client.transaction->retry_count = 0;
-        begin_anew(client, index);
+        restart_transaction(client, index);
     }
 
     /// Start a call from Python within its transaction. The transaction's first call fetches the start timestamp.
@@ -53,12 +53,12 @@ class Transactions {
         }
         reset(*client.transaction);
         client.transaction->for_update_ts = given.for_update_ts;
-        continue_with(client, index, given.start_ts, now);
+        continue_with_timestamp(client, index, given.start_ts, now);
     }
 
     /// Continue a client's transaction with the timestamp that it was waiting for.
-    void continue_with(Client& client, std::uint32_t index, std::uint64_t timestamp, std::int64_t now) {
-        Transaction& txn = of(client);
+    void continue_with_timestamp(Client& client, std::uint32_t index, std::uint64_t timestamp, std::int64_t now) {
+        Transaction& txn = transaction_of(client);
         client.sent_ns = now;
         if (client.stage == Stage::commit || client.stage == Stage::lock) {
             (client.stage == Stage::commit ? txn.commit_ts : txn.for_update_ts) = timestamp;
@@ -79,7 +79,7 @@ class Transactions {
         } else if (client.call != nullptr) {
             self().begin_requests(client, index);
         } else {
-            self().begin_steps(client, index);
+            self().send_first_requests(client, index);
         }
     }
 
@@ -87,19 +87,19 @@ class Transactions {
 
     /// Fetch a second timestamp before the first prewrite of a one-phase or async commit (`txn.timestamps=2`). Returns
     /// whether the request must wait.
-    [[nodiscard]] bool takes_latest_timestamp(Client& client, std::uint32_t index) {
+    [[nodiscard]] bool wait_for_min_commit_ts(Client& client, std::uint32_t index) {
         const bool is_prewrite = client.stage == Stage::write || client.stage == Stage::remove;
-        if (!is_prewrite || of(client).latest_ts != 0 || !(options().one_pc || options().async_commit)) {
+        if (!is_prewrite || transaction_of(client).latest_ts != 0 || !(options().one_pc || options().async_commit)) {
             return false;
         }
-        want_timestamp(client, index);
+        request_timestamp(client, index);
         return true;
     }
 
     void write_transactional(const Client& client, http2::Buffer& out, const tikv::CachedRegion& region) {
-        Transaction& txn = of(client);
+        Transaction& txn = transaction_of(client);
         if (client.stage == Stage::commit) {
-            TransactionWriter::write_end(txn, out, region.context());
+            TransactionWriter::write_commit_stage(txn, out, region.context());
         } else if (client.stage == Stage::lock) {
             self().write_lock(client, out, region);
         } else if (client.is_part()) {
@@ -112,18 +112,18 @@ class Transactions {
 
     /// Limit a commit request to the keys that fit in one request to this Region. The remaining keys are committed in
     /// the background, after the primary.
-    void cut_commit(const Client& client, const tikv::CachedRegion& region) {
+    void split_commit_keys(const Client& client, const tikv::CachedRegion& region) {
         if (client.stage != Stage::commit) {
             return;
         }
         Transaction& txn = *client.transaction;
         const auto first = std::partition_point(txn.keys.begin(), end_of_request(txn.keys.begin(), txn.keys.end()),
                                                 [&](const auto& key) { return region.contains(key); });
-        const auto position = std::ranges::lower_bound(txn.others, txn.keys.front());
-        txn.others.insert(position, std::make_move_iterator(first), std::make_move_iterator(txn.keys.end()));
+        const auto position = std::ranges::lower_bound(txn.secondary_keys, txn.keys.front());
+        txn.secondary_keys.insert(position, std::make_move_iterator(first), std::make_move_iterator(txn.keys.end()));
         txn.keys.erase(first, txn.keys.end());
-        if (txn.is_helper) {
-            end_others(txn);
+        if (txn.is_background) {
+            finish_secondaries(txn);
         }
     }
 
@@ -132,7 +132,7 @@ class Transactions {
                                  std::int64_t now) {
         std::string_view error = response.error;
         if (!client.writes() && (client.stage == Stage::scan || client.is_part())) {
-            const bool good = kvproto::each_pair(
+            const bool good = kvproto::for_each_pair(
                 response, [&](const kvproto::Pair& pair) { error = error.empty() ? pair.error : error; });
             if (!good) {
                 return self().finish(client, index, Outcome::failed, "bad_row", "the response cannot be read", now);
@@ -147,9 +147,9 @@ class Transactions {
         } else if (!client.writes()) {
             self().succeeded(client, index, response, now);
         } else if (client.stage != Stage::commit) {
-            prewritten(client, index, kvproto::read_prewritten(response.body), now);
+            on_prewritten(client, index, kvproto::read_prewrite_result(response.body), now);
         } else {
-            end_others(*client.transaction);
+            finish_secondaries(*client.transaction);
             committed(client, index, now);
         }
     }
@@ -163,9 +163,9 @@ class Transactions {
         if (client.op.kind == OpKind::read) {
             return false;
         }
-        if (batch.error_of >= Outcome::failed) {  // a transaction is written completely or not at all
-            client.uncertain = batch.error_of == Outcome::unknown;
-            batch.settle_all(batch.error_of);
+        if (batch.error_outcome >= Outcome::failed) {  // a transaction is written completely or not at all
+            client.uncertain = batch.error_outcome == Outcome::unknown;
+            batch.settle_all(batch.error_outcome);
             return false;
         }
         if (client.writes()) {
@@ -182,34 +182,35 @@ class Transactions {
 
     /// Try to end the client's transaction. Returns false if it is retried after a write conflict, if its commit status
     /// must be resolved first, or if it was background work.
-    [[nodiscard]] bool is_over(Client& client, std::uint32_t index, Outcome& outcome, std::string_view error,
-                               std::string_view detail, std::int64_t now) {
+    [[nodiscard]] bool try_end_transaction(Client& client, std::uint32_t index, Outcome& outcome,
+                                           std::string_view error, std::string_view detail, std::int64_t now) {
         Transaction& txn = *client.transaction;
-        if (txn.is_helper) {
-            release_helper(client, index);
+        if (txn.is_background) {
+            release_background_client(client, index);
             return false;
         }
-        if (outcome == Outcome::failed && client.stage == Stage::commit && txn.may_be_committed && !txn.is_settling) {
+        if (outcome == Outcome::failed && client.stage == Stage::commit && txn.may_be_committed &&
+            !txn.is_resolving_status) {
             outcome = Outcome::unknown;
         }
-        if (outcome == Outcome::unknown && client.stage != Stage::commit && !txn.may_commit_itself) {
+        if (outcome == Outcome::unknown && client.stage != Stage::commit && !txn.prewrite_may_commit) {
             outcome = Outcome::failed;  // no commit was sent, and none will be
         }
-        if (outcome == Outcome::unknown && !txn.is_settling && !self()._is_force_stopping) {
-            settle(client, index, error, detail, now);
+        if (outcome == Outcome::unknown && !txn.is_resolving_status && !self()._is_force_stopping) {
+            resolve_status(client, index, error, detail, now);
             return false;
         }
         const bool may_retry =
-            client.call != nullptr ? client.call->transaction.is_alone : txn.retry_count < options().retries;
+            client.call != nullptr ? client.call->transaction.is_single_call : txn.retry_count < options().retries;
         if (outcome == Outcome::failed && error == kWriteConflict && may_retry && client.deadline_ns > now &&
             !self()._is_force_stopping) {
             remove_locks(client);
             ++txn.retry_count;
-            self().make_fresh(client);
+            self().reset_client(client);
             if (client.batch != nullptr) {
                 client.batch->begin(client.batch->count);
             }
-            begin_anew(client, index);
+            restart_transaction(client, index);
             return false;
         }
         if (outcome == Outcome::failed) {
@@ -222,20 +223,20 @@ class Transactions {
     }
 
     /// Commit keys in the background at the transaction's `commit_ts`, or roll them back if it is 0.
-    void new_helper(const Transaction& txn, std::vector<std::string> keys) {
+    void start_background_client(const Transaction& txn, std::vector<std::string> keys) {
         if (self()._is_force_stopping) {
             return;  // the next client that encounters the locks removes them
         }
         std::uint32_t index = static_cast<std::uint32_t>(self()._clients.size());
-        if (_free_helpers.empty()) {
+        if (_free_background_clients.empty()) {
             self()._clients.add();
             self()._clients[index].transaction = std::make_shared<Transaction>();
         } else {
-            index = _free_helpers.back();
-            _free_helpers.pop_back();
+            index = _free_background_clients.back();
+            _free_background_clients.pop_back();
         }
         Client& client = self()._clients[index];
-        self().make_fresh(client);
+        self().reset_client(client);
         client.stage = Stage::commit;
         client.key = keys.front().substr(self()._plan.key_prefix.size());
         client.sent_ns = loop::now_ns();
@@ -246,34 +247,34 @@ class Transactions {
         helper.for_update_ts = txn.for_update_ts;
         helper.renewal_ms = txn.renewal_ms;
         helper.keys = std::move(keys);
-        helper.is_helper = true;
+        helper.is_background = true;
         self()._operations.add(index);
-        ++_helpers;
+        ++_background_count;
         self().issue(index);
     }
 
-    [[nodiscard]] std::uint64_t helpers() const noexcept { return _helpers; }
+    [[nodiscard]] std::uint64_t background_count() const noexcept { return _background_count; }
 
     // ---- the control plane
 
     void take_lock_resolutions() {
         const std::int64_t now = loop::now_ns();
         for (const LockResolution& response : self()._shared.inboxes[self()._number].take_lock_resolutions()) {
-            const std::uint32_t index = response.ticket.client;
+            const std::uint32_t index = response.lock_ticket.client;
             Client& client = self()._clients[index];
-            if (client.turn != response.ticket.turn) {
+            if (client.turn != response.lock_ticket.turn) {
                 continue;  // the operation has timed out
             }
-            if (of(client).is_settling) {
-                settled(client, index, response, now);
+            if (transaction_of(client).is_resolving_status) {
+                on_status_resolved(client, index, response, now);
             } else {
-                lock_checked(client, index, response, now);
+                on_lock_resolved(client, index, response, now);
             }
         }
     }
 
     /// Set the error of an operation that timed out while waiting for a timestamp. May be called without transactions.
-    void explain_wait(Client& client) {
+    void set_timestamp_timeout_error(Client& client) {
         if (client.wait == Wait::timestamp) {
             const std::string& problem = self()._timestamps.problem();
             client.last_error = "pd_unreachable";
@@ -282,13 +283,14 @@ class Transactions {
     }
 
   private:
-    static constexpr std::uint32_t kShortPauses = 4;  ///< backoffs before the control plane resolves a lock
+    static constexpr std::uint32_t kLockRetriesBeforeResolve =
+        4;  ///< backoffs before the control plane resolves a lock
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
     [[nodiscard]] const TransactionOptions& options() noexcept { return self()._plan.transactions; }
 
     /// The transaction that the client's request belongs to.
-    [[nodiscard]] Transaction& of(const Client& client) {
+    [[nodiscard]] Transaction& transaction_of(const Client& client) {
         return *(client.is_part() ? self()._clients[client.owner] : client).transaction;
     }
 
@@ -297,17 +299,18 @@ class Transactions {
         txn.primary = 0;
         txn.has_locks = false;
         txn.seen_locks.clear();
-        txn.is_plain = txn.may_commit_itself = txn.is_committed = txn.may_be_committed = txn.is_settling = false;
+        txn.needs_two_phase_commit = txn.prewrite_may_commit = txn.is_committed = txn.may_be_committed =
+            txn.is_resolving_status = false;
     }
 
-    void begin_anew(Client& client, std::uint32_t index) {
+    void restart_transaction(Client& client, std::uint32_t index) {
         reset(*client.transaction);
-        want_timestamp(client, index);
+        request_timestamp(client, index);
     }
 
-    void want_timestamp(Client& client, std::uint32_t index) {
+    void request_timestamp(Client& client, std::uint32_t index) {
         client.wait = Wait::timestamp;
-        self()._timestamps.want(index, ++client.turn);
+        self()._timestamps.enqueue(index, ++client.turn);
     }
 
     /// Select the rows that the batch writes. Of several rows with the same key, only the last is kept, because it
@@ -328,13 +331,14 @@ class Transactions {
 
     // ---- commits
 
-    void prewritten(Client& client, std::uint32_t index, const kvproto::Prewritten& reported, std::int64_t now) {
-        Transaction& txn = of(client);
+    void on_prewritten(Client& client, std::uint32_t index, const kvproto::PrewriteResult& reported, std::int64_t now) {
+        Transaction& txn = transaction_of(client);
         txn.has_locks = true;
         txn.is_committed = txn.is_committed || reported.one_pc_commit_ts != 0;
-        txn.is_plain = txn.is_plain || (reported.one_pc_commit_ts == 0 && reported.min_commit_ts == 0);
+        txn.needs_two_phase_commit =
+            txn.needs_two_phase_commit || (reported.one_pc_commit_ts == 0 && reported.min_commit_ts == 0);
         txn.commit_ts = std::max(txn.commit_ts, reported.min_commit_ts);
-        txn.may_be_committed = txn.may_be_committed || (client.uncertain && txn.may_commit_itself);
+        txn.may_be_committed = txn.may_be_committed || (client.uncertain && txn.prewrite_may_commit);
         client.uncertain = false;
         if (client.is_part() || !commit(client, index)) {
             self().finish(client, index, Outcome::ok, {}, {}, now);
@@ -347,18 +351,18 @@ class Transactions {
         if (txn.is_committed) {
             return false;
         }
-        if (!txn.is_plain) {
-            new_helper(txn, keys_of(client));
+        if (!txn.needs_two_phase_commit) {
+            start_background_client(txn, keys_of(client));
             return false;
         }
         client.stage = Stage::commit;
         client.attempts = 0;
         txn.keys = keys_of(client);
         const auto primary = txn.keys.begin() + static_cast<std::ptrdiff_t>(txn.primary);
-        txn.others.assign(txn.keys.begin(), primary);
+        txn.secondary_keys.assign(txn.keys.begin(), primary);
         txn.keys.erase(txn.keys.begin(), primary);
         client.key = txn.keys.front().substr(self()._plan.key_prefix.size());
-        want_timestamp(client, index);
+        request_timestamp(client, index);
         return true;
     }
 
@@ -368,19 +372,19 @@ class Transactions {
     /// times, and values of up to 255 bytes.
     [[nodiscard]] static KeyIterator end_of_request(KeyIterator first, KeyIterator last) noexcept {
         std::size_t bytes = 0;
-        for (std::size_t count = 0; first != last && count < kPartRows && bytes < kPartBytes; ++count) {
+        for (std::size_t count = 0; first != last && count < kMaxRequestRows && bytes < kMaxRequestBytes; ++count) {
             bytes += (first++)->size();
         }
         return first;
     }
 
-    void end_others(Transaction& txn) {
-        for (KeyIterator first = txn.others.begin(); first != txn.others.end();) {
-            const KeyIterator last = end_of_request(first, txn.others.end());
-            new_helper(txn, {std::make_move_iterator(first), std::make_move_iterator(last)});
+    void finish_secondaries(Transaction& txn) {
+        for (KeyIterator first = txn.secondary_keys.begin(); first != txn.secondary_keys.end();) {
+            const KeyIterator last = end_of_request(first, txn.secondary_keys.end());
+            start_background_client(txn, {std::make_move_iterator(first), std::make_move_iterator(last)});
             first = last;
         }
-        txn.others.clear();
+        txn.secondary_keys.clear();
     }
 
     /// End the operation of a committed transaction. All rows succeed, except those that were not found.
@@ -413,21 +417,21 @@ class Transactions {
         const Transaction& txn = *client.transaction;
         const bool may_have_locks = txn.has_locks || txn.for_update_ts != 0 || client.uncertain ||
                                     (client.batch != nullptr && client.batch->uncertain);
-        if (may_have_locks && (client.writes() || client.stage == Stage::lock) && !txn.is_settling) {
+        if (may_have_locks && (client.writes() || client.stage == Stage::lock) && !txn.is_resolving_status) {
             Transaction end;
             end.start_ts = txn.start_ts;
-            new_helper(end, keys_of(client));
+            start_background_client(end, keys_of(client));
         }
     }
 
     // ---- background clients
 
-    void release_helper(Client& client, std::uint32_t index) {
+    void release_background_client(Client& client, std::uint32_t index) {
         self()._operations.remove(index);
         client.wait = Wait::nothing;
         ++client.turn;
-        --_helpers;
-        _free_helpers.push_back(index);
+        --_background_count;
+        _free_background_clients.push_back(index);
     }
 
     // ---- errors and locks
@@ -437,22 +441,22 @@ class Transactions {
         if (!kvproto::read_key_error(bytes, error)) {
             error.kind = kvproto::KeyErrorKind::unknown;
         }
-        const Transaction& txn = of(client);
-        if (txn.is_helper) {  // others have already removed the lock
+        const Transaction& txn = transaction_of(client);
+        if (txn.is_background) {  // others have already removed the lock
             return self().finish(client, index, Outcome::failed, "txn_aborted", {}, now);
         }
         const bool is_prewrite = client.stage == Stage::write || client.stage == Stage::remove;
         const bool is_newer = is_prewrite && error.lock_ts > txn.start_ts;  // its commit will conflict with this one
         if (error.kind == kvproto::KeyErrorKind::locked && !is_newer) {
-            return met_lock(client, index, error, now);
+            return on_key_locked(client, index, error, now);
         }
         if (error.kind == kvproto::KeyErrorKind::commit_ts_expired) {  // a reader has increased the lock's minimum
             client.uncertain = false;
-            return want_timestamp(client, index);
+            return request_timestamp(client, index);
         }
         if (client.stage == Stage::lock && error.kind == kvproto::KeyErrorKind::conflict) {  // lock the newer version
             record_lock_conflict(client);
-            return want_timestamp(client, index);
+            return request_timestamp(client, index);
         }
         std::string_view name = kvproto::kKeyErrorNames[static_cast<std::size_t>(error.kind)];
         std::string detail = "another transaction has written the key in the meantime";
@@ -466,8 +470,8 @@ class Transactions {
             detail = is_text ? std::string(error.body) : "the transaction cannot be committed";
         }
         if (error.kind == kvproto::KeyErrorKind::abort) {
-            const tikv::Meaning meaning = tikv::store_error(error.body);
-            name = meaning.verdict.guarantee == tikv::ApplyGuarantee::always_rejected ? meaning.name : name;
+            const tikv::ClassifiedError classified = tikv::store_error(error.body);
+            name = classified.verdict.guarantee == tikv::ApplyGuarantee::always_rejected ? classified.name : name;
             if (error.body.find("PessimisticLockNotFound") != std::string_view::npos) {
                 name = "lock_lost";
                 detail = "a store has lost a lock of the transaction, and another one has used the key";
@@ -488,23 +492,24 @@ class Transactions {
 
     /// Handle a key that another transaction has locked. Most locks last only milliseconds, so retry a few times before
     /// the control plane resolves the lock.
-    void met_lock(Client& client, std::uint32_t index, const kvproto::KeyError& error, std::int64_t now) {
+    void on_key_locked(Client& client, std::uint32_t index, const kvproto::KeyError& error, std::int64_t now) {
         record_lock_conflict(client);
-        if (of(client).start_ts == kLatest) {  // with a real timestamp, later locks cannot block the read
-            return begin_anew(client, index);
+        if (transaction_of(client).start_ts ==
+            kLatestTimestamp) {  // with a real timestamp, later locks cannot block the read
+            return restart_transaction(client, index);
         }
-        if (client.attempts <= kShortPauses && client.stage != Stage::lock) {  // else the store has waited
-            return pause(client, index, short_pause_ns(client), now);
+        if (client.attempts <= kLockRetriesBeforeResolve && client.stage != Stage::lock) {  // else the store has waited
+            return pause(client, index, lock_backoff_ns(client), now);
         }
         LockQuery query;
-        query.start_ts = of(client).start_ts;
+        query.start_ts = transaction_of(client).start_ts;
         query.lock = error.body;
         query.is_write = client.writes() || client.stage == Stage::lock;
         submit_lock_query(client, index, std::move(query), error.lock_ts);
     }
 
-    [[nodiscard]] std::int64_t short_pause_ns(const Client& client) {
-        return tikv::pause_ns(tikv::Pause::region, client.attempts, self()._chance.next());
+    [[nodiscard]] std::int64_t lock_backoff_ns(const Client& client) {
+        return tikv::pause_ns(tikv::BackoffKind::region, client.attempts, self()._rng.next());
     }
     void pause(Client& client, std::uint32_t index, std::int64_t pause_ns, std::int64_t now) {
         self().set_timer(client, index, std::min(now + pause_ns, client.deadline_ns), Wait::pause);
@@ -512,40 +517,41 @@ class Transactions {
 
     void submit_lock_query(Client& client, std::uint32_t index, LockQuery query, std::uint64_t lock_ts) {
         client.wait = Wait::lock;
-        query.ticket = {self()._number, index, ++client.turn, lock_ts};
+        query.lock_ticket = {self()._number, index, ++client.turn, lock_ts};
         query.deadline_ns = client.deadline_ns;
         self()._shared.lock_queries.submit(std::move(query));
     }
 
-    void lock_checked(Client& client, std::uint32_t index, const LockResolution& response, std::int64_t now) {
+    void on_lock_resolved(Client& client, std::uint32_t index, const LockResolution& response, std::int64_t now) {
         constexpr std::uint32_t kResolvedLocks = 13;
         constexpr std::uint32_t kCommittedLocks = 22;
         if (response.state == LockState::ignored || response.state == LockState::committed) {
             const std::uint32_t field = response.state == LockState::ignored ? kResolvedLocks : kCommittedLocks;
-            std::string& locks = of(client).seen_locks;
+            std::string& locks = transaction_of(client).seen_locks;
             const std::size_t size = locks.size();
-            locks.resize(size + kvproto::number_field_size(field, response.ticket.lock_ts));
-            kvproto::write_number_field(locks.data() + size, field, response.ticket.lock_ts);
+            locks.resize(size + kvproto::number_field_size(field, response.lock_ticket.lock_ts));
+            kvproto::write_number_field(locks.data() + size, field, response.lock_ticket.lock_ts);
         } else if (response.state == LockState::alive && self().locks_out_of_order(client)) {
             return self().finish(client, index, Outcome::failed, "deadlock",
                                  "it waited long for a lock while it held that of a later key", now);
         } else if (response.state == LockState::alive) {
-            return pause(client, index, std::min(response.pause_ns, short_pause_ns(client)), now);
-        } else if (response.state == LockState::not_found_out) {
+            return pause(client, index, std::min(response.pause_ns, lock_backoff_ns(client)), now);
+        } else if (response.state == LockState::unresolved) {
             client.last_detail = response.problem;
-            return pause(client, index, short_pause_ns(client), now);
+            return pause(client, index, lock_backoff_ns(client), now);
         }
         client.sent_ns = now;
-        client.attempts = kShortPauses;  // a further lock would be a new one, probably from the same client
+        client.attempts =
+            kLockRetriesBeforeResolve;  // a further lock would be a new one, probably from the same client
         self().issue(index);
     }
 
     /// Have the control plane resolve whether the transaction was committed. The operation gets a fresh timeout, so it
     /// stays last in the order of deadlines.
-    void settle(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
-                std::int64_t now) {
+    void resolve_status(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
+                        std::int64_t now) {
         Transaction& txn = *client.transaction;
-        txn.is_settling = true;
+        txn.is_resolving_status = true;
         client.uncertain = true;
         client.last_error = error;
         client.last_detail = std::string(detail);
@@ -559,10 +565,10 @@ class Transactions {
         submit_lock_query(client, index, std::move(query), txn.start_ts);
     }
 
-    void settled(Client& client, std::uint32_t index, const LockResolution& response, std::int64_t now) {
+    void on_status_resolved(Client& client, std::uint32_t index, const LockResolution& response, std::int64_t now) {
         const std::string_view error = client.last_error;
         const std::string detail = client.last_detail;
-        if (response.state == LockState::not_found_out) {
+        if (response.state == LockState::unresolved) {
             self().finish(client, index, Outcome::unknown, error, detail + "; " + response.problem, now);
         } else if (response.commit_ts != 0) {
             committed(client, index, now);
@@ -572,8 +578,8 @@ class Transactions {
         }
     }
 
-    std::uint64_t _helpers = 0;  ///< number of running background clients
-    std::vector<std::uint32_t> _free_helpers;
+    std::uint64_t _background_count = 0;  ///< number of running background clients
+    std::vector<std::uint32_t> _free_background_clients;
 };
 
 }  // namespace ycsbpy::engine

@@ -47,11 +47,11 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
                      private BatchParts<Worker>,
                      private DataChecks<Worker>,
                      private UnresponsiveStores<Worker>,
-                     private RegionSearch<Worker>,
+                     private RegionLookup<Worker>,
                      private RequestQueue<Worker>,
                      private PessimisticLocks<Worker>,
                      private RowReads<Worker>,
-                     private ServedCalls<Worker>,
+                     private PythonCallHandler<Worker>,
                      private Transactions<Worker> {
   public:
     using Connection = StoreConnection<Worker>;
@@ -62,12 +62,12 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
           _writer(_plan, _source, _row_layout),
           _transaction_writer(_plan, _writer),
           _regions(shared.regions),
-          _chance(SplitMix64{mix64(number + 1), kGolden}),
-          _links(*this, _reactor, shared.resolver, connections, clients, shared.tls.get()),
+          _rng(SplitMix64{mix64(number + 1), kGoldenGamma}),
+          _connections(*this, _reactor, shared.resolver, connections, clients, shared.tls.get()),
           _timestamps(*this, shared, _reactor) {
-        _reactor.add(_shared.inboxes[_number].fd(), loop::kReadable, kInbox);
+        _reactor.add(_shared.inboxes[_number].fd(), loop::kReadable, kInboxEventId);
         for (std::size_t i = 0; i < _clients.size(); ++i) {
-            _clients[i].transaction = _plan.transactions.are_on ? std::make_shared<Transaction>() : nullptr;
+            _clients[i].transaction = _plan.transactions.enabled ? std::make_shared<Transaction>() : nullptr;
         }
     }
 
@@ -82,13 +82,13 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         const auto known = _regions.snapshot();
         for (const auto& [store_id, address] : *known->addresses()) {
             if (!address.empty()) {
-                _links.prepare(store_id, address);
+                _connections.prepare(store_id, address);
             }
         }
         _timestamps.prepare();
         for (;;) {
             flush_all(loop::now_ns());
-            const bool is_opening = _links.is_any_opening() || _timestamps.is_opening();
+            const bool is_opening = _connections.is_any_opening() || _timestamps.is_opening();
             if (!is_opening || _shared.stop.load() != 0 || loop::now_ns() >= until) {
                 return;
             }
@@ -96,10 +96,10 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         }
     }
 
-    // ---- results; other threads may call these only inside `between_passes`
+    // ---- results; other threads may call these only inside `with_counts_locked`
 
     [[nodiscard]] StoreCounts& store_counts() noexcept { return _store_counts; }
-    [[nodiscard]] TimeSums& times() noexcept { return _times; }
+    [[nodiscard]] TimeBreakdown& times() noexcept { return _times; }
     [[nodiscard]] KeySample& key_sample() noexcept { return _key_sample; }
     using UnresponsiveStores<Worker>::stores;
 
@@ -117,7 +117,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     void on_unary_failed(std::uint32_t index, std::string_view detail, bool is_dead) {
         attempt_failed(
             _clients[index], index, "call_failed", detail,
-            {is_dead ? tikv::ApplyGuarantee::attempt_dead : tikv::ApplyGuarantee::nothing, tikv::Next::pause},
+            {is_dead ? tikv::ApplyGuarantee::not_applied : tikv::ApplyGuarantee::nothing, tikv::RetryAction::pause},
             loop::now_ns());
     }
 
@@ -127,14 +127,14 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         _times.on_response(client.times, response, sent_ns, now);
         if (response.command == 0) {
             attempt_failed(client, index, "not_supported", "the store does not know this command",
-                           {tikv::ApplyGuarantee::attempt_dead, tikv::Next::give_up}, now);
+                           {tikv::ApplyGuarantee::not_applied, tikv::RetryAction::give_up}, now);
         } else if (response.has_region_error) {
             region_error(client, index, response, now);
-        } else if (_plan.transactions.are_on) {
+        } else if (_plan.transactions.enabled) {
             _store_counts.on_response(client.store_id, now - sent_ns);
             on_transaction_response(client, index, response, now);
         } else if (!response.error.empty()) {
-            const tikv::Meaning error = tikv::store_error(response.error);
+            const tikv::ClassifiedError error = tikv::store_error(response.error);
             attempt_failed(client, index, error.name, response.error, error.verdict, now);
         } else {
             _store_counts.on_response(client.store_id, now - sent_ns);
@@ -145,7 +145,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     void timestamp_arrived(std::uint32_t index, std::uint64_t turn, std::uint64_t timestamp, std::int64_t now) {
         if (Client& client = _clients[index]; client.turn == turn) {
             _times.waited_for_timestamp(client.times, client.sent_ns, now);
-            continue_with(client, index, timestamp, now);
+            continue_with_timestamp(client, index, timestamp, now);
         }
     }
 
@@ -154,22 +154,23 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     friend class BatchParts<Worker>;
     friend class DataChecks<Worker>;
     friend class PessimisticLocks<Worker>;
-    friend class RegionSearch<Worker>;
+    friend class RegionLookup<Worker>;
     friend class RequestQueue<Worker>;
     friend class RowReads<Worker>;
-    friend class ServedCalls<Worker>;
+    friend class PythonCallHandler<Worker>;
     friend class UnresponsiveStores<Worker>;
     friend class Transactions<Worker>;
 
-    static constexpr std::uint64_t kInbox = ~std::uint64_t{0};
-    static constexpr std::uint64_t kCalls = kInbox - 1;
-    static constexpr std::int64_t kLastNs = 2'000'000'000;  ///< at the end, the wait for the next background commit
+    static constexpr std::uint64_t kInboxEventId = ~std::uint64_t{0};
+    static constexpr std::uint64_t kCallsEventId = kInboxEventId - 1;
+    static constexpr std::int64_t kBackgroundCommitWaitNs =
+        2'000'000'000;  ///< at the end, the wait for the next background commit
 
     // ---- the loop
 
     void starting() {
         if (_plan.calls != nullptr) {
-            _reactor.add(_plan.calls->sent.fd(), loop::kReadable, kCalls);
+            _reactor.add(_plan.calls->sent.fd(), loop::kReadable, kCallsEventId);
         }
     }
 
@@ -185,19 +186,20 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         return_calls();
     }
 
-    void wind_up() {
-        wait_for_helpers();
-        _links.close();
+    void shut_down() {
+        wait_for_background_commits();
+        _connections.close();
         _timestamps.close();
     }
 
     /// Wait for the last commits in the background, as long as they make progress.
-    void wait_for_helpers() {
-        for (std::int64_t until = loop::now_ns() + kLastNs; helpers() != 0 && loop::now_ns() < until;) {
-            const std::uint64_t before = helpers();
+    void wait_for_background_commits() {
+        for (std::int64_t until = loop::now_ns() + kBackgroundCommitWaitNs;
+             background_count() != 0 && loop::now_ns() < until;) {
+            const std::uint64_t before = background_count();
             pass();
-            if (helpers() < before) {
-                until = loop::now_ns() + kLastNs;
+            if (background_count() < before) {
+                until = loop::now_ns() + kBackgroundCommitWaitNs;
             }
         }
     }
@@ -205,28 +207,28 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     /// Send all queued requests.
     void flush_all(std::int64_t now) {
         send_queued();
-        while (_links.flush()) {
+        while (_connections.flush()) {
             drain_lost(now);  // this may queue requests again
             send_queued();
         }
-        if (_plan.transactions.are_on) {
+        if (_plan.transactions.enabled) {
             _timestamps.flush(now);
         }
     }
 
     void handle_events(std::span<const loop::Event> events) {
         for (const loop::Event& event : events) {
-            if (event.data.u64 == kInbox) {
+            if (event.data.u64 == kInboxEventId) {
                 take_inbox();
                 take_lock_resolutions();
-            } else if (event.data.u64 == kCalls) {
+            } else if (event.data.u64 == kCallsEventId) {
                 take_calls();
-            } else if (event.data.u64 == kQueueNews) {
-                queue_has_nudged();
+            } else if (event.data.u64 == kQueueEventId) {
+                drain_queue_waker();
             } else if (event.data.u64 >= Timestamps<Worker>::kFirstId) {
                 _timestamps.socket_event(event.data.u64, event.events);
             } else {
-                _links.socket_event(static_cast<std::uint32_t>(event.data.u64), event.events);
+                _connections.socket_event(static_cast<std::uint32_t>(event.data.u64), event.events);
             }
         }
     }
@@ -244,7 +246,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         }
     }
 
-    void timer_rang(Client& client, std::uint32_t index, std::int64_t now) {
+    void on_timer(Client& client, std::uint32_t index, std::int64_t now) {
         if (client.wait == Wait::pause && client.deadline_ns > now) {  // otherwise it times out
             client.sent_ns = now;
             issue(index);
@@ -266,11 +268,11 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
             }
             return;
         }
-        explain_wait(client);
+        set_timestamp_timeout_error(client);
         const bool in_flight = client.wait == Wait::response;
         if (in_flight) {
             _store_counts.failed(client.store_id, now - client.sent_ns);
-            refresh_region(whole_key(client));  // the Region may have a new leader
+            refresh_region(full_key(client));  // the Region may have a new leader
         }
         if (client.wait == Wait::timestamp) {
             _times.waited_for_timestamp(client.times, client.sent_ns, now);
@@ -286,7 +288,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     /// Abandon the current attempt. If it was a write that may have been sent, it remains unknown whether it was
     /// applied.
     void abandon_attempt(Client& client) {
-        if (client.wait == Wait::response && _links.at(client.connection).abandon(client.slot)) {
+        if (client.wait == Wait::response && _connections.at(client.connection).abandon(client.slot)) {
             client.uncertain = client.uncertain || client.writes();
         }
     }
@@ -302,16 +304,16 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     void begin_operation(Client& client, std::uint32_t index, std::int64_t now) {
         client.times = {_plan.recorded_kind(client.op)};
         client.sent_ns = now;
-        make_fresh(client);
-        if (_plan.transactions.are_on) {
+        reset_client(client);
+        if (_plan.transactions.enabled) {
             begin_transaction(client, index);
         } else {
-            begin_steps(client, index);
+            send_first_requests(client, index);
         }
     }
 
     /// Send the first requests of an operation.
-    void begin_steps(Client& client, std::uint32_t index) {
+    void send_first_requests(Client& client, std::uint32_t index) {
         if (client.batch != nullptr) {
             begin_parts(client, index);
             return;
@@ -323,7 +325,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         issue(index);
     }
 
-    void make_fresh(Client& client) const {
+    void reset_client(Client& client) const {
         client.stage = first_stage(client.op.kind);
         client.uncertain = false;
         client.read_ns = 0;
@@ -342,7 +344,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     // ---- requests
 
     /// The client's key with the table's prefix. It is built in `buffer` if necessary.
-    [[nodiscard, gnu::flatten]] std::string_view whole_key(const Client& client, http2::Buffer& buffer) const {
+    [[nodiscard, gnu::flatten]] std::string_view full_key(const Client& client, http2::Buffer& buffer) const {
         if (client.stage == Stage::scan || _plan.key_prefix.empty()) {
             return client.key;
         }
@@ -352,18 +354,18 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         return http2::as_text(buffer.view());
     }
     /// The client's key with the table's prefix, valid until the next call.
-    [[nodiscard]] std::string_view whole_key(const Client& client) { return whole_key(client, _whole_key); }
+    [[nodiscard]] std::string_view full_key(const Client& client) { return full_key(client, _full_key); }
 
     // ---- responses
 
     /// Whether the client's request may be sent again although an earlier attempt may have been applied.
     [[nodiscard]] bool may_send_twice(const Client& client) const noexcept {
-        return !client.writes() || _plan.transactions.are_on ||
+        return !client.writes() || _plan.transactions.enabled ||
                (_plan.retries_inserts && client.op.kind == OpKind::insert);
     }
 
     void attempt_failed(Client& client, std::uint32_t index, std::string_view name, std::string_view detail,
-                        tikv::Verdict verdict, std::int64_t now, std::uint64_t named_ms = 0) {
+                        tikv::RetryVerdict verdict, std::int64_t now, std::uint64_t suggested_ms = 0) {
         _attempts.add(name);
         if (client.wait != Wait::region) {  // otherwise PD does not know the store
             _store_counts.failed(client.store_id, client.wait == Wait::response ? now - client.sent_ns : 0);
@@ -374,24 +376,24 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
         if (client.writes() && verdict.guarantee == tikv::ApplyGuarantee::nothing) {
             client.uncertain = true;
         }
-        if (verdict.next == tikv::Next::give_up || (client.uncertain && !may_send_twice(client))) {
+        if (verdict.next == tikv::RetryAction::give_up || (client.uncertain && !may_send_twice(client))) {
             const bool certain =
                 !client.writes() || !client.uncertain || verdict.guarantee == tikv::ApplyGuarantee::always_rejected;
             finish(client, index, certain ? Outcome::failed : Outcome::unknown, name, detail, now);
             return;
         }
-        if (verdict.next == tikv::Next::at_once) {
+        if (verdict.next == tikv::RetryAction::at_once) {
             client.sent_ns = now;
             issue(index);
             return;
         }
-        if (verdict.next == tikv::Next::relocate) {
-            _shared.regions.forget(whole_key(client), client.revision);
+        if (verdict.next == tikv::RetryAction::relocate) {
+            _shared.regions.forget(full_key(client), client.revision);
         }
         const std::uint32_t number = std::max<std::uint32_t>(client.attempts, 1);
-        const std::int64_t pause = verdict.next == tikv::Next::long_pause
-                                       ? tikv::busy_pause_ns(named_ms, number, _chance.next())
-                                       : tikv::pause_ns(tikv::Pause::region, number, _chance.next());
+        const std::int64_t pause = verdict.next == tikv::RetryAction::long_pause
+                                       ? tikv::busy_backoff_ns(suggested_ms, number, _rng.next())
+                                       : tikv::pause_ns(tikv::BackoffKind::region, number, _rng.next());
         set_timer(client, index, std::min(now + pause, client.deadline_ns), Wait::pause);
     }
 
@@ -400,7 +402,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
             return on_call_response(client, index, response, now);
         }
         if (client.is_part() && !client.writes()) {
-            return part_read(client, index, response, now);
+            return on_part_read(client, index, response, now);
         }
         switch (client.stage) {
             case Stage::read:
@@ -409,7 +411,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
             case Stage::scan:
                 return scan_done(client, index, response, now);
             default:  // a raw write
-                _links.at(client.connection).write_succeeded(now);
+                _connections.at(client.connection).write_succeeded(now);
                 return finish(client, index, Outcome::ok, {}, {}, now);
         }
     }
@@ -423,10 +425,10 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     void finish(Client& client, std::uint32_t index, Outcome outcome, std::string_view error, std::string_view detail,
                 std::int64_t now) {
         if (client.is_part()) {
-            part_done(client, index, outcome, error, detail, now);
+            finish_batch_part(client, index, outcome, error, detail, now);
             return;
         }
-        if (_plan.transactions.are_on && !is_over(client, index, outcome, error, detail, now)) {
+        if (_plan.transactions.enabled && !try_end_transaction(client, index, outcome, error, detail, now)) {
             return;
         }
         _times.end_delay(client.times, now);
@@ -441,12 +443,12 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     CommandWriter _writer;
     TransactionWriter _transaction_writer;
     tikv::RegionReader _regions;
-    SplitMix64 _chance;
-    Connections<Worker> _links;
+    SplitMix64 _rng;
+    Connections<Worker> _connections;
     Timestamps<Worker> _timestamps;  ///< only used by transactions, like `_transaction_writer`
-    http2::Buffer _whole_key;
+    http2::Buffer _full_key;
     StoreCounts _store_counts;
-    TimeSums _times;
+    TimeBreakdown _times;
     KeySample _key_sample{_number};
     tikv::FollowerReads _followers{_shared.regions, _plan.replica_read == ReplicaRead::mixed};
 };

@@ -47,8 +47,8 @@ void region_error(std::string_view bytes, tikv::RegionMap& map) {
         CHECK(!tikv::from_memcomparable(region.start, key) || tikv::memcomparable(key) == region.start);
         tikv::RegionMap of_keyspace(1, 2, 3);
         for (const kvproto::Peer& peer : region.peers) {
-            static_cast<void>(of_keyspace.learn({{region, peer}}));
-            if (map.learn({{region, peer}})) {
+            static_cast<void>(of_keyspace.update_regions({{region, peer}}));
+            if (map.update_regions({{region, peer}})) {
                 check_known(map, region, peer);
             }
         }
@@ -58,12 +58,12 @@ void region_error(std::string_view bytes, tikv::RegionMap& map) {
 
 /// Parse the input as PD's answer about Regions.
 void led_regions(std::string_view message, tikv::RegionMap& map) {
-    std::vector<tikv::LedRegion> regions;
-    static_cast<void>(kvproto::read_led_regions(message, 4, regions));
-    map.learn(std::move(regions));
+    std::vector<tikv::RegionWithLeader> regions;
+    static_cast<void>(kvproto::read_regions_with_leaders(message, 4, regions));
+    map.update_regions(std::move(regions));
     kvproto::Timestamps timestamps;
     static_cast<void>(kvproto::read_tso_response(message, timestamps));
-    static_cast<void>(map.latest().first->led_by(1));
+    static_cast<void>(map.latest().first->ranges_led_by(1));
     static_cast<void>(map.latest().first->gap_around("k"));
 }
 
@@ -85,8 +85,8 @@ std::size_t responses(std::string_view message, tikv::RegionMap& map) {
         within(message, reply.body);
         static_cast<void>(tikv::store_error(reply.error));
         key_error(message, reply.error);
-        static_cast<void>(kvproto::read_prewritten(reply.body));
-        static_cast<void>(kvproto::each_pair(reply, [&](const kvproto::Pair& pair) {
+        static_cast<void>(kvproto::read_prewrite_result(reply.body));
+        static_cast<void>(kvproto::for_each_pair(reply, [&](const kvproto::Pair& pair) {
             within(message, pair.key);
             within(message, pair.value);
             key_error(message, pair.error);
@@ -99,7 +99,7 @@ std::size_t responses(std::string_view message, tikv::RegionMap& map) {
 /// The answer of a null store to any valid request must be valid.
 void requests(std::string_view message) {
     const nullstore::CannedResponses made("value");
-    nullstore::BatchAnswerer answerer;
+    nullstore::BatchResponder answerer;
     http2::Buffer out;
     std::uint64_t seen = 0;
     if (!answerer.reply(made, message, out, seen)) {

@@ -48,7 +48,7 @@ class _LoginProvider(Protocol):
 class _ConnectionSlot:
     """The state of one engine connection across reconnects. The engine identifies a slot by its index."""
 
-    ticket: int
+    slot_id: int
     pool: int
     number: int
     thread: int
@@ -103,9 +103,9 @@ class EngineConnections(NativeEngine):
     def close(self) -> None:
         asyncio.run_coroutine_threadsafe(self._close(), self._loop).result()
 
-    def outdated_slot_ids(self, ticket: int, message: str) -> list[int]:
+    def outdated_slot_ids(self, slot_id: int, message: str) -> list[int]:
         """Return the IDs of a thread's connections to replace after an error such as "read only"."""
-        failed_slot, renewals = self._slots[ticket], self._server.renewals
+        failed_slot, renewals = self._slots[slot_id], self._server.renewals
         if renewals.begin_round(failed_slot.server):
             self._loop.call_soon_threadsafe(self._log.record_reconnect_round, failed_slot.server, message)
         slot_ids = []
@@ -116,14 +116,14 @@ class EngineConnections(NativeEngine):
                 and renewals.is_outdated(slot.server, slot.rounds_before)
             ):
                 slot.is_outdated = True
-                slot_ids.append(slot.ticket)
+                slot_ids.append(slot.slot_id)
         return slot_ids
 
     # -- on the event loop
 
-    def broadcast(self, news: CodecArgs) -> None:
+    def broadcast(self, update: CodecArgs) -> None:
         """Send an update, such as a new slot map, to the codec of each engine thread."""
-        self.engine.broadcast(news)
+        self.engine.broadcast(update)
 
     def resize(self, sizes: Mapping[int, int]) -> None:
         """Connect new pools, and stop reconnecting the pools that are missing from ``sizes``."""
@@ -175,14 +175,14 @@ class EngineConnections(NativeEngine):
             login = await self._server.log_in_with_timeout(wire, slot.pool, slot.number)
             slot.server, slot.rounds_before, slot.is_outdated = self._server.server_label_of(wire), rounds_before, False
             slot.cancel_call = wire.cancel_call
-            self.engine.add(slot.thread, slot.pool, slot.ticket, wire.native, login)
+            self.engine.add(slot.thread, slot.pool, slot.slot_id, wire.native, login)
         slot.is_open = True
 
     def _handle_lost_connections(self) -> None:
         slot_ids = self.engine.take_lost()
         self._cancel_unanswered()
-        for ticket in slot_ids:
-            slot = self._slots[ticket]
+        for slot_id in slot_ids:
+            slot = self._slots[slot_id]
             slot.is_open = False
             if not slot.is_outdated:
                 self._log.record_loss(slot.server)
@@ -190,8 +190,8 @@ class EngineConnections(NativeEngine):
             self._schedule_reconnect(slot)
 
     def _cancel_unanswered(self) -> None:
-        for ticket, fd in self.engine.take_unanswered():
-            cancel_call = self._slots[ticket].cancel_call
+        for slot_id, fd in self.engine.take_unanswered():
+            cancel_call = self._slots[slot_id].cancel_call
             assert cancel_call is not None
             cancel_call(socket.socket(fileno=fd) if fd >= 0 else None)
 
@@ -210,12 +210,12 @@ class EngineConnections(NativeEngine):
                 try:
                     await self._connect_slot(slot)
                 except (ClusterError, NeedsPythonError) as error:
-                    self.engine.set_problem(slot.pool, str(error))
+                    self.engine.set_connect_error(slot.pool, str(error))
                     self._server.on_connection_lost(slot.pool)
                     await asyncio.sleep(pause)
                     pause = min(2 * pause, _MAX_BACKOFF_S)
                 else:
-                    self.engine.set_problem(slot.pool, "")
+                    self.engine.set_connect_error(slot.pool, "")
                     self._log.record_connect(server_before)
         slot.reconnect_task = None
 

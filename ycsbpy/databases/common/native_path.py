@@ -159,8 +159,8 @@ class ServerAdapter(EngineAdapter):
             reason = one_line_message(error)
         raise ClusterError(f"cannot connect to {self.server_label_of(wire)}: {reason}")
 
-    def _outdated_slot_ids(self, ticket: bytes, message: bytes) -> CodecArgs:
-        return self.connections.outdated_slot_ids(int(ticket), message.decode(errors="replace"))
+    def _outdated_slot_ids(self, slot_id: bytes, message: bytes) -> CodecArgs:
+        return self.connections.outdated_slot_ids(int(slot_id), message.decode(errors="replace"))
 
     def _dispatch_query(self, query: Sequence[bytes]) -> CodecArgs:
         topic, *args = query

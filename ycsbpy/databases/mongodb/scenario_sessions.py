@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 
     from pymongo.asynchronous.database import AsyncDatabase
 
-    from ycsbpy._native.channels import Statement
+    from ycsbpy._native.channels import StatementCounter
     from ycsbpy.databases.common.connections import Pool
     from ycsbpy.databases.mongodb.databases import TableDatabase
     from ycsbpy.databases.mongodb.sessions import Document
@@ -96,13 +96,13 @@ class MongoSessions(SessionFactory):
     def session(self) -> _MongoSession:
         return _MongoSession(self, self.shared.pool)
 
-    def counted_as(self, kind: int) -> Self:
+    def for_operation_kind(self, kind: int) -> Self:
         other = copy.copy(self)
         other.statements = StatementTally()
         return other
 
     def unmeasured(self, *, only_reads: bool) -> Self:
-        other = self.counted_as(0)
+        other = self.for_operation_kind(0)
         other.calls, other.seconds = self.shared.unmeasured, self.shared.unmeasured.seconds
         other.database, other.only_reads = self._table_database.on_primary, only_reads
         other.resumes_load = False
@@ -215,7 +215,7 @@ class _MongoSession(Session):
             counts.record_call(monotonic_ns() - began_ns, has_failed)
 
     async def _round_trip(
-        self, session: AsyncClientSession, command: Command, counts: Statement
+        self, session: AsyncClientSession, command: Command, counts: StatementCounter
     ) -> Document | StatementError:
         try:
             database, document = self._database_of(command), self._with_concerns(command)
@@ -319,7 +319,9 @@ class _MongoTransaction(_MongoSession):
             self._outer.note_commit()
         self.release()
 
-    async def _commit(self, session: AsyncClientSession, command: Command, _: Statement) -> StatementError | None:
+    async def _commit(
+        self, session: AsyncClientSession, command: Command, _: StatementCounter
+    ) -> StatementError | None:
         """Commit the transaction. If the response is lost, PyMongo retries once; MongoDB never commits twice."""
         try:
             await session.commit_transaction()
@@ -391,7 +393,7 @@ async def _drain_cursor(
     command: Document,
     read_preference: Any,
     session: AsyncClientSession,
-    counts: Statement,
+    counts: StatementCounter,
 ) -> Document | StatementError:
     """Run a cursor command to its end, and return a response whose first batch holds all documents."""
     undecoded = database.codec_options.with_options(document_class=RawBSONDocument)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from hiredis import ReplyError
 
-from ycsbpy._native.channels import encode_argument, packed_command
+from ycsbpy._native.channels import encode_argument, encode_command
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 
@@ -170,7 +170,7 @@ def check_call(arguments: CommandArgs) -> None:
     pipeline = arguments[0] if len(arguments) == 1 and isinstance(arguments[0], list) else [arguments]
     for args in pipeline:
         check_command_args(args)
-        packed_command(args)
+        encode_command(args)
     check_multi([CommandTable().find(args).name for args in pipeline])
 
 

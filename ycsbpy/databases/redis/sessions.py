@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from time import monotonic_ns
 from typing import TYPE_CHECKING, Any, Self
 
-from ycsbpy._native.channels import encode_argument, packed_command
+from ycsbpy._native.channels import encode_argument, encode_command
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.redis.channels import ConnectionSet, to_statement_error
@@ -37,7 +37,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy._native.channels import Exchange, RedisChannel, Statement
+    from ycsbpy._native.channels import RedisChannel, RedisRequest, StatementCounter
     from ycsbpy.databases.redis.properties import RedisSettings
     from ycsbpy.databases.redis.router import Router, Server
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
@@ -47,7 +47,7 @@ __all__ = ["NO_TRANSACTIONS", "RedisSessions"]
 NO_TRANSACTIONS = f"Redis cannot roll a transaction back; leave out transaction=, and {ATOMIC_ADVICE}"
 
 _MAX_CACHED_COMMANDS = 1000
-_ASKING = packed_command(["ASKING"])
+_ASKING = encode_command(["ASKING"])
 _TRYAGAIN_ERROR = "TRYAGAIN Multiple keys request during rehashing of slot"
 """The exact ``TRYAGAIN`` error that a node returns before executing a command. Other ``TRYAGAIN`` errors can come from
 a script that has already written."""
@@ -64,7 +64,7 @@ class _CommandType:
     """A type of command, such as ``GET``, with its statistics."""
 
     info: CommandInfo
-    counts: Statement
+    counts: StatementCounter
     writes: int
     """1 if the command may write, otherwise 0."""
     reads_key: bool
@@ -120,13 +120,13 @@ class RedisSessions(SessionFactory):
     def check_transaction(self, isolation: str) -> None:
         raise NotSupportedError(NO_TRANSACTIONS)
 
-    def counted_as(self, kind: int) -> Self:
+    def for_operation_kind(self, kind: int) -> Self:
         other = copy.copy(self)
         other.statements, other.command_cache, other.multi_exec_cache = StatementTally(), {}, {}
         return other
 
     def unmeasured(self, *, only_reads: bool) -> Self:
-        other = self.counted_as(0)
+        other = self.for_operation_kind(0)
         other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
         other.connection_sets, other.idle_connection_sets = [self._unmeasured_connections], []
         if (guard := CURRENT_GUARD.get()) is not None and not guard.permissions.is_trusted:
@@ -184,7 +184,7 @@ class RedisSession(Session):
         command = sessions.command_cache.get(args[0]) if args and type(args[0]) in (str, bytes) else None
         if command is None:
             return await self._send_slow_path(args)
-        data = packed_command(args)
+        data = encode_command(args)
         server = sessions.router.owner((sessions.is_cluster and command.info.key_of(args)) or b"")
         channel = self._connections[server].take_idle()
         if channel is None:
@@ -238,7 +238,7 @@ class RedisSession(Session):
         commands, packed = [], []
         for args in pipeline:
             check_command_args(args)
-            packed.append(packed_command(args))
+            packed.append(encode_command(args))
             marker = sessions.multi_exec_cache.get(args[0]) if len(args) == 1 else None
             commands.append(marker or sessions.command_cache.get(args[0]) or sessions.find(args))
         names = [command.info.name for command in commands]
@@ -261,7 +261,7 @@ class RedisSession(Session):
         masters, name = self._sessions.router.masters(), command.info.name
         if name == "SCAN":
             return await self._scan(command, args, masters)
-        replies = await self._send_parts([_PipelinePart(master, [command], packed_command(args)) for master in masters])
+        replies = await self._send_parts([_PipelinePart(master, [command], encode_command(args)) for master in masters])
         if name == "DBSIZE":
             return sum(replies)
         return [key for keys in replies for key in keys] if name == "KEYS" else replies[0]
@@ -272,7 +272,7 @@ class RedisSession(Session):
         if len(args) < 2 or not encode_argument(args[1]).isdigit():
             raise UsageError("SCAN needs a cursor: 0, or the one from its last response")
         cursor, number = divmod(int(encode_argument(args[1])), len(masters))
-        data = packed_command([args[0], cursor, *args[2:]])
+        data = encode_command([args[0], cursor, *args[2:]])
         [(next_cursor, keys)] = await self._send_parts([_PipelinePart(masters[number], [command], data)])
         if int(next_cursor) == 0:
             number = (number + 1) % len(masters)
@@ -294,7 +294,7 @@ class RedisSession(Session):
         return await self._collect_replies(parts, exchanges, began_ns)
 
     async def _collect_replies(
-        self, parts: Sequence[_PipelinePart], exchanges: Sequence[Exchange], began_ns: int
+        self, parts: Sequence[_PipelinePart], exchanges: Sequence[RedisRequest], began_ns: int
     ) -> list[Any]:
         """Await the replies to a pipeline's parts, follow redirects, and record statistics."""
         replies: list[Any] = []

@@ -1,6 +1,6 @@
 """The transaction that loads a batch of records, merging single-row inserts into multi-row statements.
 
-Rows with the same SQL text are buffered in a ``Batch``, and the buffers are sent in the order in which they were
+Rows with the same SQL text are buffered in a ``InsertBatch``, and the buffers are sent in the order in which they were
 started. A row joins the last buffer for its text, even if it then overtakes earlier rows of its record, provided that
 this is unobservable: the tables differ, have no triggers, and no foreign key needs the earlier row. A row never
 overtakes another record's row for a table with triggers, or with defaults that read data. Otherwise it starts a new
@@ -18,7 +18,7 @@ from contextlib import suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy._native.channels import Rows, Statement, WaitingRows
+from ycsbpy._native.channels import InsertBuffer, Rows, StatementCounter
 from ycsbpy.databases.sql.plain_inserts import MergeableInsert, parse_mergeable_insert
 from ycsbpy.databases.sql.sessions import SqlTransaction
 from ycsbpy.databases.sql.statements.insert_targets import inspect_mysql_table, inspect_postgres_table
@@ -45,7 +45,7 @@ class LoadBatchTransaction(SqlTransaction):
 
     def __init__(self, outer: SqlSession, *arguments: Any) -> None:
         super().__init__(outer, *arguments)
-        self._waiting_rows = WaitingRows(self.sessions.mergeable_inserts, _MAX_BUFFERED_BYTES)
+        self._waiting_rows = InsertBuffer(self.sessions.mergeable_inserts, _MAX_BUFFERED_BYTES)
         self.end_record = self._waiting_rows.end_record
         self.try_merge = self._waiting_rows.try_add  # the native fast path, which db.sql tries first
         self._sent: dict[SqlStatement, MergeableInsert] = {}
@@ -107,10 +107,10 @@ class LoadBatchTransaction(SqlTransaction):
         return len(data) if isinstance(data, str | bytes) else _NUMBER_BYTES
 
     async def _finish_buffering(self, result: Rows, insert: MergeableInsert, values: Sequence[object]) -> Rows:
-        if not insert.knows_table:
+        if not insert.has_table_info:
             await self._look_up_table(insert, values)
         if self._waiting_rows.is_full:
-            of_record = self._waiting_rows.of_record
+            of_record = self._waiting_rows.current_record_rows
             last_of_record = of_record[-1:]
             del of_record[-1:]
             await self.flush_inserts()
@@ -132,13 +132,13 @@ class LoadBatchTransaction(SqlTransaction):
 
     def _query(self, text: str, *values: object) -> Awaitable[Rows]:
         """Run an internal query, which the report does not count."""
-        return self.submit(StatementBuilder(self.sessions.dialect.syntax, Statement()).statement(text), values)
+        return self.submit(StatementBuilder(self.sessions.dialect.syntax, StatementCounter()).statement(text), values)
 
     def _send_all(self) -> None:
         self._send_batches()
-        for insert, values in self._waiting_rows.of_record:
+        for insert, values in self._waiting_rows.current_record_rows:
             self._send(insert, insert.single_row_statement, values)
-        self._waiting_rows.of_record.clear()
+        self._waiting_rows.current_record_rows.clear()
 
     def _send_batches(self) -> None:
         for batch in self._waiting_rows.take_batches():

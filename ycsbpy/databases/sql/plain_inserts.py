@@ -17,7 +17,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NamedTuple
 from uuid import UUID
 
-from ycsbpy._native.channels import Insert, SqlStatement, copy_data, insert_text
+from ycsbpy._native.channels import BufferedInsert, SqlStatement, build_multirow_insert, encode_copy_data
 from ycsbpy.databases.sql.statements.parsing import StatementEffect
 from ycsbpy.databases.sql.statements.preparation import StatementBuilder
 from ycsbpy.databases.sql.statements.values import json_text
@@ -25,7 +25,7 @@ from ycsbpy.databases.sql.statements.values import json_text
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from ycsbpy._native.channels import Batch, Statement
+    from ycsbpy._native.channels import InsertBatch, StatementCounter
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.statements.insert_targets import InsertTarget, TargetColumn
 
@@ -97,10 +97,12 @@ def _is_one_plain_row(row: str) -> bool:
     return False
 
 
-class MergeableInsert(Insert):
+class MergeableInsert(BufferedInsert):
     """A scenario's single-row INSERT whose rows can be merged. All load batches share the instance."""
 
-    def __init__(self, parts: _InsertParts, dialect: Dialect, counts: Statement, caller: tuple[str, int]) -> None:
+    def __init__(
+        self, parts: _InsertParts, dialect: Dialect, counts: StatementCounter, caller: tuple[str, int]
+    ) -> None:
         """Set up merging for a parsed INSERT. ``caller`` is the file and line that first used the statement."""
         self.parts, self.caller = parts, caller
         self.placeholder_count, self.row_bytes = len(set(_PLACEHOLDER.findall(parts.row))), len(parts.row)
@@ -114,7 +116,7 @@ class MergeableInsert(Insert):
     def set_target(self, target: InsertTarget | None) -> None:
         """Enable row reordering and ``COPY`` as far as the target table allows. Without a target, both stay
         disabled."""
-        self.knows_table = True
+        self.has_table_info = True
         if target is None:
             return
         self.table, self.follows = target.table, target.parents | {target.table}
@@ -125,12 +127,12 @@ class MergeableInsert(Insert):
             statement = self._statement(f"COPY {self.parts.table} ({names}) FROM STDIN".encode(), id=0, order=[0])
             self._copy = statement, [(field.parameter_index, field.constant, field.writers) for field in fields]
 
-    def statements_for(self, batch: Batch) -> Iterator[StatementWithValues]:
+    def statements_for(self, batch: InsertBatch) -> Iterator[StatementWithValues]:
         """Yield the statements and parameters that insert the buffered rows. Rows are split only to stay within the
         server's limits."""
         if self._copy is not None and batch.rows >= _MIN_ROWS_FOR_COPY:
             statement, fields = self._copy
-            if (data := copy_data(batch, fields)) is not None:
+            if (data := encode_copy_data(batch, fields)) is not None:
                 yield statement, (data,)
                 return
         merge = self._merge_with_literals if self._dialect.syntax.is_mysql else self._merge_with_parameters
@@ -141,14 +143,14 @@ class MergeableInsert(Insert):
             yield call
             sent += rows
 
-    def _merge_with_literals(self, batch: Batch, first: int) -> tuple[StatementWithValues, int] | None:
+    def _merge_with_literals(self, batch: InsertBatch, first: int) -> tuple[StatementWithValues, int] | None:
         """Build a MySQL multi-row INSERT from row ``first`` on, and return it with its row count. Return ``None`` if
         that row must be sent alone."""
         max_bytes = self._dialect.max_statement_bytes - _PACKET_OVERHEAD
-        text, rows = insert_text(batch, first, self.single_row_statement, self.parts.head.encode(), max_bytes)
+        text, rows = build_multirow_insert(batch, first, self.single_row_statement, self.parts.head.encode(), max_bytes)
         return ((self._statement(text, id=0, order=()), ()), rows) if rows else None
 
-    def _merge_with_parameters(self, batch: Batch, first: int) -> tuple[StatementWithValues, int]:
+    def _merge_with_parameters(self, batch: InsertBatch, first: int) -> tuple[StatementWithValues, int]:
         """Build a PostgreSQL multi-row INSERT from row ``first`` on, and return it with its row count. Each row has the
         parameter types of ``single_row_statement``."""
         placeholder_count = self.placeholder_count
@@ -163,7 +165,7 @@ class MergeableInsert(Insert):
         )
         return (statement, self._values(batch, first, rows)), rows
 
-    def _values(self, batch: Batch, first: int, rows: int) -> Sequence[object]:
+    def _values(self, batch: InsertBatch, first: int, rows: int) -> Sequence[object]:
         return batch.values[first * self.placeholder_count : (first + rows) * self.placeholder_count]
 
     def _statement(self, text: bytes, **options: Any) -> SqlStatement:

@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Self, cast
 
-from ycsbpy._native.channels import SqlSender, SqlStatement, Statement, TransactionSender
+from ycsbpy._native.channels import SqlSender, SqlStatement, StatementCounter, TransactionSender
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.sql.statements.mysql_literals import CHARACTER_SETS_QUERY, check_character_sets, check_quotes
@@ -36,7 +36,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Sequence
 
-    from ycsbpy._native.channels import Request, SqlChannel
+    from ycsbpy._native.channels import SqlChannel, SqlRequest
     from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.statements.insert_targets import InsertTarget
@@ -114,14 +114,14 @@ class SqlSessionFactory(SessionFactory):
     def session(self) -> SqlSession:
         return self.script_session_class(self) if self.takes_scripts else SqlSession(self)
 
-    def counted_as(self, kind: int) -> Self:
+    def for_operation_kind(self, kind: int) -> Self:
         other = copy.copy(self)
         other.statements, other.known, other.mergeable_inserts, other.insert_targets = StatementTally(), {}, {}, {}
         other.first_session_change = ""
         return other
 
     def unmeasured(self, *, only_reads: bool) -> Self:
-        other = self.counted_as(0)
+        other = self.for_operation_kind(0)
         other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
         other.takes_scripts = not only_reads
         other.parameter_types = {}
@@ -140,7 +140,7 @@ class SqlSessionFactory(SessionFactory):
         return cast("SqlChannelConnector", self.pool.connector)
 
     def set_on_connect(self, function: Callable[[Session], Awaitable[None]] | None) -> None:
-        set_up = None if function is None else OnConnectHook(function, self.counted_as(0))
+        set_up = None if function is None else OnConnectHook(function, self.for_operation_kind(0))
         if set_up != self._channels.on_connect:
             self._channels.on_connect = set_up
             self.parameter_types.clear()
@@ -155,7 +155,7 @@ class SqlSessionFactory(SessionFactory):
         await self.pool.fill(self.dialect.connections_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
         if self._sends_literals:
-            with self.counted_as(0)._idle_sessions() as sessions, suppress(StatementError):
+            with self.for_operation_kind(0)._idle_sessions() as sessions, suppress(StatementError):
                 for session in sessions[:1]:
                     check_character_sets(*(await session.sql(CHARACTER_SETS_QUERY))[0])
 
@@ -168,7 +168,7 @@ class SqlSessionFactory(SessionFactory):
             channels = [each._channel for each in sessions if each._channel and not each._channel.has_prepared]
             if not channels:
                 return
-            preparation = StatementBuilder(self.dialect.syntax, Statement(), self.parameter_types)
+            preparation = StatementBuilder(self.dialect.syntax, StatementCounter(), self.parameter_types)
             found = await find_examples()
             shapes = {(text, *(len(each) for each in values if isinstance(each, list))) for text, values in found}
             self._channels.check_cache_size(len(shapes))
@@ -237,7 +237,7 @@ class SqlSession(SqlSender, Session):
     """The SQL session of one operation, in autocommit mode."""
 
     sessions: SqlSessionFactory
-    _waiting: list[Request]
+    _waiting: list[SqlRequest]
     """The requests that are waiting for a connection to open."""
     _transaction_class: type[SqlTransaction]
 
@@ -258,14 +258,14 @@ class SqlSession(SqlSender, Session):
     def abandon_call(self) -> None:
         """Cancel the statement in flight by closing its connection. A later statement gets another connection."""
         if self._channel is not None and self._channel.is_busy:
-            self._let_go()
+            self._detach_channel()
 
     # -- called by the native part
 
     def _refuse_open_transaction(self) -> None:
         raise UsageError("its transaction was not committed; write transaction=True instead of BEGIN")
 
-    def _connect_for(self, request: Request) -> None:
+    def _connect_for(self, request: SqlRequest) -> None:
         """Send a statement as soon as there is a connection."""
         if self._is_released:
             raise UsageError("this db belongs to an operation that has ended; await all of its calls before it returns")
@@ -357,7 +357,7 @@ class SqlTransaction(TransactionSender, SqlSession):
                 await self._on_keys.rollback()
             elif channel is not None and channel.is_open and not channel.is_busy and channel.is_in_transaction:
                 with suppress(AccessError):
-                    await self._steer("ROLLBACK")
+                    await self._send_control("ROLLBACK")
                     if self._is_rollback_checked and self.sessions.dialect.syntax.is_mysql:
                         await self._read_warnings_of_rollback()
         finally:
@@ -377,7 +377,7 @@ class SqlTransaction(TransactionSender, SqlSession):
             sessions.known[_SHOW_WARNINGS] = SqlStatement(
                 **parsed._asdict(), plain_value=syntax.plain_value, counts=counts
             )
-        if any(int(number) == _INCOMPLETE_ROLLBACK for _, number, _ in await self._steer(_SHOW_WARNINGS)):
+        if any(int(number) == _INCOMPLETE_ROLLBACK for _, number, _ in await self._send_control(_SHOW_WARNINGS)):
             self._incomplete_rollback_reason = _NONTRANSACTIONAL_MESSAGE
 
     def begin(self, **_: Any) -> Transaction:

@@ -25,7 +25,7 @@ from dataclasses import replace
 from functools import lru_cache, partial
 from typing import TYPE_CHECKING, ClassVar
 
-from ycsbpy._native.workload import RowResults
+from ycsbpy._native.workload import ReadResultDecoder
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.tls import explain_connection_error
@@ -117,9 +117,9 @@ class TikvDriver(Driver):
         self.field_names = fields
         self._table = table
         self._codec = RowCodec(fields, any_names=True)
-        self._decode_read = RowResults(fields, found=_DONE, missing=_MISSING, bad_row=_bad_row).of
+        self._decode_read = ReadResultDecoder(fields, found=_DONE, missing=_MISSING, bad_row=_bad_row).to_result
         self._is_txn = settings.type == "txn"
-        self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).counted_as(kind))
+        self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).for_operation_kind(kind))
         self._clock = SystemClock() if clock is None else clock
         self.codec = KeyCodec(is_txn=self._is_txn)
         self._notify: Callable[[str], None] = lambda _: None

@@ -61,7 +61,7 @@ class PdLookupThread:
         try:
             if needs_pd_leader:
                 self._engine.set_pd_leader(*self._directory.find_leader_again())
-            self._directory.scan(ranges, self._engine.learn)
+            self._directory.scan(ranges, self._engine.update_regions)
             for store in {*stores, *self._engine.stores_without_address()}:
                 self._engine.set_address(store, self._directory.address(store))
         except (ClusterError, ValueError) as error:

@@ -146,7 +146,7 @@ class PdDirectory:
     def scan(self, ranges: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
         """Query PD for the Regions of sorted key ranges, and pass each serialised response to ``learn``.
 
-        Parsing is left to ``Engine.learn``, because Python would take seconds for 100,000 Regions.
+        Parsing is left to ``Engine.update_regions``, because Python would take seconds for 100,000 Regions.
         """
         bounds = [(start and self._codec.to_pd(start), end and self._codec.to_pd(end)) for start, end in ranges]
         if len(bounds) > 1:

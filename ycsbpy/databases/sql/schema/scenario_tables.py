@@ -179,7 +179,7 @@ class SqlTables(ScenarioTableManager):
 
 async def query_as_client(clients: SessionFactory, sql: str, *values: object) -> Rows:
     """Run a query on a client connection, without counting it in the report."""
-    session = cast("SqlSession", clients.counted_as(0).session())
+    session = cast("SqlSession", clients.for_operation_kind(0).session())
     try:
         return await session.sql(sql, values)
     finally:

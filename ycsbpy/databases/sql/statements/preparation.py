@@ -14,7 +14,7 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy._native.channels import Statement
+    from ycsbpy._native.channels import StatementCounter
     from ycsbpy.databases.sql.statements.parsing import Syntax
 
 __all__ = ["StatementBuilder", "validate_sql_call"]
@@ -46,7 +46,7 @@ class StatementBuilder:
     def __init__(
         self,
         syntax: Syntax,
-        counts: Statement,
+        counts: StatementCounter,
         types: dict[str, ParameterTypes] | None = None,
         *,
         is_insert_only: bool = False,
