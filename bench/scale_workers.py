@@ -28,9 +28,9 @@ from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import make_config
 from ycsbpy.fleet.counts import pack_series, with_total
 from ycsbpy.fleet.crew import WorkerPool, _plan_for_shard
-from ycsbpy.fleet.live import Live
-from ycsbpy.fleet.member import Link
-from ycsbpy.fleet.messages import ExactWindow, Tick
+from ycsbpy.fleet.live import CombinedProgress
+from ycsbpy.fleet.member import WorkerLink
+from ycsbpy.fleet.messages import Tick, WindowHistograms
 from ycsbpy.jobs.conclusion import concluded, with_reports
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
@@ -74,9 +74,9 @@ def figures(scale: int) -> list[tuple[str, float, float]]:
     ]
 
 
-class _NoLink(Link):
+class _NoLink(WorkerLink):
     def send(self, data: bytes) -> None: ...
-    def give_up(self) -> None: ...
+    def abort(self) -> None: ...
 
 
 def _series(median_ns: float, count: int, repeats: int = 1) -> Series:
@@ -95,12 +95,12 @@ def _timeouts(seconds: int = 1) -> dict[str, Series]:
 
 
 def _merged_window(crew: WorkerPool, order: PhaseOrder, stores: int, *, is_outage: bool) -> Window:
-    live = Live(order, crew._workers)
+    live = CombinedProgress(order, crew._workers)
     for member in crew._workers:
         series = _timeouts() if is_outage else _successes()
         served = {store + 1: StoreWindow(_series(2e6, 2 * RATE // stores).service.coarse()) for store in range(stores)}
         progress = Progress(Phase.RUN, window=window_of(0, NS_PER_SECOND, series, {} if is_outage else served))
-        live.add(member, Tick(progress, ExactWindow(pack_series(series), {}, NS_PER_SECOND, 0, is_last=True)))
+        live.add(member, Tick(progress, WindowHistograms(pack_series(series), {}, NS_PER_SECOND, 0, is_last=True)))
     live.end()
     return live.windows[0]
 
@@ -130,7 +130,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
     crew = WorkerPool([_NoLink("worker", "host") for _ in range(workers)], running, print)
     order = PhaseOrder(plan, job.workload, None, SystemClock())
     usual, failing = (_merged_window(crew, order, stores, is_outage=is_outage) for is_outage in (False, True))
-    live = crew._live = Live(order, crew._workers)
+    live = crew._progress = CombinedProgress(order, crew._workers)
     job.journal.following(Sinks(), plan, running.document(), print)
     job.journal.begin(time.time_ns())
     for second in range(seconds):

@@ -35,7 +35,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, driver_specific_properties
 from ycsbpy.errors import Interrupted, UsageError
-from ycsbpy.fleet.workers import on_workers
+from ycsbpy.fleet.workers import make_worker_executor
 from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.conclusion import baseline_of, concluded, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
@@ -372,7 +372,7 @@ class _Call:
         return resumed_job(self.name, self.config(), driver=self.driver)
 
     def executor(self) -> JobExecutor:
-        return on_workers(None if self.workers is None else str(self.workers))
+        return make_worker_executor(None if self.workers is None else str(self.workers))
 
     def do(
         self,

@@ -17,9 +17,9 @@ from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.fleet import local, worker, workers
 from ycsbpy.fleet.crew import WorkerPool
-from ycsbpy.fleet.member import Link
-from ycsbpy.fleet.messages import Result, unpack
-from ycsbpy.fleet.workers import on_workers
+from ycsbpy.fleet.member import WorkerLink
+from ycsbpy.fleet.messages import WorkerResult, unpack
+from ycsbpy.fleet.workers import make_worker_executor
 from ycsbpy.jobs.bench import run_job, run_job_async
 from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.job import Job
@@ -36,19 +36,19 @@ SMALL = {"recordcount": 20, "operationcount": 60}
 seen = Counter()
 
 
-class TaskLink(Link):
-    lead_ns = 0
+class TaskLink(WorkerLink):
+    start_delay_ns = 0
 
     def __init__(self):
         super().__init__("a worker", "host")
         self.loop = asyncio.get_running_loop()
-        self.worker = worker.Worker(lambda data: self.loop.call_soon(lambda: self.heard(data)))
+        self.worker = worker.Worker(lambda data: self.loop.call_soon(lambda: self.on_message(data)))
         self.task = asyncio.create_task(self.worker.serve())
 
     def send(self, data):
         self.loop.call_soon(self.worker.receive, data)
 
-    def give_up(self):
+    def abort(self):
         self.task.cancel()
 
 
@@ -103,7 +103,7 @@ def scenario(*lookups, **properties):
     ],
 )
 def test_each_worker_has_a_client_and_an_operation(properties, processes, clients, warns):
-    document = run_job(job_of(**properties), executor=on_workers("3"))
+    document = run_job(job_of(**properties), executor=make_worker_executor("3"))
     phase = document.phases[-1]
     assert (len(phase.load_generators) or 1, phase.clients) == (processes, clients)
     assert sum(window.get().count for window in phase.windows) == phase.accounting.ok
@@ -172,7 +172,7 @@ def test_a_stop_before_the_start_is_an_interruption(line):
     if line == "never":
         stop.request()
     document = run_job(
-        job_of(), notify=lambda text: line in text and stop.request(), stop=stop, executor=on_workers("2")
+        job_of(), notify=lambda text: line in text and stop.request(), stop=stop, executor=make_worker_executor("2")
     )
     assert document.exit_code == 130
 
@@ -195,7 +195,7 @@ def steps(*clients, results):
 def test_workers_stay_for_all_steps_of_a_search(links):
     results = []
     job = replace(job_of(scenario(look_up)), search=steps(2, 9, 5, results=results))
-    document = run_job(job, executor=on_workers("2"))
+    document = run_job(job, executor=make_worker_executor("2"))
     assert [(step.clients, step.accounting.ok) for step in results] == [(2, 40), (9, 41), (5, 42)]
     assert (seen["before_run"], len(links), document.exit_code, document.driver["name"]) == (2, 2, 0, "memory")
 
@@ -208,7 +208,7 @@ def test_a_search_goes_on_if_one_worker_is_refused(monkeypatch):
 
     monkeypatch.setattr(worker, "run_here", run_here)
     results = []
-    run_job(replace(job_of(), search=steps(9, 4, results=results)), executor=on_workers("2"))
+    run_job(replace(job_of(), search=steps(9, 4, results=results)), executor=make_worker_executor("2"))
     assert (str(results[0]), results[1].accounting.ok) == ("too many clients", 41)
 
 
@@ -218,7 +218,7 @@ def test_a_worker_that_is_lost_between_steps_is_in_the_result(links):
         links[1].on_lost("it has ended")
         return await run(order)
 
-    document = run_job(replace(job_of(), search=search), executor=on_workers("2"))
+    document = run_job(replace(job_of(), search=search), executor=make_worker_executor("2"))
     ended = document.phases[-1].accounting
     assert (document.headlines[0].kind, ended.ok, ended.not_started) == (Kind.WORKER_LOST, 30, 30)
 
@@ -235,12 +235,12 @@ class Wrong(Numbered):
 
 
 def test_wrong_data_counts_although_its_worker_is_lost(monkeypatch):
-    def hear(crew, member, data, hear=WorkerPool._hear):
-        if isinstance(unpack(data), Result):
+    def hear(crew, member, data, hear=WorkerPool._handle_message):
+        if isinstance(unpack(data), WorkerResult):
             member.link.on_lost("it has ended")
         hear(crew, member, data)
 
-    monkeypatch.setattr(WorkerPool, "_hear", hear)
+    monkeypatch.setattr(WorkerPool, "_handle_message", hear)
     summary = run(workload=Wrong(), workers=2)
     assert summary.integrity_violations == 60
     assert (summary.problems[0].kind, summary.problems[0].exit_code) == (Kind.WRONG_DATA, 3)
@@ -252,7 +252,7 @@ def test_the_steps_of_a_search_insert_different_records(monkeypatch):
     ycsbpy.load("workloadd", driver=driver, recordcount=20)
     monkeypatch.setattr(worker, "run_job_async", lambda job, **more: run_job_async(replace(job, driver=driver), **more))
     job = job_of("workloadd", insertproportion=0.5)
-    run_job(replace(job, search=steps(3, 3, 3, results=results)), executor=on_workers("3"))
+    run_job(replace(job, search=steps(3, 3, 3, results=results)), executor=make_worker_executor("3"))
     assert len(driver.tables._table("usertable").rows) == 20 + sum(step.by_kind["INSERT"].ok for step in results)
 
 
@@ -267,8 +267,8 @@ async def note_client(db, draw, threadcount):
 def test_each_client_has_a_number_below_threadcount(where):
     shop = ycsbpy.Scenario("shop")
     shop.operation(note_client)
-    run_job(job_of(shop, threadcount=7), executor=on_workers(where))
-    run_job(replace(job_of(shop), search=steps(4, 11, results=[])), executor=on_workers(where))
+    run_job(job_of(shop, threadcount=7), executor=make_worker_executor(where))
+    run_job(replace(job_of(shop), search=steps(4, 11, results=[])), executor=make_worker_executor(where))
     assert set(seen) == {(clients, number, number) for clients in (7, 4, 11) for number in range(clients)}
 
 
@@ -322,7 +322,7 @@ def test_auto_takes_the_processes_that_help(files, properties, processes, monkey
     monkeypatch.setattr("ycsbpy.runner.processes.usable_cores", lambda: 8)
     monkeypatch.setattr("ycsbpy.runner.processes.memory_limit", lambda: 2**40)
     job = job_of(files, **{"database": "tikv", "tikv.pd": "pd.invalid:1", **properties})
-    assert workers._helpful_count(job, database_of(job.database, job.config)) == processes
+    assert workers._useful_worker_count(job, database_of(job.database, job.config)) == processes
 
 
 def addresses_of_each_database(host):
@@ -342,7 +342,7 @@ def automatic_count(address, monkeypatch, cores=8, usable=8):
     monkeypatch.setattr("os.cpu_count", lambda: cores)
     monkeypatch.setattr("ycsbpy.runner.processes.max_processes", lambda: usable)
     job = job_of(**address, **LONG, engine="python")
-    return workers._helpful_count(job, database_of(job.database, job.config))
+    return workers._useful_worker_count(job, database_of(job.database, job.config))
 
 
 @pytest.mark.parametrize(
@@ -372,12 +372,12 @@ def test_cores_outside_the_clients_quota_count_for_the_local_server(cores, usabl
     ],
 )
 def test_a_scenario_opts_in(properties, arguments, processes, monkeypatch):
-    monkeypatch.setattr(workers, "_helpful_count", lambda *_: 3)
+    monkeypatch.setattr(workers, "_useful_worker_count", lambda *_: 3)
     assert (len(run(scenario(**properties), **arguments).load_generators) or 1) == processes
 
 
 def test_a_scenario_that_cannot_be_sent_has_one_process_or_an_error(monkeypatch):
-    monkeypatch.setattr(workers, "_helpful_count", lambda *_: 3)
+    monkeypatch.setattr(workers, "_useful_worker_count", lambda *_: 3)
     shop = scenario(workers="auto")
     shop.numbers = (number for number in range(3))
     assert not run(shop).load_generators
@@ -386,7 +386,7 @@ def test_a_scenario_that_cannot_be_sent_has_one_process_or_an_error(monkeypatch)
 
 
 def test_a_copy_of_a_built_in_scenario_uses_workers_too(monkeypatch, tmp_path):
-    monkeypatch.setattr(workers, "_helpful_count", lambda *_: 2)
+    monkeypatch.setattr(workers, "_useful_worker_count", lambda *_: 2)
     (tmp_path / "economy.py").write_text(builtin_scenario_paths()["economy"].read_text())
     assert [len(run(file).load_generators) for file in ("economy", tmp_path / "economy.py")] == [2, 2]
 
@@ -425,7 +425,7 @@ def test_auto_takes_one_process_if_the_server_refuses_several(monkeypatch):
     async def refuse(_order):
         raise ClusterError("too many clients")
 
-    monkeypatch.setattr(workers, "_helpful_count", lambda *_: 2)
+    monkeypatch.setattr(workers, "_useful_worker_count", lambda *_: 2)
     monkeypatch.setattr(worker, "run_here", refuse)
     summary = run(scenario(), workers="auto")
     assert summary.accounting.ok == 60

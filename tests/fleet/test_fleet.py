@@ -15,10 +15,10 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.counts import SeriesSum, pack_series
 from ycsbpy.fleet.crew import WorkerPool
-from ycsbpy.fleet.dask_workers import _hosts, _offset_ns
-from ycsbpy.fleet.live import Live
-from ycsbpy.fleet.member import Link, WorkerState
-from ycsbpy.fleet.messages import ExactWindow, Tick
+from ycsbpy.fleet.dask_workers import _fetch_hostnames, _measure_clock_offset_ns
+from ycsbpy.fleet.live import CombinedProgress
+from ycsbpy.fleet.member import WorkerLink, WorkerState
+from ycsbpy.fleet.messages import Tick, WindowHistograms
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
@@ -35,10 +35,10 @@ from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import MISSED_OBJECTIVE, StopSignal
 
 
-class Mute(Link):
+class Mute(WorkerLink):
     def send(self, data): ...
 
-    def give_up(self): ...
+    def abort(self): ...
 
 
 class Seen(list):
@@ -61,7 +61,7 @@ def tick(end_ns, ended=1, begun=1, *, last=False, phase=Phase.RUN, records=(), *
     accounting = Accounting(ended, ended - failed, failed=failed)
     counts = PhaseCounts(begun=begun, accounting=accounting, records_by_kind=dict(records))
     progress = Progress(phase, ended, 100, end_ns, None, 0, window_of(end_ns - SECOND, end_ns, parts), counts, 9.0)
-    exact = ExactWindow(pack_series({**parts, **series(TOTAL=[1])}), {}, end_ns, 0, last)
+    exact = WindowHistograms(pack_series({**parts, **series(TOTAL=[1])}), {}, end_ns, 0, last)
     return Tick(progress, exact if phase is Phase.RUN else None)
 
 
@@ -69,7 +69,7 @@ def two_workers(**plan):
     """The workers, their sum, and the order whose observer gets that."""
     members = [WorkerState(Shard(index, 2), Mute(f"worker {index}", "host"), 0.0) for index in range(2)]
     order = PhaseOrder(PhasePlan(Phase.RUN, None, **plan), None, None, None, observer=Seen())
-    return members, Live(order, members), order
+    return members, CombinedProgress(order, members), order
 
 
 def look(live):
@@ -97,8 +97,8 @@ def test_packed_histograms_add_up_exactly():
 
 def lost(member, plan, *, after_s=1.0):
     """The result of a worker that is lost at this time of a phase of 4 seconds."""
-    member.lost_s = 100 + after_s
-    return member.summary_of_lost(plan, started_wall_ns=0, started_s=100, others_ns=4 * SECOND)
+    member.lost_at_s = 100 + after_s
+    return member.lost_worker_summary(plan, started_wall_ns=0, started_s=100, others_ns=4 * SECOND)
 
 
 @pytest.mark.parametrize(
@@ -236,7 +236,7 @@ def test_a_worker_that_began_late_does_not_increase_the_rate():
 
 def test_the_report_is_complete_without_the_first_worker():
     crew, members, plan = crew_of(2, stages="10s:1000")
-    members[0].lost, members[1].document = "the worker ended", reportkit.document(10)
+    members[0].lost_reason, members[1].document = "the worker ended", reportkit.document(10)
     document = merged(crew, plan)
     assert (document.cluster["pd"], document.driver["name"]) == ("10.0.1.5:2379", "native")
     assert document.phases[0].target == 13_000 + 250
@@ -263,7 +263,7 @@ def test_a_silent_worker_is_lost(steps_s, state, is_lost):
     def pass_time():
         nonlocal now_s
         now_s += steps_s.pop(0)
-        crew._news.set()
+        crew._state_changed.set()
 
     def is_over():
         if steps_s:
@@ -271,7 +271,7 @@ def test_a_silent_worker_is_lost(steps_s, state, is_lost):
         return not steps_s
 
     asyncio.run(crew._wait_until(is_over))
-    assert bool(member.lost) == is_lost
+    assert bool(member.lost_reason) == is_lost
 
 
 def test_the_clock_of_a_worker_is_measured():
@@ -287,7 +287,7 @@ def test_the_clock_of_a_worker_is_measured():
             now_ns += back_ns
             return {workers[0]: answer}
 
-    ahead_ns = asyncio.run(_offset_ns(Client(), "tcp://host:1", lambda: now_ns))
+    ahead_ns = asyncio.run(_measure_clock_offset_ns(Client(), "tcp://host:1", lambda: now_ns))
     assert ahead_ns == 5 * SECOND - 10
 
 
@@ -306,4 +306,4 @@ class OneHangs:
 def test_a_worker_that_does_not_answer_is_named(monkeypatch):
     monkeypatch.setattr("ycsbpy.fleet.dask_workers.STARTUP_TIMEOUT_S", 0.01)
     with pytest.raises(ClusterError, match="worker tcp://host1:1: no response"):
-        asyncio.run(_hosts(OneHangs(), "tcp://host:1"))
+        asyncio.run(_fetch_hostnames(OneHangs(), "tcp://host:1"))

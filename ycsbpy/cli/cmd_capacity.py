@@ -11,7 +11,7 @@ from ycsbpy.cli.job_report import run_and_report
 from ycsbpy.cli.options import bench_options, remove_options, set_help, workers_option
 from ycsbpy.cli.time_flags import DurationRange
 from ycsbpy.commands.find_capacity import capacity_job, capacity_search
-from ycsbpy.fleet.workers import on_workers
+from ycsbpy.fleet.workers import make_worker_executor
 
 if TYPE_CHECKING:
     from ycsbpy.cli.options import BenchArguments
@@ -45,7 +45,7 @@ def capacity(
     ycsbpy capacity -P workloada --slo 'READ.p99 < 5ms'
     ycsbpy capacity -P workloadb --slo 'p99.9 < 20ms' --slo 'errors < 0.1%'
     """
-    search = capacity_search(minutes, on_workers(workers), max_rate)
+    search = capacity_search(minutes, make_worker_executor(workers), max_rate)
     job = capacity_job(arguments.database, arguments.config(), minutes)
     run_and_report(job, arguments, search, baseline, junit_file=junit_file)
 

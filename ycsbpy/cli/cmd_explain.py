@@ -22,7 +22,7 @@ from ycsbpy.config.stages import mean_rate
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import NotSupportedError, UsageError
-from ycsbpy.fleet.workers import workers_for
+from ycsbpy.fleet.workers import make_launcher
 from ycsbpy.jobs.conclusion import with_reports
 from ycsbpy.jobs.described_job import resumed_job
 from ycsbpy.jobs.job import Job
@@ -84,7 +84,7 @@ def dry_run(
     with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     if baseline is not None:  # --json writes the explanation here, not a report
         check_distinct(baseline.files, report_files(arguments.json_file))
-    is_local = not workers_for(job, workers).are_remote
+    is_local = not make_launcher(job, workers).are_remote
     database = check_job(job, lambda line: echo.notify(f"warning: {line}"), is_local=is_local, is_dry_run=True)
     print_explanation({command: job}, arguments)
     driver = ", ".join(filter(None, (database.choice.name, database.address())))

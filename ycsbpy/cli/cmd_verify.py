@@ -171,7 +171,7 @@ def _verify_and_print(
     config: Config, arguments: BenchArguments, logs: Sequence[str], workers: str | None = None
 ) -> str:
     from ycsbpy.commands.verify_data import verify_data
-    from ycsbpy.fleet.workers import on_workers
+    from ycsbpy.fleet.workers import make_worker_executor
     from ycsbpy.jobs.bench import run_job
     from ycsbpy.jobs.conclusion import concluded, with_reports
 
@@ -180,7 +180,7 @@ def _verify_and_print(
     def do(job: Job) -> Document:
         job = with_reports(job, arguments.json_file)
         with progress_observer() as observer:
-            document = run_job(job, observer=observer, notify=notify, executor=on_workers(workers))
+            document = run_job(job, observer=observer, notify=notify, executor=make_worker_executor(workers))
         return concluded(job, document)[0]
 
     result = verify_data(

@@ -13,7 +13,7 @@ from ycsbpy.cli.output import tolerate_output_errors
 from ycsbpy.cli.printers import printer_for
 from ycsbpy.cli.signals import exit_immediately, ignore_first_interrupt, sigterm_as_interrupt
 from ycsbpy.errors import ClusterError
-from ycsbpy.fleet.workers import on_workers
+from ycsbpy.fleet.workers import make_worker_executor
 from ycsbpy.jobs.bench import run_job, verdict
 from ycsbpy.jobs.conclusion import concluded, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
@@ -47,11 +47,13 @@ Saving such a long run takes seconds. Meanwhile, the journal file protects the r
 def execute_load(arguments: BenchArguments, workers: str | None, *, resume: bool) -> None:
     """Execute ``ycsbpy load``: start or resume the load, and print its result."""
     if not resume:
-        run_and_report(job_for("load", arguments.database, arguments.config()), arguments, on_workers(workers))
+        run_and_report(
+            job_for("load", arguments.database, arguments.config()), arguments, make_worker_executor(workers)
+        )
         return
     try:
         job = resumed_job(arguments.database, arguments.config())
-        run_and_report(job, arguments, on_workers(workers), first_line=_resume_message)
+        run_and_report(job, arguments, make_worker_executor(workers), first_line=_resume_message)
     except LoadComplete:
         click.echo("the load is complete; nothing was written")
 
@@ -63,7 +65,7 @@ def _resume_message(job: Job) -> str:
 def execute_run(arguments: BenchArguments, workers: str | None, baseline: Baseline | None, junit_file: str) -> None:
     """Execute ``ycsbpy run``: run the benchmark, and print its result."""
     job = job_for("run", arguments.database, arguments.config())
-    run_and_report(job, arguments, on_workers(workers), baseline, junit_file=junit_file)
+    run_and_report(job, arguments, make_worker_executor(workers), baseline, junit_file=junit_file)
 
 
 @contextmanager

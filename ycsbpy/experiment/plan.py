@@ -22,7 +22,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
-from ycsbpy.fleet.workers import workers_for
+from ycsbpy.fleet.workers import make_launcher
 from ycsbpy.jobs.database import database_of
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
@@ -450,7 +450,7 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
     if not config.integer("recordcount"):  # the table's manifest may supply it
         config = config.with_value("recordcount", "1000", "the sweep")
     job = options.make_job(database, config)
-    is_local = not workers_for(job, options.workers).are_remote
+    is_local = not make_launcher(job, options.workers).are_remote
     checked = check_job(job, lambda _: None, is_local=is_local)  # each run prints these warnings
     if checked.capabilities.has_catalog and job.settings.pre_split != 1:
         checked.check_job(replace(job, command="load"), lambda _: None)

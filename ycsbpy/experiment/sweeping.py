@@ -19,7 +19,7 @@ from ycsbpy.experiment.before import run_before_hook
 from ycsbpy.experiment.clusters import SweepClusters
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
 from ycsbpy.experiment.tables import SweepTables
-from ycsbpy.fleet.workers import check_scheduler, on_workers
+from ycsbpy.fleet.workers import check_scheduler, make_worker_executor
 from ycsbpy.jobs.database import database_of
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import Cause, Kind, make_problem
@@ -163,7 +163,7 @@ class _SweepRunner:
             return None
         if case.masked_values and not config.was_set("label"):
             config = config.with_value("label", case.name, "the sweep")
-        executor = on_workers(options.workers)
+        executor = make_worker_executor(options.workers)
         executor = capacity_search(options.minutes, executor, options.max_rate) if options.capacity else executor
         document = await self._run_job(options.make_job(case.database, config), executor)
         if script_errors := filter_script_errors(document.headlines):
@@ -172,7 +172,7 @@ class _SweepRunner:
 
     async def _load(self, job: Job) -> Document:
         """Run a load on this machine. ``--workers`` is ignored, because the number of workers may not suit a load."""
-        return await self._run_job(job, on_workers(None if self._options.workers is None else "1"))
+        return await self._run_job(job, make_worker_executor(None if self._options.workers is None else "1"))
 
     async def _run_job(self, job: Job, executor: JobExecutor) -> Document:
         stop = StopSignal()  # a job also stops itself, which must not end the sweep

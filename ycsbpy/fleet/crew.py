@@ -16,7 +16,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.shard import Shard
 from ycsbpy.errors import ClusterError, DriverError, Interrupted
 from ycsbpy.fleet import messages
-from ycsbpy.fleet.live import Live
+from ycsbpy.fleet.live import CombinedProgress
 from ycsbpy.fleet.member import WorkerMetrics, WorkerState
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.ops import Phase
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from contextlib import AbstractContextManager
 
     from ycsbpy.errors import YcsbpyError
-    from ycsbpy.fleet.member import Link
+    from ycsbpy.fleet.member import WorkerLink
     from ycsbpy.jobs.job import Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
@@ -40,8 +40,8 @@ if TYPE_CHECKING:
 
 __all__ = ["WorkerPool"]
 
-_LEAD_PER_WORKER_NS = 5_000_000
-_GIVE_UP_S = 10.0
+_START_DELAY_PER_WORKER_NS = 5_000_000
+_FORCED_STOP_TIMEOUT_S = 10.0
 """How long workers may take to exit after a forced stop, which abandons their operations in flight."""
 
 
@@ -49,54 +49,60 @@ class WorkerPool:
     """Coordinates the workers of one job, each of which runs one shard. Their status lines go to ``notify``."""
 
     def __init__(
-        self, links: Sequence[Link], running: RunningJob, notify: Notify, now_s: Callable[[], float] = time.monotonic
+        self,
+        links: Sequence[WorkerLink],
+        running: RunningJob,
+        notify: Notify,
+        now_s: Callable[[], float] = time.monotonic,
     ) -> None:
         self._running = running
         self._notify = notify
         self._now_s = now_s
         self._workers = [WorkerState(Shard(index, len(links)), link, now_s()) for index, link in enumerate(links)]
-        self._news = asyncio.Event()
-        self._live: Live | None = None
+        self._state_changed = asyncio.Event()
+        self._progress: CombinedProgress | None = None
         """The combined progress of the current phase. ``None`` before the first phase, while workers wait and touch no
         table."""
         self.has_started = False
         """Whether any phase, including a warm-up, has started."""
         self._is_measuring = False
         self._started_wall_ns, self._started_s = 0, 0.0
-        self._forced_s: float | None = None
+        self._forced_stop_at_s: float | None = None
         self._result: Document | None = None
         for worker in self._workers:
-            worker.link.heard = partial(self._hear, worker)
-            worker.link.on_lost = partial(self._lose, worker)
+            worker.link.on_message = partial(self._handle_message, worker)
+            worker.link.on_lost = partial(self._mark_lost, worker)
 
     async def begin(self, job: bytes) -> None:
         """Send the pickled ``JobSpec`` to the workers and wait until all have validated the job. Re-raises a worker's
         error."""
         for worker in self._workers:
             await worker.link.open()  # one at a time, for more accurate clock offsets
-            worker.heard_s = self._now_s()
+            worker.last_message_s = self._now_s()
             on_host = sum(other.link.host == worker.link.host for other in self._workers)
-            _send(worker, messages.Order(job, worker.shard, on_host))
-        await self._wait_until(lambda: all(worker.is_checked for worker in self._workers) or bool(self._failure()))
-        if failure := self._failure():
+            _send(worker, messages.AssignShard(job, worker.shard, on_host))
+        await self._wait_until(
+            lambda: all(worker.has_validated_job for worker in self._workers) or bool(self._startup_error())
+        )
+        if failure := self._startup_error():
             raise failure
 
-    async def run_phase(self, order: PhaseOrder) -> Summary:
+    async def run_phase(self, request: PhaseOrder) -> Summary:
         """Run one phase on all workers and return the merged summary. Implements ``PhaseRunner``.
 
         Raises the error of a worker that cannot start, or ``Interrupted`` if the job was stopped before any phase.
         """
         is_step = self._running.job.search is not None
-        self._is_measuring, self._live = False, Live(order, self._workers)
+        self._is_measuring, self._progress = False, CombinedProgress(request, self._workers)
         if is_step:
-            self._order_step(order)
-        await self._follow(order, self._live)
-        document = self._merge_results(order.plan)
+            self._request_step(request)
+        await self._wait_for_results(request, self._progress)
+        document = self._merge_results(request.plan)
         if not is_step:
             self._result = document
         if not document.phases:
             raise Interrupted("interrupted before the first operation")
-        if (missed := self._live.slos.problem) is not None:
+        if (missed := self._progress.slos.problem) is not None:
             self._running.problems.append(missed)
         return document.phases[-1]
 
@@ -108,17 +114,17 @@ class WorkerPool:
         for worker in self._workers:
             worker.metrics.are_complete = True
             _send(worker, messages.Finish())
-        with self._passing_on(self._running.stop):
+        with self._forward_stop_requests(self._running.stop):
             await self._wait_until(lambda: all(worker.has_ended for worker in self._workers))
         for worker in self._workers:
             if worker.error is not None and not isinstance(worker.error, Interrupted):
-                self._running.problems.append(worker.problem_of_loss())
+                self._running.problems.append(worker.lost_worker_problem())
         empty = self._running.job.document(())
         return merge_shards({one.shard: revised(one.document or empty, phases=()) for one in self._workers})
 
     async def close(self) -> None:
         """Force any workers that are still running to stop, for example after an error."""
-        self._forced_s = self._forced_s or self._now_s()
+        self._forced_stop_at_s = self._forced_stop_at_s or self._now_s()
         for worker in self._workers:
             _send(worker, messages.Stop(INTERRUPT, is_forced=True))
             _send(worker, messages.Finish())
@@ -126,16 +132,16 @@ class WorkerPool:
 
     # ---- running a phase
 
-    def _order_step(self, order: PhaseOrder) -> None:
+    def _request_step(self, request: PhaseOrder) -> None:
         for worker in self._workers:
-            worker.metrics, worker.held_back = WorkerMetrics(), None
-            if worker.lost:
+            worker.metrics, worker.queued_response = WorkerMetrics(), None
+            if worker.lost_reason:
                 worker.document = None
             elif not worker.has_ended:
                 worker.document = worker.error = None
-                _send(worker, messages.RunStep(_plan_for_shard(order.plan, worker.shard), order.workload.seed))
+                _send(worker, messages.RunStep(_plan_for_shard(request.plan, worker.shard), request.workload.seed))
 
-    async def _follow(self, order: PhaseOrder, live: Live) -> None:
+    async def _wait_for_results(self, request: PhaseOrder, live: CombinedProgress) -> None:
         """Wait until each worker has a result."""
 
         def have_results() -> bool:
@@ -147,14 +153,14 @@ class WorkerPool:
         showing = asyncio.create_task(live.run())
         with ExitStack() as stack:
             stack.callback(showing.cancel)
-            stack.enter_context(self._passing_on(self._running.stop))
-            if order.stop is not self._running.stop:
-                stack.enter_context(self._passing_on(order.stop))
-            self._changed()
-            await self._wait_until(lambda: is_over() or bool(self._failure()))
+            stack.enter_context(self._forward_stop_requests(self._running.stop))
+            if request.stop is not self._running.stop:
+                stack.enter_context(self._forward_stop_requests(request.stop))
+            self._on_state_change()
+            await self._wait_until(lambda: is_over() or bool(self._startup_error()))
             if showing.done():
                 showing.result()  # an observer has raised an exception
-            if failure := self._failure():
+            if failure := self._startup_error():
                 if any(worker.error is not None and not worker.has_ended for worker in self._workers):
                     for worker in self._workers:  # the search may go on with fewer clients
                         _send(worker, messages.Stop(INTERRUPT, is_forced=True, is_for_step=True))
@@ -162,19 +168,19 @@ class WorkerPool:
                 raise failure
         live.end()
 
-    def _passing_on(self, stop: StopSignal) -> AbstractContextManager[None]:
+    def _forward_stop_requests(self, stop: StopSignal) -> AbstractContextManager[None]:
         """Return a context manager that forwards stop requests to the workers."""
 
-        def pass_on() -> None:
+        def forward() -> None:
             is_for_step = stop is not self._running.stop
             if stop.forced and not is_for_step:
-                self._forced_s = self._forced_s or self._now_s()
+                self._forced_stop_at_s = self._forced_stop_at_s or self._now_s()
             for worker in self._workers:
                 _send(worker, messages.Stop(stop.reason, stop.forced, is_for_step))
 
-        return stop.listening(pass_on)
+        return stop.listening(forward)
 
-    def _failure(self) -> YcsbpyError | None:
+    def _startup_error(self) -> YcsbpyError | None:
         """Return the error that prevents the measured phase from starting, if any."""
         if self._is_measuring or self._running.stop.reason:
             return None
@@ -183,38 +189,43 @@ class WorkerPool:
                 return DriverError(f"{worker.link.name} on {worker.link.host}: {worker.error}")
             if worker.error is not None:
                 return worker.error
-            if worker.lost and not self.has_started:
-                return ClusterError(f"{worker.link.name}: could not begin: {worker.lost}")
+            if worker.lost_reason and not self.has_started:
+                return ClusterError(f"{worker.link.name}: could not begin: {worker.lost_reason}")
         return None
 
     def _release_barrier(self) -> None:
         """Release the barrier if every busy worker has reached it."""
         busy = [worker for worker in self._workers if worker.is_busy]
-        if self._live is None or not busy or not all(worker.pending_request for worker in busy) or self._failure():
+        if (
+            self._progress is None
+            or not busy
+            or not all(worker.pending_request for worker in busy)
+            or self._startup_error()
+        ):
             return
         values = tuple(
-            worker.pending_request.value if isinstance(worker.pending_request, messages.Waiting) else None
+            worker.pending_request.value if isinstance(worker.pending_request, messages.AtBarrier) else None
             for worker in self._workers
         )
-        waiting = [worker for worker in busy if isinstance(worker.pending_request, messages.Waiting)]
+        waiting = [worker for worker in busy if isinstance(worker.pending_request, messages.AtBarrier)]
         for worker in waiting:
-            worker.pending_request, worker.held_back = None, messages.Proceed(values)
+            worker.pending_request, worker.queued_response = None, messages.Proceed(values)
         if not waiting:
-            self._start(busy, self._live)
+            self._send_start_time(busy, self._progress)
 
-    def _release_held_back(self) -> None:
+    def _send_queued_responses(self) -> None:
         """Send the queued ``Proceed`` messages. Before the measured phase, workers log in to the database, so only
         ``MAX_LOGINS`` proceed at a time."""
         unblocked = [worker for worker in self._workers if worker.is_busy and worker.pending_request is None]
-        working = sum(worker.held_back is None for worker in unblocked)
+        working = sum(worker.queued_response is None for worker in unblocked)
         for worker in unblocked:
-            if worker.held_back is not None and (self._is_measuring or working < MAX_LOGINS):
-                _send(worker, worker.held_back)
-                worker.held_back, working = None, working + 1
+            if worker.queued_response is not None and (self._is_measuring or working < MAX_LOGINS):
+                _send(worker, worker.queued_response)
+                worker.queued_response, working = None, working + 1
 
-    def _start(self, workers: Sequence[WorkerState], live: Live) -> None:
+    def _send_start_time(self, workers: Sequence[WorkerState], live: CombinedProgress) -> None:
         """Send a common start time to the workers that are ready."""
-        lead_ns = workers[0].link.lead_ns + _LEAD_PER_WORKER_NS * len(workers)
+        lead_ns = workers[0].link.start_delay_ns + _START_DELAY_PER_WORKER_NS * len(workers)
         if (start_at_ns := self._running.job.settings.start_at_ns) is not None:
             lead_ns = max(lead_ns, start_at_ns - time.time_ns())
         start_ns, self.has_started = time.monotonic_ns() + lead_ns, True
@@ -231,75 +242,79 @@ class WorkerPool:
     async def _wait_until(self, condition: Callable[[], bool]) -> None:
         """Wait until the condition holds. Workers that time out meanwhile are marked as lost."""
         while not condition():
-            self._news.clear()
+            self._state_changed.clear()
             began = self._now_s()
             with suppress(TimeoutError):
-                await asyncio.wait_for(self._news.wait(), 1.0)
+                await asyncio.wait_for(self._state_changed.wait(), 1.0)
             now_s = self._now_s()
-            stood_still = max(0.0, now_s - began - 1.0)  # this process was stopped, for example by Ctrl-Z
+            suspended_s = max(0.0, now_s - began - 1.0)  # this process was stopped, for example by Ctrl-Z
             for worker in self._workers:
-                worker.heard_s += stood_still
+                worker.last_message_s += suspended_s
                 limit_s = worker.heartbeat_timeout_s(has_started=self.has_started, is_forced=self._running.stop.forced)
-                if now_s - worker.heard_s > limit_s:
-                    hint = "" if worker.is_checked else "; perhaps it runs another task"
-                    self._lose(worker, f"nothing heard for {limit_s:.0f} s{hint}")
-                elif self._forced_s and now_s - self._forced_s > _GIVE_UP_S and not worker.metrics.are_complete:
-                    self._lose(worker, f"it has not stopped within {_GIVE_UP_S:.0f} s")
+                if now_s - worker.last_message_s > limit_s:
+                    hint = "" if worker.has_validated_job else "; perhaps it runs another task"
+                    self._mark_lost(worker, f"nothing heard for {limit_s:.0f} s{hint}")
+                elif (
+                    self._forced_stop_at_s
+                    and now_s - self._forced_stop_at_s > _FORCED_STOP_TIMEOUT_S
+                    and not worker.metrics.are_complete
+                ):
+                    self._mark_lost(worker, f"it has not stopped within {_FORCED_STOP_TIMEOUT_S:.0f} s")
 
     # ---- messages
 
-    def _hear(self, worker: WorkerState, data: bytes) -> None:
+    def _handle_message(self, worker: WorkerState, data: bytes) -> None:
         if worker.has_ended:
             return
-        worker.heard_s = self._now_s()
+        worker.last_message_s = self._now_s()
         running = self._running
         match message := messages.unpack(data):
-            case messages.Line(text):
+            case messages.StatusLine(text):
                 self._notify(text)
-            case messages.Noticed(problem):
-                (self._live or running.observer).problem(problem)
-            case messages.Tick() if self._live is not None:
-                self._live.add(worker, message)
-            case messages.Waiting() | messages.Ready():
-                worker.pending_request, worker.is_checked = message, True
-                self._changed()
-            case messages.Result(document, is_of_step, stop_reason):
-                worker.document, worker.has_ended, worker.pending_request = document, not is_of_step, None
+            case messages.ProblemDetected(problem):
+                (self._progress or running.observer).problem(problem)
+            case messages.Tick() if self._progress is not None:
+                self._progress.add(worker, message)
+            case messages.AtBarrier() | messages.Ready():
+                worker.pending_request, worker.has_validated_job = message, True
+                self._on_state_change()
+            case messages.WorkerResult(document, is_for_step, stop_reason):
+                worker.document, worker.has_ended, worker.pending_request = document, not is_for_step, None
                 if stop_reason and not running.stop.reason:
                     running.stop.request(stop_reason)
-                self._changed()
-            case messages.Failed(error, is_of_step):
-                worker.error, worker.has_ended, worker.pending_request = error, not is_of_step, None
-                worker.lost_s = worker.heard_s
-                self._changed()
+                self._on_state_change()
+            case messages.Failed(error, is_for_step):
+                worker.error, worker.has_ended, worker.pending_request = error, not is_for_step, None
+                worker.lost_at_s = worker.last_message_s
+                self._on_state_change()
 
-    def _lose(self, worker: WorkerState, reason: str) -> None:
+    def _mark_lost(self, worker: WorkerState, reason: str) -> None:
         """Mark a worker as lost, abort it, and continue with the others."""
         if worker.has_ended:
             return
-        worker.lost, worker.has_ended, worker.pending_request = reason, True, None
-        worker.link.give_up()
-        worker.lost_s = self._now_s()
-        if self._live is not None and self.has_started:
-            self._live.problem(worker.problem_of_loss())
-        self._changed()
+        worker.lost_reason, worker.has_ended, worker.pending_request = reason, True, None
+        worker.link.abort()
+        worker.lost_at_s = self._now_s()
+        if self._progress is not None and self.has_started:
+            self._progress.problem(worker.lost_worker_problem())
+        self._on_state_change()
 
-    def _changed(self) -> None:
+    def _on_state_change(self) -> None:
         self._release_barrier()
-        self._release_held_back()
-        self._news.set()
+        self._send_queued_responses()
+        self._state_changed.set()
 
     # ---- the result
 
     def _merge_results(self, plan: PhasePlan) -> Document:
         job = self._running.job
-        everything = job.config.everything()  # the merged metrics are checked against these settings
+        all_settings = job.config.everything()  # the merged metrics are checked against these settings
         if job.search is not None:
-            everything |= {"target": str(plan.target or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
-        documents = {worker.shard: self._document_of(worker, plan, everything) for worker in self._workers}
-        return merge_shards(documents, None if self._live is None else self._live.windows)
+            all_settings |= {"target": str(plan.target or 0), "allowerrors": str(plan.allowed_errors), "slo": ""}
+        documents = {worker.shard: self._worker_report(worker, plan, all_settings) for worker in self._workers}
+        return merge_shards(documents, None if self._progress is None else self._progress.windows)
 
-    def _document_of(self, worker: WorkerState, plan: PhasePlan, everything: dict[str, str]) -> Document:
+    def _worker_report(self, worker: WorkerState, plan: PhasePlan, all_settings: dict[str, str]) -> Document:
         """Return a worker's report with its start time on the parent's clock.
 
         The start is the common start plus the worker's delay. The wall clock of the worker's machine is ignored.
@@ -307,19 +322,21 @@ class WorkerPool:
         started_wall_ns = self._started_wall_ns + worker.metrics.late_ns
         document = worker.document
         if document is None:
-            return replace(self._running.job.document(self._phases_of_lost(worker, plan)), everything=everything)
+            return replace(self._running.job.document(self._lost_worker_phases(worker, plan)), everything=all_settings)
         phases = document.phases
         if self._started_wall_ns:
             phases = tuple(replace(phase, started_wall_ns=started_wall_ns) for phase in phases)
-        return replace(document, phases=phases, everything=everything)
+        return replace(document, phases=phases, everything=all_settings)
 
-    def _phases_of_lost(self, worker: WorkerState, plan: PhasePlan) -> list[Summary]:
+    def _lost_worker_phases(self, worker: WorkerState, plan: PhasePlan) -> list[Summary]:
         if not self._is_measuring:  # the job was stopped before the measured phase
             return []
         phases = (phase for one in self._workers if one.document for phase in one.document.phases)
         others_ns = max((phase.elapsed_ns for phase in phases), default=worker.metrics.end_ns)
         share, wall_ns = _plan_for_shard(plan, worker.shard), self._started_wall_ns
-        return [worker.summary_of_lost(share, started_wall_ns=wall_ns, started_s=self._started_s, others_ns=others_ns)]
+        return [
+            worker.lost_worker_summary(share, started_wall_ns=wall_ns, started_s=self._started_s, others_ns=others_ns)
+        ]
 
 
 def _send(worker: WorkerState, message: messages.ToWorker) -> None:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ClusterError, DriverError
-from ycsbpy.fleet.member import HEARTBEAT_TIMEOUT_S, STARTUP_TIMEOUT_S, Link
+from ycsbpy.fleet.member import HEARTBEAT_TIMEOUT_S, STARTUP_TIMEOUT_S, WorkerLink
 from ycsbpy.fleet.worker import Worker
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close
 from ycsbpy.version import __version__
@@ -29,18 +29,18 @@ __all__ = ["dask_workers"]
 
 _TOPIC = "ycsbpy"
 _CONNECT_TIMEOUT_S = 10
-_WATCH_S = 0.25
-_TRIPS = 20
-_GOOD_TRIP_NS = 5_000_000
+_POLL_INTERVAL_S = 0.25
+_MIN_CLOCK_PROBES = 20
+_FAST_ROUND_TRIP_NS = 5_000_000
 _MAX_CLOCK_SYNC_NS = NS_PER_SECOND // 2
-"""The time limit for extra clock probes, which are sent if none of the first ``_TRIPS`` round trips was fast.
+"""The time limit for extra clock probes, which are sent if none of the first ``_MIN_CLOCK_PROBES`` round trips was fast.
 
 The fastest round trip gives the clock offset, with an error of at most half its duration.
 """
 
 
 @asynccontextmanager
-async def dask_workers(address: str) -> AsyncIterator[Sequence[Link]]:
+async def dask_workers(address: str) -> AsyncIterator[Sequence[WorkerLink]]:
     """Connect to the workers of a scheduler. Raises ``DriverError`` without Dask, and ``ClusterError`` if there are no
     usable workers."""
     try:
@@ -56,11 +56,14 @@ async def dask_workers(address: str) -> AsyncIterator[Sequence[Link]]:
         raise ClusterError(f"--workers {address}: no scheduler responds: {error}") from error
     async with AsyncExitStack() as stack:
         stack.push_async_callback(_close, client)
-        links = [_DaskLink(client, worker, host) for worker, host in sorted((await _hosts(client, address)).items())]
+        links = [
+            _DaskLink(client, worker, host)
+            for worker, host in sorted((await _fetch_hostnames(client, address)).items())
+        ]
         for link in links:
-            stack.callback(link.give_up)
-        client.subscribe_topic(_TOPIC, partial(_heard, {link.key: link for link in links}))
-        client.subscribe_topic("all", partial(_changed, {link.address: link for link in links}))
+            stack.callback(link.abort)
+        client.subscribe_topic(_TOPIC, partial(_on_task_message, {link.key: link for link in links}))
+        client.subscribe_topic("all", partial(_on_scheduler_event, {link.address: link for link in links}))
         yield links
 
 
@@ -69,16 +72,16 @@ async def _close(client: Any) -> None:
         await asyncio.wait_for(client.close(), _CONNECT_TIMEOUT_S)
 
 
-async def _hosts(client: Any, where: str) -> dict[str, str]:
+async def _fetch_hostnames(client: Any, scheduler: str) -> dict[str, str]:
     """Return the host name of each Dask worker by address. Raises ``ClusterError`` if a worker is unusable."""
     addresses = list(await client.nthreads())
     if not addresses:
-        raise ClusterError(f"--workers {where}: the scheduler has no workers")
-    hosts = await asyncio.gather(*(_checked_host(client, address) for address in addresses))
+        raise ClusterError(f"--workers {scheduler}: the scheduler has no workers")
+    hosts = await asyncio.gather(*(_check_worker(client, address) for address in addresses))
     return dict(zip(addresses, hosts, strict=True))
 
 
-async def _checked_host(client: Any, address: str) -> str:
+async def _check_worker(client: Any, address: str) -> str:
     """Check a worker's ycsbpy version and return its host name.
 
     Only standard library functions are called remotely, because the worker may have another version of ycsbpy.
@@ -103,33 +106,35 @@ async def _run_on_worker(client: Any, address: str, function: Callable[[], Any])
         raise ClusterError(f"worker {address}: cannot be used: {type(error).__name__}: {error}{advice}") from error
 
 
-async def _offset_ns(client: Any, address: str, clock: Callable[[], int] = time.monotonic_ns) -> int:
+async def _measure_clock_offset_ns(client: Any, address: str, clock: Callable[[], int] = time.monotonic_ns) -> int:
     """Measure how far a worker's monotonic clock is ahead of the local one."""
     trips: list[tuple[int, int]] = []
     began = clock()
-    while len(trips) < _TRIPS or (min(trips)[0] > _GOOD_TRIP_NS and clock() - began < _MAX_CLOCK_SYNC_NS):
+    while len(trips) < _MIN_CLOCK_PROBES or (
+        min(trips)[0] > _FAST_ROUND_TRIP_NS and clock() - began < _MAX_CLOCK_SYNC_NS
+    ):
         sent = clock()
-        theirs = await _run_on_worker(client, address, time.monotonic_ns)
+        remote_ns = await _run_on_worker(client, address, time.monotonic_ns)
         trip = clock() - sent
-        trips.append((trip, theirs - (sent + trip // 2)))
+        trips.append((trip, remote_ns - (sent + trip // 2)))
     return min(trips)[1]
 
 
-def _heard(links: dict[str, _DaskLink], event: tuple[float, dict[str, Any]]) -> None:
+def _on_task_message(links: dict[str, _DaskLink], event: tuple[float, dict[str, Any]]) -> None:
     if (link := links.get(event[1]["key"])) is not None:
         link.has_begun.set()
-        link.heard(event[1]["data"])
+        link.on_message(event[1]["data"])
 
 
-def _changed(links: dict[str, _DaskLink], event: tuple[float, dict[str, Any]]) -> None:
+def _on_scheduler_event(links: dict[str, _DaskLink], event: tuple[float, dict[str, Any]]) -> None:
     if event[1].get("action") == "remove-worker" and event[1].get("worker") in links:
         links[event[1]["worker"]].on_lost("the worker ended")
 
 
-class _DaskLink(Link):
+class _DaskLink(WorkerLink):
     """The message channel to the task on one Dask worker."""
 
-    lead_ns = 300_000_000
+    start_delay_ns = 300_000_000
 
     def __init__(self, client: Any, address: str, host: str) -> None:
         super().__init__(f"worker {address}", host)
@@ -142,17 +147,17 @@ class _DaskLink(Link):
         self._tasks: list[asyncio.Task[None]] = []
 
     async def open(self) -> None:
-        self.clock_offset_ns = await _offset_ns(self._client, self.address)
+        self.clock_offset_ns = await _measure_clock_offset_ns(self._client, self.address)
         self._future = self._client.submit(
             _serve, self.key, key=self.key, workers=[self.address], allow_other_workers=False, pure=False, retries=0
         )
-        work: list[Coroutine[Any, Any, None]] = [self._send_in_order(), self._follow()]
+        work: list[Coroutine[Any, Any, None]] = [self._send_in_order(), self._watch_task()]
         self._tasks = [*map(asyncio.create_task, work)]
 
     def send(self, data: bytes) -> None:
         self._outbox.put_nowait(data)
 
-    def give_up(self) -> None:
+    def abort(self) -> None:
         """Cancel the worker's task. Its future must be released, or Dask would run the task again."""
         for task in self._tasks:
             task.cancel()
@@ -169,7 +174,7 @@ class _DaskLink(Link):
             except (OSError, TimeoutError, ValueError):  # otherwise the other workers would wait forever
                 self.on_lost("a message has not reached it")
 
-    async def _follow(self) -> None:
+    async def _watch_task(self) -> None:
         try:
             await self._future
         except Exception as error:  # noqa: BLE001  Dask raises many kinds if a worker or the scheduler is lost
@@ -197,25 +202,25 @@ def _serve(key: str) -> None:
     worker = Worker(lambda data: dask_worker.log_event(_TOPIC, {"key": key, "data": data}))
 
     _RECEIVERS[key] = partial(loop.call_soon_threadsafe, worker.receive)
-    watching = loop.create_task(_end_if_unwanted(worker, dask_worker, key))
+    watching = loop.create_task(_stop_when_orphaned(worker, dask_worker, key))
     try:
         run_and_close(loop, worker.serve())
     finally:
         del _RECEIVERS[key], watching
 
 
-async def _end_if_unwanted(worker: Worker, dask_worker: Any, key: str) -> None:
+async def _stop_when_orphaned(worker: Worker, dask_worker: Any, key: str) -> None:
     """Stop the worker once the Dask client or scheduler is gone. Dask itself never ends a task's thread."""
     try:
-        while _is_wanted(dask_worker, key):  # noqa: ASYNC110  nothing tells us
-            await asyncio.sleep(_WATCH_S)
+        while _is_task_needed(dask_worker, key):  # noqa: ASYNC110  nothing tells us
+            await asyncio.sleep(_POLL_INTERVAL_S)
     except AttributeError as error:
         logging.getLogger(__name__).warning("with this Dask, a job goes on if its command is killed: %s", error)
     else:
         worker.abandon()
 
 
-def _is_wanted(dask_worker: Any, key: str) -> bool:
+def _is_task_needed(dask_worker: Any, key: str) -> bool:
     """Whether the result of a running task is still needed. Dask has no documented function for this."""
     task = dask_worker.state.tasks.get(key)
     return task is not None and task.state == "executing" and dask_worker.status.name in ("running", "paused")

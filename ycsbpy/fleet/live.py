@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.counts import SeriesSum, with_total
-from ycsbpy.fleet.merge import without_counts
+from ycsbpy.fleet.merge import problem_group_key
 from ycsbpy.measure.adding_up import add_fields
 from ycsbpy.measure.collector import window_of
 from ycsbpy.measure.load_steps import RecentRecords, mean_batch_sizes
@@ -30,63 +30,66 @@ if TYPE_CHECKING:
     from ycsbpy.measure.windows import StoreWindow
     from ycsbpy.runner.phase_runner import PhaseOrder
 
-__all__ = ["Live"]
+__all__ = ["CombinedProgress"]
 
 _POLL_INTERVAL_S = 0.1
 
 
-class Live:
+class CombinedProgress:
     """Combines the per-second measurements of all workers and passes them to the phase's observer and sinks.
 
     SLOs are evaluated on the combined measurements.
     """
 
-    def __init__(self, order: PhaseOrder, workers: Sequence[WorkerState]) -> None:
-        self.slos = SloMonitor(order.plan, order.stop, lambda _: self._target)
+    def __init__(self, request: PhaseOrder, workers: Sequence[WorkerState]) -> None:
+        self.slos = SloMonitor(request.plan, request.stop, lambda _: self._target)
         self.windows = WindowLog()
         """The per-second timeline of the measured phase. Only the parent keeps it."""
-        self._order = order
+        self._request = request
         self._workers = workers
         self._target: float | None = None
         self._reported_problems: set[str] = set()
-        self._unmeasured: dict[WorkerState, Progress] = {}
+        self._unmeasured_progress: dict[WorkerState, Progress] = {}
         self._window, self._window_inner = SeriesSum(), SeriesSum()
         self._stores: list[dict[int, StoreWindow]] = []
-        self._shown_ns = 0
+        self._published_until_ns = 0
         self._interval = Interval(0, 0, {}, {})
         self._window_records, self._interval_records = RecentRecords(), RecentRecords()
 
     def problem(self, problem: Problem) -> None:
         """Report a worker's problem, unless a similar problem was already reported."""
-        if (pattern := without_counts(problem)) not in self._reported_problems:
+        if (pattern := problem_group_key(problem)) not in self._reported_problems:
             self._reported_problems.add(pattern)
-            self._order.observer.problem(problem)
+            self._request.observer.problem(problem)
 
     def add(self, worker: WorkerState, tick: Tick) -> None:
         """Add one second of measurements from a worker."""
-        if tick.exact is None:
+        if tick.histograms is None:
             self._add_unmeasured(worker, tick.progress)
             return
-        worker.metrics.add(tick.progress, tick.exact)
-        self._window.add(tick.exact.series)
-        self._window_inner.add(tick.exact.inner)
+        worker.metrics.add(tick.progress, tick.histograms)
+        self._window.add(tick.histograms.series)
+        self._window_inner.add(tick.histograms.inner)
         if tick.progress.window is not None:
             self._stores.append(dict(tick.progress.window.stores))
 
     def _add_unmeasured(self, worker: WorkerState, progress: Progress) -> None:
         """Show the progress of a warm-up or unmeasured load, once every worker has reported a second."""
-        is_ahead = worker in self._unmeasured  # another worker lags, or has no such phase
-        self._unmeasured[worker] = progress
-        if is_ahead or len(self._unmeasured) >= sum(one.is_busy for one in self._workers):
-            parts, self._unmeasured = [one for one in self._unmeasured.values() if one.phase == progress.phase], {}
+        is_ahead = worker in self._unmeasured_progress  # another worker lags, or has no such phase
+        self._unmeasured_progress[worker] = progress
+        if is_ahead or len(self._unmeasured_progress) >= sum(one.is_busy for one in self._workers):
+            parts, self._unmeasured_progress = (
+                [one for one in self._unmeasured_progress.values() if one.phase == progress.phase],
+                {},
+            )
             windows = [part.window for part in parts if part.window is not None]
             series, stores = added(one.series for one in windows), added(one.stores for one in windows)
             window = Window(windows[-1].start_ns, windows[-1].end_ns, series, stores) if windows else None
-            self._order.observer.progress(replace(reduce(add_fields, parts), window=window))
+            self._request.observer.progress(replace(reduce(add_fields, parts), window=window))
 
     def begin(self, started_wall_ns: int) -> None:
         """Notify the sinks that the measured phase is starting."""
-        for sink in self._order.sinks.windows:
+        for sink in self._request.sinks.windows:
             sink.begin(started_wall_ns)
 
     async def run(self) -> None:
@@ -96,19 +99,21 @@ class Live:
             await asyncio.sleep(_POLL_INTERVAL_S)
             ends = [one.metrics.end_ns for one in self._workers if one.is_busy and not one.metrics.are_complete]
             # The worker with the latest window may have ended since, so the others may be behind what was shown.
-            is_new = bool(ends) and max(ends) > self._shown_ns + NS_PER_SECOND // 2
+            is_new = bool(ends) and max(ends) > self._published_until_ns + NS_PER_SECOND // 2
             waited = waited + _POLL_INTERVAL_S if is_new else 0.0
             if is_new and (max(ends) - min(ends) < NS_PER_SECOND // 2 or waited >= 1.0):
-                self._show(max(ends))
+                self._publish_window(max(ends))
                 waited = 0.0
 
     def end(self) -> None:
         """Publish the measurements of the final, partial second."""
         if self._stores:
-            self._show(max(self._shown_ns + 1, *(worker.metrics.end_ns for worker in self._workers)))
+            self._publish_window(
+                max(self._published_until_ns + 1, *(worker.metrics.end_ns for worker in self._workers))
+            )
 
-    def _show(self, end_ns: int) -> None:
-        start_ns, self._shown_ns = self._shown_ns, end_ns
+    def _publish_window(self, end_ns: int) -> None:
+        start_ns, self._published_until_ns = self._published_until_ns, end_ns
         series, inner, stores = self._window.series(), self._window_inner.series(), added(self._stores)
         self._window, self._window_inner, self._stores = SeriesSum(), SeriesSum(), []
         progress = reduce(add_fields, filter(None, (worker.metrics.progress for worker in self._workers)))
@@ -116,21 +121,21 @@ class Live:
         progress = replace(progress, records_in_window=self._window_records.take(records_by_kind))
         self._target = progress.target
         with_sum = with_total(series)
-        for sink in (*self._order.sinks.windows, self.slos):
+        for sink in (*self._request.sinks.windows, self.slos):
             sink.window(start_ns, end_ns, with_sum, inner)
         window, verdicts = window_of(start_ns, end_ns, series, stores), self.slos.verdicts
         self.windows.append(window)
         index_of(self.windows)
-        self._order.observer.progress(
-            replace(progress, elapsed_ns=end_ns, window=window, objectives=verdicts, batch=self._order.plan.batch)
+        self._request.observer.progress(
+            replace(progress, elapsed_ns=end_ns, window=window, objectives=verdicts, batch=self._request.plan.batch)
         )
-        if self._order.plan.interval:
+        if self._request.plan.interval:
             self._add_to_interval(end_ns, with_sum, inner, records_by_kind)
 
     def _add_to_interval(
         self, end_ns: int, series: dict[str, Series], inner: dict[str, Series], records_by_kind: Mapping[str, int]
     ) -> None:
-        plan, last = self._order.plan, self._interval
+        plan, last = self._request.plan, self._interval
         self._interval = interval = Interval(
             last.start_ns,
             end_ns,
@@ -142,5 +147,5 @@ class Live:
         )
         if interval.seconds >= plan.interval * 0.95:
             sizes = mean_batch_sizes(self._interval_records.take(records_by_kind), interval.window)
-            self._order.observer.interval(replace(interval, block_sizes=sizes, records_by_kind=records_by_kind))
+            self._request.observer.interval(replace(interval, block_sizes=sizes, records_by_kind=records_by_kind))
             self._interval = replace(interval, start_ns=end_ns, window={}, window_inner={})

@@ -17,8 +17,8 @@ from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, suppress
 from typing import TYPE_CHECKING, cast
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.fleet.member import Link
-from ycsbpy.fleet.worker_process import NUMBER
+from ycsbpy.fleet.member import WorkerLink
+from ycsbpy.fleet.worker_process import FRAME_HEADER
 from ycsbpy.processes.open_files import raise_file_limit
 from ycsbpy.scenario.own_modules import ScenarioModules
 
@@ -27,50 +27,52 @@ if TYPE_CHECKING:
 
 __all__ = ["local_workers"]
 
-_END_S = 5.0
-_PROGRAM = """\
+_EXIT_TIMEOUT_S = 5.0
+_BOOTSTRAP_CODE = """\
 import gc, json, sys; gc.disable(); sys.path[:], sys.argv[:], *start = json.load(sys.stdin); \
 from ycsbpy.fleet.worker_process import main; main(*start)"""
-_FOR_PHASES = ("ycsbpy.runner.engine", "ycsbpy.diagnosis.phases")
+_PRELOAD_MODULES = ("ycsbpy.runner.engine", "ycsbpy.diagnosis.phases")
 """Modules that a job imports only when it runs a phase."""
-_FOR_DATABASES = ("ycsbpy.drivers.", "ycsbpy.databases.", "ycsbpy.scenario.", "ycsbpy.tables.")
+_PRELOAD_PACKAGES = ("ycsbpy.drivers.", "ycsbpy.databases.", "ycsbpy.scenario.", "ycsbpy.tables.")
 """Workers preload the modules of these packages that the parent has already imported."""
 
 
 @asynccontextmanager
-async def local_workers(count: int) -> AsyncIterator[Sequence[Link]]:
+async def local_workers(count: int) -> AsyncIterator[Sequence[WorkerLink]]:
     """Start local worker processes and stop them on exit. Raises ``ClusterError`` if they cannot start."""
     raise_file_limit()
     links: list[_SocketLink] = []
     async with AsyncExitStack() as stack:
         try:
-            with ExitStack() as theirs:
+            with ExitStack() as worker_ends:
                 pairs = [
-                    (stack.enter_context(parent_end), theirs.enter_context(other))
-                    for parent_end, other in (socket.socketpair() for _ in range(count))
+                    (stack.enter_context(parent_end), worker_ends.enter_context(worker_end))
+                    for parent_end, worker_end in (socket.socketpair() for _ in range(count))
                 ]
-                first = _start([other.fileno() for _, other in pairs])
+                first = _start_first_worker([worker_end.fileno() for _, worker_end in pairs])
         except OSError as error:
             raise ClusterError(f"--workers {count}: they cannot be started: {error}") from error
-        stack.push_async_callback(_end, first, links)
+        stack.push_async_callback(_stop_workers, first, links)
         for number, (parent_end, _) in enumerate(pairs):
             links.append(link := _SocketLink(f"worker {number}"))
             await asyncio.get_running_loop().create_unix_connection(lambda link=link: link, sock=parent_end)  # type: ignore[misc]
         yield links
 
 
-def _start(sockets: Sequence[int]) -> subprocess.Popen[bytes]:
+def _start_first_worker(sockets: Sequence[int]) -> subprocess.Popen[bytes]:
     """Start the first worker process, which forks the others.
 
     The worker stays in the parent's process group, so that Ctrl-Z also pauses the load. It starts with SIGINT blocked,
     because only the parent handles Ctrl-C.
     """
-    imported = [name for name in list(sys.modules) if name.startswith(_FOR_DATABASES)]
+    imported = [name for name in list(sys.modules) if name.startswith(_PRELOAD_PACKAGES)]
     with ScenarioModules.set_aside():
-        start = [[str(entry) for entry in sys.path], sys.argv, sockets, [*imported, *_FOR_PHASES]]
+        start = [[str(entry) for entry in sys.path], sys.argv, sockets, [*imported, *_PRELOAD_MODULES]]
     blocked = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
     try:
-        process = subprocess.Popen([sys.executable, "-P", "-c", _PROGRAM], stdin=subprocess.PIPE, pass_fds=sockets)
+        process = subprocess.Popen(
+            [sys.executable, "-P", "-c", _BOOTSTRAP_CODE], stdin=subprocess.PIPE, pass_fds=sockets
+        )
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, blocked)
     assert process.stdin is not None
@@ -79,27 +81,27 @@ def _start(sockets: Sequence[int]) -> subprocess.Popen[bytes]:
     return process
 
 
-async def _end(first: subprocess.Popen[bytes], links: Sequence[_SocketLink]) -> None:
+async def _stop_workers(first: subprocess.Popen[bytes], links: Sequence[_SocketLink]) -> None:
     """Let the workers exit, and kill those that do not."""
     try:
         for link in links:
-            link.hang_up()
+            link.send_eof()
         with suppress(TimeoutError, subprocess.TimeoutExpired):
-            async with asyncio.timeout(_END_S):
+            async with asyncio.timeout(_EXIT_TIMEOUT_S):
                 for link in links:
                     await link.is_closed.wait()
-            await asyncio.to_thread(first.wait, _END_S)  # the first worker waits for the others
+            await asyncio.to_thread(first.wait, _EXIT_TIMEOUT_S)  # the first worker waits for the others
     finally:
         for link in links:
-            link.give_up()
+            link.abort()
         first.kill()
         first.wait()
 
 
-class _SocketLink(Link, asyncio.Protocol):
+class _SocketLink(WorkerLink, asyncio.Protocol):
     """The parent's end of the socket to a local worker process."""
 
-    lead_ns = 100_000_000
+    start_delay_ns = 100_000_000
 
     def __init__(self, name: str) -> None:
         super().__init__(name, platform.node())
@@ -110,15 +112,15 @@ class _SocketLink(Link, asyncio.Protocol):
 
     def send(self, data: bytes) -> None:
         if self._transport is not None and not self._transport.is_closing():
-            self._transport.write(NUMBER.pack(len(data)) + data)
+            self._transport.write(FRAME_HEADER.pack(len(data)) + data)
 
-    def hang_up(self) -> None:
+    def send_eof(self) -> None:
         """Half-close the socket to signal that no more messages follow."""
         if self._transport is not None and not self._transport.is_closing():
             with suppress(OSError):
                 self._transport.write_eof()
 
-    def give_up(self) -> None:
+    def abort(self) -> None:
         if self._pid and not self.is_closed.is_set():  # the socket is still open, so the pid was not reused
             with suppress(ProcessLookupError):
                 os.kill(self._pid, signal.SIGKILL)
@@ -135,14 +137,14 @@ class _SocketLink(Link, asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         received = self._received
         received += data
-        while len(received) >= NUMBER.size:
-            (number,) = NUMBER.unpack_from(received)
+        while len(received) >= FRAME_HEADER.size:
+            (number,) = FRAME_HEADER.unpack_from(received)
             if not self._pid:
                 self._pid = number
-                del received[: NUMBER.size]
-            elif len(received) >= NUMBER.size + number:
-                message = bytes(received[NUMBER.size : NUMBER.size + number])
-                del received[: NUMBER.size + number]
-                self.heard(message)
+                del received[: FRAME_HEADER.size]
+            elif len(received) >= FRAME_HEADER.size + number:
+                message = bytes(received[FRAME_HEADER.size : FRAME_HEADER.size + number])
+                del received[: FRAME_HEADER.size + number]
+                self.on_message(message)
             else:
                 return

@@ -20,13 +20,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.shard import Shard
     from ycsbpy.errors import YcsbpyError
-    from ycsbpy.fleet.messages import ExactWindow, Proceed, Ready, Waiting
+    from ycsbpy.fleet.messages import AtBarrier, Proceed, Ready, WindowHistograms
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["HEARTBEAT_TIMEOUT_S", "STARTUP_TIMEOUT_S", "Link", "WorkerMetrics", "WorkerState"]
+__all__ = ["HEARTBEAT_TIMEOUT_S", "STARTUP_TIMEOUT_S", "WorkerLink", "WorkerMetrics", "WorkerState"]
 
 STARTUP_TIMEOUT_S = 60
 """The timeout for a worker's response before the first phase, while it imports ycsbpy and runs user code."""
@@ -36,11 +36,11 @@ _FINAL_CHECKS_TIMEOUT_S = 600.0
 """The heartbeat timeout after a worker's last measurements. It is long because a scenario's checks can block."""
 
 
-class Link(ABC):
-    """The message channel to one worker. Calls ``heard`` for each message, and ``on_lost`` with a reason if the worker is
+class WorkerLink(ABC):
+    """The message channel to one worker. Calls ``on_message`` for each message, and ``on_lost`` with a reason if the worker is
     gone."""
 
-    lead_ns: int
+    start_delay_ns: int
     """How long in advance the start time of a phase must be sent to the worker."""
 
     def __init__(self, name: str, host: str) -> None:
@@ -48,7 +48,7 @@ class Link(ABC):
         self.host = host
         self.clock_offset_ns = 0
         """How far the worker's monotonic clock is ahead of the parent's."""
-        self.heard: Callable[[bytes], None] = lambda _: None
+        self.on_message: Callable[[bytes], None] = lambda _: None
         self.on_lost: Callable[[str], None] = lambda _: None
 
     async def open(self) -> None:  # noqa: B027  optional
@@ -59,7 +59,7 @@ class Link(ABC):
         """Send a message without waiting. Messages keep their order."""
 
     @abstractmethod
-    def give_up(self) -> None:
+    def abort(self) -> None:
         """Abort the worker's job."""
 
 
@@ -77,7 +77,7 @@ class WorkerMetrics:
     are_complete: bool = False
     """Whether the final measurement window of the phase has arrived."""
 
-    def add(self, progress: Progress, exact: ExactWindow) -> None:
+    def add(self, progress: Progress, exact: WindowHistograms) -> None:
         self.series.add(exact.series)
         self.inner.add(exact.inner)
         self.progress, self.end_ns = progress, exact.end_ns
@@ -88,25 +88,25 @@ class WorkerMetrics:
 class WorkerState:
     """The parent's record of one worker.
 
-    ``heard_s`` is the time of its last message, and ``lost`` is the reason if it ended without a result.
+    ``last_message_s`` is the time of its last message, and ``lost_reason`` is the reason if it ended without a result.
     """
 
     shard: Shard
-    link: Link
-    heard_s: float
-    is_checked: bool = False
+    link: WorkerLink
+    last_message_s: float
+    has_validated_job: bool = False
     """Whether the worker has built and validated its job."""
-    pending_request: Waiting | Ready | None = None
+    pending_request: AtBarrier | Ready | None = None
     """The worker's barrier request that still awaits a response."""
-    held_back: Proceed | None = None
+    queued_response: Proceed | None = None
     """The response to the worker's barrier request, queued until the worker's turn to connect."""
     metrics: WorkerMetrics = field(default_factory=WorkerMetrics)
     document: Document | None = None
     """The worker's report for its job, or for the current step of a capacity search."""
     error: YcsbpyError | None = None
-    lost: str = ""
+    lost_reason: str = ""
     has_ended: bool = False
-    lost_s: float = 0.0
+    lost_at_s: float = 0.0
     """The time when the worker was declared lost or reported its error."""
 
     @property
@@ -123,11 +123,13 @@ class WorkerState:
             return STARTUP_TIMEOUT_S
         return _FINAL_CHECKS_TIMEOUT_S if self.metrics.are_complete else HEARTBEAT_TIMEOUT_S
 
-    def problem_of_loss(self, details: str = "") -> Problem:
-        text = f"{self.link.name}: {self.error or self.lost}{details}"
+    def lost_worker_problem(self, details: str = "") -> Problem:
+        text = f"{self.link.name}: {self.error or self.lost_reason}{details}"
         return make_problem(Kind.WORKER_LOST, text, RunError.exit_code)
 
-    def summary_of_lost(self, plan: PhasePlan, *, started_wall_ns: int, started_s: float, others_ns: int) -> Summary:
+    def lost_worker_summary(
+        self, plan: PhasePlan, *, started_wall_ns: int, started_s: float, others_ns: int
+    ) -> Summary:
         """Build the summary for a worker that was lost during the measured phase. The other workers ran for
         ``others_ns``.
 
@@ -142,10 +144,13 @@ class WorkerState:
             series=with_total(metrics.series.series()),
             inner=metrics.inner.series(),
         )
-        lost_ns = round((self.lost_s - started_s) * NS_PER_SECOND)
+        lost_ns = round((self.lost_at_s - started_s) * NS_PER_SECOND)
         if not metrics.are_complete and lost_ns > 0:
             counts = replace(counts, begun=max(counts.begun, _max_started_operations(plan, counts, lost_ns)))
-        reported, counts = counts.accounting, counts.cut_off(planned=plan.operations, due=_due(plan, others_ns))
+        reported, counts = (
+            counts.accounting,
+            counts.cut_off(planned=plan.operations, due=_count_due_operations(plan, others_ns)),
+        )
         details = ""
         if unknown := counts.accounting.unknown - reported.unknown:
             details += f"; it may have sent {counted(unknown, 'more operation')}, whose outcome is unknown"
@@ -153,13 +158,13 @@ class WorkerState:
             details += "; the operations of its last second are missing"
         if dropped := counts.accounting.dropped:
             details += f"; {dropped:,} that were due later count as dropped"
-        summary = plan.summary(replace(counts, problems=(self.problem_of_loss(details),)))
+        summary = plan.summary(replace(counts, problems=(self.lost_worker_problem(details),)))
         cpus = summary.cpu_ns / max(1, summary.elapsed_ns)
         generator = LoadGenerator(f"{self.shard} (lost)", self.link.host, summary.throughput, cpus)
         return replace(summary, load_generators=(generator,))
 
 
-def _due(plan: PhasePlan, until_ns: int) -> int:
+def _count_due_operations(plan: PhasePlan, until_ns: int) -> int:
     """Count a worker's operations that were scheduled before ``until_ns``. Returns 0 without a target rate."""
     if plan.seconds:
         until_ns = min(until_ns, round(plan.seconds * NS_PER_SECOND))
@@ -174,7 +179,7 @@ def _max_started_operations(plan: PhasePlan, reported: PhaseCounts, lost_ns: int
     the lowest reported latency.
     """
     if plan.shard_target is not None:
-        due = _due(plan, lost_ns)
+        due = _count_due_operations(plan, lost_ns)
         return due if plan.operations is None else min(due, plan.operations)
     fastest_ns = min((part.service.min_ns for part in reported.series.values()), default=1)
     turns = 1 + (lost_ns - reported.elapsed_ns) // max(1, fastest_ns)

@@ -38,15 +38,15 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["merge_documents", "merge_shards", "without_counts"]
+__all__ = ["merge_documents", "merge_shards", "problem_group_key"]
 
-APART_NS = NS_PER_SECOND
+MAX_START_SKEW_NS = NS_PER_SECOND
 """Shards that began further apart than this did not run at the same time."""
 
 _PER_SHARD_PROPERTIES = {"shard", "startat", "label"}
 """Properties that may differ between shards, in addition to output and connection properties."""
 
-_COUNT = re.compile(r"(?<![\w.:-])\d[\d,.]*(?=[ %])")
+_NUMBER_PATTERN = re.compile(r"(?<![\w.:-])\d[\d,.]*(?=[ %])")
 """Matches the counts and times in a text, but no part of an address."""
 
 
@@ -64,7 +64,7 @@ def merge_documents(documents: Mapping[str, Document]) -> Document:
         if shard in by_shard:
             raise UsageError(f"{name}: is shard {shard}, like {by_shard[shard]}")
         by_shard[shard] = name
-        if difference := _difference(document, documents[first_name]):
+        if difference := _describe_mismatch(document, documents[first_name]):
             raise UsageError(f"{name}: does not belong to {first_name}: {difference}")
     count = next(iter(by_shard)).count
     if missing := [str(shard) for index in range(count) if (shard := Shard(index, count)) not in by_shard]:
@@ -74,17 +74,17 @@ def merge_documents(documents: Mapping[str, Document]) -> Document:
     return replace(merged, phases=tuple(with_recovery(phase, merged.events) for phase in merged.phases))
 
 
-def merge_shards(documents: Mapping[Shard, Document], time_line: WindowLog | None = None) -> Document:
+def merge_shards(documents: Mapping[Shard, Document], timeline: WindowLog | None = None) -> Document:
     """Merge shard reports that are known to belong together.
 
-    ``time_line`` holds the per-second windows of the measured phase, if they were already merged during the run.
+    ``timeline`` holds the per-second windows of the measured phase, if they were already merged during the run.
     """
     first = max(documents.values(), key=lambda document: bool(document.driver))  # a lost worker has no driver info
     titles = dict.fromkeys(phase.phase for document in documents.values() for phase in document.phases)
     events = sorted(
         {event for document in documents.values() for event in document.events}, key=lambda event: event.wall_ns
     )
-    phases = tuple(_merged_phase(title, documents, time_line if title == first.command else None) for title in titles)
+    phases = tuple(_merge_phase(title, documents, timeline if title == first.command else None) for title in titles)
     return revised(
         first,
         config={name: value for name, value in first.config.items() if name != "shard"},
@@ -92,12 +92,12 @@ def merge_shards(documents: Mapping[Shard, Document], time_line: WindowLog | Non
         phases=phases,
         events=tuple(events),
         warnings=tuple(line for document in documents.values() for line in other_warnings(document)),
-        problems=tuple(_named({shard: document.problems for shard, document in documents.items()})),
+        problems=tuple(_merge_problems({shard: document.problems for shard, document in documents.items()})),
         written_at=datetime.now(UTC).isoformat(timespec="seconds"),
     )
 
 
-def _difference(document: Document, first: Document) -> str:
+def _describe_mismatch(document: Document, first: Document) -> str:
     """Describe the first setting that must match across shards but differs in two reports. Empty if all match."""
     pairs = {"command": (document.command, first.command), "database": (document.database, first.database)}
     pairs |= {"profile": (document.profile, first.profile), "seed": (str(document.seed), str(first.seed))}
@@ -107,17 +107,19 @@ def _difference(document: Document, first: Document) -> str:
         entry = find_property(name)
         if entry is None or entry.section in (Section.RECORDS, Section.OPERATIONS, Section.RUN):
             pairs[name] = (document.everything.get(name, ""), first.everything.get(name, ""))
-    for name, (actual, theirs) in pairs.items():
-        if actual != theirs:
-            return f"{name} is {actual or 'unset'} instead of {theirs or 'unset'}"
+    for name, (actual, expected) in pairs.items():
+        if actual != expected:
+            return f"{name} is {actual or 'unset'} instead of {expected or 'unset'}"
     return ""
 
 
-def _merged_phase(title: str, documents: Mapping[Shard, Document], time_line: WindowLog | None) -> Summary:
+def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: WindowLog | None) -> Summary:
     parts = {shard: phase for shard, document in documents.items() for phase in document.phases if phase.phase == title}
     begun = [part.started_wall_ns for part in parts.values()]
     first, *others = (
-        replace(counts_of(_with_generator(shard, documents[shard], part)), windows=_later(part, min(begun)))
+        replace(
+            counts_of(_with_load_generator(shard, documents[shard], part)), windows=_shift_windows(part, min(begun))
+        )
         for shard, part in parts.items()
     )
     merged = summary_of(sum(others, first))
@@ -125,11 +127,11 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document], time_line: Wi
     if worst := next((reason for reason in (INTERRUPT, NO_PROGRESS, MISTAKE) if reason in reasons), ""):
         merged = replace(merged, stopped_by=worst)  # the others may have ended at their time limit
     ended_ns = max(part.started_wall_ns + part.elapsed_ns for part in parts.values())
-    seen = [*_named({shard: _kept(part.problems) for shard, part in parts.items()})]
-    if time_line:
-        merged = replace(merged, windows=time_line)
-        seen += missing_windows(time_line)
-    if max(begun) - min(begun) > APART_NS:
+    seen = [*_merge_problems({shard: _shard_only_problems(part.problems) for shard, part in parts.items()})]
+    if timeline:
+        merged = replace(merged, windows=timeline)
+        seen += missing_windows(timeline)
+    if max(begun) - min(begun) > MAX_START_SKEW_NS:
         # Otherwise the rate would look higher than it was at any time.
         merged = replace(merged, elapsed_ns=ended_ns - min(begun))
         if not has_problem(seen, Kind.STARTED_LATE):  # that problem already covers this case
@@ -153,17 +155,17 @@ def _merged_phase(title: str, documents: Mapping[Shard, Document], time_line: Wi
     )
     is_whole = not without and not has_problem(seen, Kind.WORKER_LOST)
     merged = replace(merged, diagnosis=diagnose_merged(merged, parts.values(), is_wanted=is_wanted, is_whole=is_whole))
-    plan = _plan(document, merged)
+    plan = _rebuild_plan(document, merged)
     merged = replace(merged, problems=tuple(seen))  # otherwise each shard's delay would be reported again
     # Keep the shard's message: only it has the time after which the shard gave up.
     gave_up = {one.kind: one for part in parts.values() for one in part.problems if one.kind == Kind.GAVE_UP}
     return replace(merged, problems=tuple(gave_up.get(one.kind, one) for one in problems_of(plan, merged, seen)))
 
 
-def _later(part: Summary, origin_ns: int) -> Sequence[Window]:
+def _shift_windows(part: Summary, origin_ns: int) -> Sequence[Window]:
     """Shift a phase's time windows to an earlier origin, padding the start with empty windows."""
     late_ns = part.started_wall_ns - origin_ns
-    if late_ns < APART_NS:
+    if late_ns < MAX_START_SKEW_NS:
         return part.windows
     seconds = late_ns // NS_PER_SECOND
     ends = [late_ns * second // seconds for second in range(seconds + 1)]
@@ -180,7 +182,7 @@ def _parse_slos(document: Document) -> Iterable[Objective]:
     return map(Objective.parse, filter(None, document.everything.get("slo", "").split(",")))
 
 
-def _with_generator(shard: Shard, document: Document, part: Summary) -> Summary:
+def _with_load_generator(shard: Shard, document: Document, part: Summary) -> Summary:
     """Add the load generator's host, throughput and CPU use to a shard's summary, if they are missing."""
     if part.load_generators:
         return part
@@ -190,7 +192,7 @@ def _with_generator(shard: Shard, document: Document, part: Summary) -> Summary:
     return replace(part, load_generators=(generator,))
 
 
-def _plan(document: Document, merged: Summary) -> PhasePlan:
+def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:
     """Rebuild the phase plan whose thresholds are used to detect problems in the merged metrics."""
 
     def value(name: str) -> object:
@@ -217,23 +219,23 @@ def _plan(document: Document, merged: Summary) -> PhasePlan:
     )
 
 
-def _kept(problems: Sequence[Problem]) -> list[Problem]:
+def _shard_only_problems(problems: Sequence[Problem]) -> list[Problem]:
     """Return the problems that cannot be detected again from the merged metrics."""
     return [problem for problem in problems if problem.kind not in SUMMARY_PROBLEM_KINDS]
 
 
-def without_counts(problem: Problem) -> str:
+def problem_group_key(problem: Problem) -> str:
     """Return a key for grouping problems that differ only in their numbers."""
-    return problem.kind if problem.kind == Kind.DELAYED_BY_PYTHON else _COUNT.sub("", str(problem))
+    return problem.kind if problem.kind == Kind.DELAYED_BY_PYTHON else _NUMBER_PATTERN.sub("", str(problem))
 
 
-def _named(problems: Mapping[Shard, Iterable[Problem]]) -> Iterable[Problem]:
+def _merge_problems(problems: Mapping[Shard, Iterable[Problem]]) -> Iterable[Problem]:
     """Merge the shards' problems, and name the affected shards unless all are affected. Similar warnings are
     combined."""
     groups: dict[object, dict[Shard, Problem]] = {}
     for shard, having in problems.items():
         for problem in having:
-            key: object = problem if problem.exit_code else without_counts(problem)
+            key: object = problem if problem.exit_code else problem_group_key(problem)
             groups.setdefault(problem if shard in groups.get(key, ()) else key, {})[shard] = problem
     for group in groups.values():
         (shard, problem), *others = group.items()

@@ -25,23 +25,25 @@ if TYPE_CHECKING:
 __all__ = ["merge_files"]
 
 _DAY_NS = 86_400 * NS_PER_SECOND
-_NO_TIME_LINE = make_problem(Kind.NO_TIME_LINE, "the seconds of schema 1 have no histograms, so they cannot be merged")
+_NO_TIMELINE_PROBLEM = make_problem(
+    Kind.NO_TIME_LINE, "the seconds of schema 1 have no histograms, so they cannot be merged"
+)
 
 
 def merge_files(paths: Iterable[str]) -> Document:
     """Merge the reports of all load generators of a run. Raises ``UsageError``."""
     documents = {path: read_document(path) for path in paths}
     if all(has_problem(document.problems, Kind.OLD_REPORT) for document in documents.values()):
-        merged = _without_shards(documents)
+        merged = _merge_legacy_reports(documents)
     else:
         begun = [phase.started_wall_ns for document in documents.values() for phase in document.phases]
         if begun and max(begun) - min(begun) > _DAY_NS:
             raise UsageError("these reports began more than a day apart, so they are not of the same run")
-        merged = merge_documents({path: _with_settings(path, document) for path, document in documents.items()})
+        merged = merge_documents({path: _validate_settings(path, document) for path, document in documents.items()})
     return replace(merged, private=any(document.is_private for document in documents.values()))
 
 
-def _with_settings(path: str, document: Document) -> Document:
+def _validate_settings(path: str, document: Document) -> Document:
     """Validate the report's settings that merging uses, and add defaults for settings that its version lacked."""
     everything = {**make_config().everything(), **document.everything}
     try:
@@ -55,7 +57,7 @@ def _with_settings(path: str, document: Document) -> Document:
     return replace(document, everything=everything)
 
 
-def _without_shards(documents: Mapping[str, Document]) -> Document:
+def _merge_legacy_reports(documents: Mapping[str, Document]) -> Document:
     """Merge legacy reports (schema 1), which have no shards because each load generator ran a separate command."""
     (first_path, first), *others = documents.items()
     if not others:
@@ -65,12 +67,16 @@ def _without_shards(documents: Mapping[str, Document]) -> Document:
         if [phase.phase for phase in document.phases] != [first.command]:
             raise UsageError(f"{path}: has not measured a {first.command}, the command of {first_path}")
         summary = document.phases[0]
-        for other, theirs in phases.items():
-            if summary.started_wall_ns == theirs.started_wall_ns:
+        for other, other_summary in phases.items():
+            if summary.started_wall_ns == other_summary.started_wall_ns:
                 raise UsageError(f"{path}: is the same run as {other}")
-            if not -summary.elapsed_ns < summary.started_wall_ns - theirs.started_wall_ns < theirs.elapsed_ns:
+            if (
+                not -summary.elapsed_ns
+                < summary.started_wall_ns - other_summary.started_wall_ns
+                < other_summary.elapsed_ns
+            ):
                 raise UsageError(f"{path}: did not run at the same time as {other}")
-            if summary.batch != theirs.batch:
+            if summary.batch != other_summary.batch:
                 raise UsageError(f"{path}: has another batch.size than {other}")
         phases[path] = summary
     merged = reduce(Summary.merged, phases.values())
@@ -78,6 +84,8 @@ def _without_shards(documents: Mapping[str, Document]) -> Document:
     return replace(
         first,
         phases=(replace(merged, elapsed_ns=ended_ns - merged.started_wall_ns),),
-        problems=worst_first((*(one for document in documents.values() for one in document.problems), _NO_TIME_LINE)),
+        problems=worst_first(
+            (*(one for document in documents.values() for one in document.problems), _NO_TIMELINE_PROBLEM)
+        ),
         warnings=tuple(dict.fromkeys(line for document in documents.values() for line in document.warnings)),
     )

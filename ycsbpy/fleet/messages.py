@@ -13,7 +13,7 @@
     Stop (Ctrl-C) ---------------------------->  ends its operations in flight
                                      <---------  WorkerResult, or Failed
 
-Each phase repeats this from the second ``Waiting`` on. A capacity search sends a ``RunStep`` for each step, and then
+Each phase repeats this from the second ``AtBarrier`` on. A capacity search sends a ``RunStep`` for each step, and then
 ``Finish``.
 """
 
@@ -65,7 +65,7 @@ class JobSpec:
     config: Config
     workload: Workload | None
     """The user's workload object, or ``None`` if the workload is built from the configuration."""
-    classes_of_main: Mapping[str, object]
+    main_module_classes: Mapping[str, object]
     """The classes that properties name as ``__main__:NAME``."""
     existing_data: bool
     left_out: Gaps
@@ -76,7 +76,7 @@ class JobSpec:
 
 
 @dataclass(frozen=True, slots=True)
-class Order:
+class AssignShard:
     """Assigns a shard to a worker. ``job`` is the pickled ``JobSpec``; unpickling it may run user code."""
 
     job: bytes
@@ -125,26 +125,26 @@ class Finish:
 
 
 @dataclass(frozen=True, slots=True)
-class Alive:
+class WorkerHeartbeat:
     """A periodic message that shows that the worker is still running."""
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class StatusLine:
     """A status line that the parent shows to the user."""
 
     text: str
 
 
 @dataclass(frozen=True, slots=True)
-class Noticed:
+class ProblemDetected:
     """Carries a problem that a worker detected to the parent's observer."""
 
     problem: Problem
 
 
 @dataclass(frozen=True, slots=True)
-class Waiting:
+class AtBarrier:
     """Signals that a worker has reached the barrier. ``value`` is distributed to all workers."""
 
     value: object
@@ -158,7 +158,7 @@ class Ready:
 
 
 @dataclass(frozen=True, slots=True)
-class ExactWindow:
+class WindowHistograms:
     """The histograms of one second of a measured phase. Its times count from the common start."""
 
     series: PackedSeries
@@ -171,24 +171,24 @@ class ExactWindow:
 
 @dataclass(frozen=True, slots=True)
 class Tick:
-    """A worker's measurements for one second. Only measured phases have ``exact``.
+    """A worker's measurements for one second. Only measured phases have ``histograms``.
 
     If the worker dies, its result is rebuilt from these messages.
     """
 
     progress: Progress
-    exact: ExactWindow | None
+    histograms: WindowHistograms | None
 
 
 @dataclass(frozen=True, slots=True)
-class Result:
+class WorkerResult:
     """A worker's report for its job, or for one step of a capacity search.
 
     The per-second windows of the measured phase are omitted, because ``Tick`` messages already carried them.
     """
 
     document: Document
-    is_of_step: bool = False
+    is_for_step: bool = False
     stop_reason: str = ""
     """Why the worker's job must end after this step, such as the loss of its table."""
 
@@ -198,8 +198,8 @@ class Failed:
     """Signals that a worker's job failed, or that a step of a capacity search could not start."""
 
     error: YcsbpyError
-    is_of_step: bool = False
+    is_for_step: bool = False
 
 
-ToWorker: TypeAlias = Order | Proceed | StartAt | RunStep | Stop | Finish
-ToParent: TypeAlias = Alive | Line | Noticed | Waiting | Ready | Tick | Result | Failed
+ToWorker: TypeAlias = AssignShard | Proceed | StartAt | RunStep | Stop | Finish
+ToParent: TypeAlias = WorkerHeartbeat | StatusLine | ProblemDetected | AtBarrier | Ready | Tick | WorkerResult | Failed

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 __all__ = ["IS_WORKER", "Worker"]
 
-_ALIVE_S = 3.0
+_HEARTBEAT_INTERVAL_S = 3.0
 
 IS_WORKER = ContextVar("is_worker", default=False)
 """Whether this code runs in a worker. Prevents endless spawning by a module that starts workers on import."""
@@ -56,42 +56,42 @@ class Worker:
     def __init__(self, send: Callable[[bytes], object]) -> None:
         self.stop = StopSignal()
         self._send = send
-        self._order: asyncio.Queue[messages.Order | None] = asyncio.Queue()
+        self._assignment: asyncio.Queue[messages.AssignShard | None] = asyncio.Queue()
         self._steps: asyncio.Queue[tuple[messages.RunStep, StopSignal] | None] = asyncio.Queue()
-        self._stop_of_step = StopSignal()
-        self._start = _StartByParent(self._send_message)
-        self._reporter = _Reporter(self._send_message, self._start)
+        self._step_stop = StopSignal()
+        self._start = _ParentBarrier(self._send_message)
+        self._reporter = _ProgressSender(self._send_message, self._start)
 
     def receive(self, data: bytes) -> None:
         """Handle a message from the parent process."""
         match message := messages.unpack(data):
-            case messages.Order():
-                self._order.put_nowait(message)
+            case messages.AssignShard():
+                self._assignment.put_nowait(message)
             case messages.RunStep():
-                self._stop_of_step = StopSignal()
-                self._steps.put_nowait((message, self._stop_of_step))
+                self._step_stop = StopSignal()
+                self._steps.put_nowait((message, self._step_stop))
             case messages.Finish():
                 self._steps.put_nowait(None)
-                self._order.put_nowait(None)
+                self._assignment.put_nowait(None)
             case messages.Stop(reason, is_forced, is_for_step):
-                _request(self._stop_of_step if is_for_step else self.stop, reason, is_forced=is_forced)
+                _request_stop(self._step_stop if is_for_step else self.stop, reason, is_forced=is_forced)
             case _:
                 self._start.handle_response(message)
 
     def abandon(self) -> None:
         """Stop the job as soon as possible, because the parent process is gone."""
-        _request(self.stop, INTERRUPT, is_forced=True)
+        _request_stop(self.stop, INTERRUPT, is_forced=True)
         self.receive(messages.pack(messages.Finish()))
 
     async def serve(self) -> None:
         """Wait for a shard assignment, run it, and send the result to the parent."""
         IS_WORKER.set(True)
-        heartbeats = asyncio.create_task(self._stay_alive())
+        heartbeats = asyncio.create_task(self._send_heartbeats())
         try:
-            if (order := await self._order.get()) is not None:
-                self._send_message(messages.Result(_without_sent_windows(await self._run_job(order))))
+            if (assignment := await self._assignment.get()) is not None:
+                self._send_message(messages.WorkerResult(_without_sent_windows(await self._run_job(assignment))))
         except Exception as error:  # noqa: BLE001  the parent reports it
-            self._send_message(messages.Failed(_sendable(error)))
+            self._send_message(messages.Failed(_to_picklable_error(error)))
         finally:
             heartbeats.cancel()
 
@@ -99,18 +99,18 @@ class Worker:
         self._send(messages.pack(message))
 
     def _notify(self, line: str) -> None:
-        self._send_message(messages.Line(line))
+        self._send_message(messages.StatusLine(line))
 
-    async def _stay_alive(self) -> None:
+    async def _send_heartbeats(self) -> None:
         while True:
-            self._send_message(messages.Alive())
-            await asyncio.sleep(_ALIVE_S)
+            self._send_message(messages.WorkerHeartbeat())
+            await asyncio.sleep(_HEARTBEAT_INTERVAL_S)
 
-    async def _run_job(self, order: messages.Order) -> Document:
-        WORKERS.set(order.shard.count)
-        WORKERS_ON_HOST.set(order.workers_on_host)
-        spec = _unpack_job(order)
-        config = spec.config.with_value("shard", str(order.shard), "--workers")
+    async def _run_job(self, assignment: messages.AssignShard) -> Document:
+        WORKERS.set(assignment.shard.count)
+        WORKERS_ON_HOST.set(assignment.workers_on_host)
+        spec = _unpack_job(assignment)
+        config = spec.config.with_value("shard", str(assignment.shard), "--workers")
         job = Job.of(spec.command, spec.database, config, workload=spec.workload, paced=spec.is_search)
         job = replace(job, settings=replace(job.settings, interval_seconds=0.0), phase_runner=self._reporter.run_phase)
         job = replace(job, existing_data=spec.existing_data, left_out=spec.left_out)
@@ -118,49 +118,49 @@ class Worker:
             self._reporter.sends_statements = True
             job = replace(job, search=partial(self._run_steps, job))
         check_job(job, lambda _: None, has_client=True)  # before the parent drops the table
-        await self.stop.unless_requested(self._start.meet(0))
+        await self.stop.unless_requested(self._start.all_gather(0))
         return await run_job_async(job, observer=self._reporter, notify=self._notify, stop=self.stop, start=self._start)
 
-    async def _run_steps(self, job: Job, run: PhaseRunner, order: PhaseOrder) -> Summary:
+    async def _run_steps(self, job: Job, run: PhaseRunner, request: PhaseOrder) -> Summary:
         """Run the steps that the parent's capacity search requests. The driver stays open between steps."""
-        summary, workload = None, order.workload
+        summary, workload = None, request.workload
         while (received := await self._steps.get()) is not None:
             step, stop = received
             try:
-                with self.stop.listening(partial(_pass_on, self.stop, stop)):
+                with self.stop.listening(partial(_forward_stop, self.stop, stop)):
                     if summary is not None:
-                        workload = await stop.unless_requested(self._next_workload(order, workload, step)) or workload
-                    self._start.first_ns = None
-                    summary = await run(replace(order, plan=step.plan, workload=workload, stop=stop))
+                        workload = await stop.unless_requested(self._next_workload(request, workload, step)) or workload
+                    self._start.first_start_ns = None
+                    summary = await run(replace(request, plan=step.plan, workload=workload, stop=stop))
             except YcsbpyError as error:
-                self._send_message(messages.Failed(_sendable(error), is_of_step=True))
+                self._send_message(messages.Failed(_to_picklable_error(error), is_for_step=True))
             else:
                 document = _without_sent_windows(job.document((summary,)))
-                self._send_message(messages.Result(document, is_of_step=True, stop_reason=self.stop.reason))
+                self._send_message(messages.WorkerResult(document, is_for_step=True, stop_reason=self.stop.reason))
         if summary is None:
             raise errors.Interrupted("the search has ended before its first step")
         return summary
 
-    async def _next_workload(self, order: PhaseOrder, last: Workload, step: messages.RunStep) -> Workload:
+    async def _next_workload(self, request: PhaseOrder, last: Workload, step: messages.RunStep) -> Workload:
         """Return the workload for the next search step, reseeded and with inserts that start after all workers'
         records."""
-        workload, free = order.workload, 0
+        workload, free = request.workload, 0
         if workload.appends_from:
-            assert order.driver is not None
-            local_free = await first_free(order.driver, last, workload.appends_from)
-            free = max(filter(None, await self._start.meet(local_free)))
+            assert request.driver is not None
+            local_free = await first_free(request.driver, last, workload.appends_from)
+            free = max(filter(None, await self._start.all_gather(local_free)))
             if isinstance(last, CoreWorkload):
                 insert_results(last).give_up_before(free)
         fresh = workload if step.seed is None else keep_given_table(workload, workload.with_seed(step.seed))
         return keep_given_table(workload, fresh.with_inserts_from(free)) if free else fresh
 
 
-def _unpack_job(order: messages.Order) -> messages.JobSpec:
+def _unpack_job(assignment: messages.AssignShard) -> messages.JobSpec:
     try:
-        spec: messages.JobSpec = messages.unpack(order.job)
+        spec: messages.JobSpec = messages.unpack(assignment.job)
     except Exception as error:
-        raise UsageError(f"workers: they cannot import the workload: {_sendable(error)}") from error
-    vars(sys.modules["__main__"]).update(spec.classes_of_main)
+        raise UsageError(f"workers: they cannot import the workload: {_to_picklable_error(error)}") from error
+    vars(sys.modules["__main__"]).update(spec.main_module_classes)
     config = spec.config
     for name, entry in config.properties.items():
         if isinstance(value := config.value(name), str) and config.was_set(name):
@@ -174,7 +174,7 @@ def _without_sent_windows(document: Document) -> Document:
     return replace(document, phases=tuple(phases))
 
 
-def _sendable(error: Exception) -> YcsbpyError:
+def _to_picklable_error(error: Exception) -> YcsbpyError:
     """Convert an exception to an error with the same message that the parent can unpickle."""
     if not isinstance(error, YcsbpyError):
         return RunError(f"{type(error).__name__}: {error}")
@@ -182,7 +182,7 @@ def _sendable(error: Exception) -> YcsbpyError:
     return error if kind is type(error) else errors.of_exit_code(error.exit_code, str(error), RunError)
 
 
-def _request(stop: StopSignal, reason: str, *, is_forced: bool) -> None:
+def _request_stop(stop: StopSignal, reason: str, *, is_forced: bool) -> None:
     """Request a stop idempotently: unlike a second Ctrl-C, a repeated message does not force the stop."""
     if not stop.reason:
         stop.request(reason)
@@ -190,18 +190,18 @@ def _request(stop: StopSignal, reason: str, *, is_forced: bool) -> None:
         stop.request(reason)
 
 
-def _pass_on(source: StopSignal, target: StopSignal) -> None:
-    _request(target, source.reason, is_forced=source.forced)
+def _forward_stop(source: StopSignal, target: StopSignal) -> None:
+    _request_stop(target, source.reason, is_forced=source.forced)
 
 
-class _StartByParent(CommonStart):
+class _ParentBarrier(CommonStart):
     """Synchronizes the start of each phase with the other workers, through the parent process."""
 
     def __init__(self, send: Callable[[messages.ToParent], None]) -> None:
         self.late_ns = 0
         self.start_ns = 0
         """The common start time of the latest phase."""
-        self.first_ns: int | None = None
+        self.first_start_ns: int | None = None
         """The common start time of the first measured phase, which is the origin of the parent's timeline."""
         self._send = send
         self._response: asyncio.Future[Any] | None = None
@@ -211,25 +211,25 @@ class _StartByParent(CommonStart):
         if self._response is not None and not self._response.done():
             self._response.set_result(message)
 
-    async def _request(self, request: messages.Waiting | messages.Ready) -> Any:
+    async def _request(self, request: messages.AtBarrier | messages.Ready) -> Any:
         self._response = asyncio.get_running_loop().create_future()
         self._send(request)
         return await self._response
 
-    async def meet(self, value: object) -> tuple[Any, ...]:
+    async def all_gather(self, value: object) -> tuple[Any, ...]:
         """Wait until all workers reach this barrier, and return every worker's ``value``."""
-        response: messages.Proceed = await self._request(messages.Waiting(value))
+        response: messages.Proceed = await self._request(messages.AtBarrier(value))
         return response.values
 
     async def agree(self, is_ok: bool) -> bool:
-        return all(await self.meet(is_ok))
+        return all(await self.all_gather(is_ok))
 
     async def broadcast_from_first(self, value: Any) -> Any:
         try:
             packed = messages.pack_with_code(value)
         except Exception as error:  # pickling a user's object can raise anything
             raise RunError(f"a result of before_run cannot be sent to the other workers: {error}") from error
-        first = (await self.meet(packed))[0]
+        first = (await self.all_gather(packed))[0]
         return None if first is None else messages.unpack(first)
 
     async def wait(self, plan: PhasePlan, clock: Clock) -> int:
@@ -239,26 +239,26 @@ class _StartByParent(CommonStart):
         return self.start_ns
 
 
-class _Reporter(NullObserver):
+class _ProgressSender(NullObserver):
     """Sends the worker's progress and histograms to the parent each second. Acts as the job's observer and as a window
     sink."""
 
-    def __init__(self, send: Callable[[messages.ToParent], None], start: _StartByParent) -> None:
+    def __init__(self, send: Callable[[messages.ToParent], None], start: _ParentBarrier) -> None:
         self._send = send
         self._start = start
         self.sends_statements = False
         """Whether progress messages include per-statement counts. These are large, and only a capacity search needs
         them, to exclude the first seconds of a step."""
-        self._exact: messages.ExactWindow | None = None
+        self._histograms: messages.WindowHistograms | None = None
         self._offset_ns = self._late_ns = 0
 
-    async def run_phase(self, order: PhaseOrder) -> Summary:
+    async def run_phase(self, request: PhaseOrder) -> Summary:
         """Run a measured phase, then send the measurements of its final, partial second."""
-        plan = order.plan
-        sinks = replace(order.sinks, windows=(*order.sinks.windows, self), keeps_time_line=True)
-        summary = await run_here(replace(order, sinks=sinks))
-        assert self._exact is not None
-        self._exact = replace(self._exact, is_last=True)
+        plan = request.plan
+        sinks = replace(request.sinks, windows=(*request.sinks.windows, self), keeps_time_line=True)
+        summary = await run_here(replace(request, sinks=sinks))
+        assert self._histograms is not None
+        self._histograms = replace(self._histograms, is_last=True)
         done, failed = summary.accounting.done, sum(error.count for error in summary.errors)
         window = summary.windows[-1] if summary.windows else None
         ended = sum(summary.by_kind.values(), Accounting())
@@ -269,13 +269,13 @@ class _Reporter(NullObserver):
 
     def begin(self, started_wall_ns: int) -> None:
         start = self._start
-        if start.first_ns is None:
-            start.first_ns, self._late_ns = start.start_ns, start.late_ns
-        self._offset_ns = start.start_ns - start.first_ns + start.late_ns
+        if start.first_start_ns is None:
+            start.first_start_ns, self._late_ns = start.start_ns, start.late_ns
+        self._offset_ns = start.start_ns - start.first_start_ns + start.late_ns
 
     def window(self, _start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
         end_ns += self._offset_ns
-        self._exact = messages.ExactWindow(
+        self._histograms = messages.WindowHistograms(
             pack_series(series), pack_series(inner), end_ns, self._late_ns, is_last=False
         )
 
@@ -283,8 +283,8 @@ class _Reporter(NullObserver):
         calls = progress.counts.calls
         if not self.sends_statements:
             calls = {name: replace(each, statements={}, key_calls={}) for name, each in calls.items()}
-        exact, self._exact = self._exact, None
+        exact, self._histograms = self._histograms, None
         self._send(messages.Tick(replace(progress, keys=(), counts=replace(progress.counts, calls=calls)), exact))
 
     def problem(self, problem: Problem) -> None:
-        self._send(messages.Noticed(problem))
+        self._send(messages.ProblemDetected(problem))

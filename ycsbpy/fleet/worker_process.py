@@ -24,11 +24,11 @@ if TYPE_CHECKING:
     import asyncio
     from collections.abc import Sequence
 
-__all__ = ["NUMBER", "main"]
+__all__ = ["FRAME_HEADER", "main"]
 
-NUMBER = struct.Struct("!Q")
+FRAME_HEADER = struct.Struct("!Q")
 """The encoding of each message's length prefix, and of the process id that a worker sends first."""
-_TERM_S = 1.0
+_SIGTERM_GRACE_S = 1.0
 
 
 def main(sockets: Sequence[int], modules: Sequence[str]) -> None:
@@ -70,12 +70,12 @@ def _serve(parent: socket.socket) -> None:
         with suppress(OSError):  # the listener ends this process
             parent.sendall(data)
 
-    send(NUMBER.pack(os.getpid()))
+    send(FRAME_HEADER.pack(os.getpid()))
     loop, is_done = JobLoop(), threading.Event()
-    worker = Worker(lambda data: send(NUMBER.pack(len(data)) + data))
+    worker = Worker(lambda data: send(FRAME_HEADER.pack(len(data)) + data))
     listener = threading.Thread(target=_listen, args=(parent, loop, worker, is_done), name="parent", daemon=True)
     listener.start()
-    signal.signal(signal.SIGTERM, lambda *_: _end_unless_stopped(worker))
+    signal.signal(signal.SIGTERM, lambda *_: _handle_sigterm(worker))
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGINT])
 
     async def serve() -> None:
@@ -96,7 +96,7 @@ def _listen(parent: socket.socket, loop: asyncio.AbstractEventLoop, worker: Work
     """
     with suppress(OSError, struct.error), parent.makefile("rb") as stream:
         while True:
-            (length,) = NUMBER.unpack(stream.read(NUMBER.size))
+            (length,) = FRAME_HEADER.unpack(stream.read(FRAME_HEADER.size))
             data = stream.read(length)
             with suppress(RuntimeError):  # the event loop is closed, so the job has ended
                 loop.call_soon_threadsafe(worker.receive, data)
@@ -104,7 +104,7 @@ def _listen(parent: socket.socket, loop: asyncio.AbstractEventLoop, worker: Work
         os._exit(1)
 
 
-def _end_unless_stopped(worker: Worker) -> None:
+def _handle_sigterm(worker: Worker) -> None:
     """Handle SIGTERM by exiting after a grace period, unless the parent requests a stop first.
 
     If the parent also got the signal, for example from ``timeout``, it stops all workers and writes the report.
@@ -114,6 +114,6 @@ def _end_unless_stopped(worker: Worker) -> None:
         if not worker.stop.reason:
             os._exit(128 + signal.SIGTERM)
 
-    timer = threading.Timer(_TERM_S, end)
+    timer = threading.Timer(_SIGTERM_GRACE_S, end)
     timer.daemon = True
     timer.start()

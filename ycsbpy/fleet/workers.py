@@ -31,20 +31,20 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document
 
-__all__ = ["check_scheduler", "on_workers", "workers_for"]
+__all__ = ["check_scheduler", "make_launcher", "make_worker_executor"]
 
-_MAIN = "__main__:"
+_MAIN_MODULE_PREFIX = "__main__:"
 
 
-def on_workers(where: str | None) -> JobExecutor:
+def make_worker_executor(workers_spec: str | None) -> JobExecutor:
     """Return a function that runs a job on workers, with the interface of ``run_job_async``.
 
-    ``where`` is a number of local processes, ``auto``, or a Dask scheduler's address like ``tcp://10.0.0.1:8786``. With
+    ``workers_spec`` is a number of local processes, ``auto``, or a Dask scheduler's address like ``tcp://10.0.0.1:8786``. With
     ``None``, the scenario's ``workers`` property applies.
     """
 
     async def run_job(job: Job, *, notify: Notify = lambda _: None, **options: Any) -> Document:
-        workers = workers_for(job, where)
+        workers = make_launcher(job, workers_spec)
 
         def notify_and_record(line: str) -> None:
             workers.shown_lines.add(line)
@@ -53,7 +53,7 @@ def on_workers(where: str | None) -> JobExecutor:
         try:
             return await run_job_async(job, notify=notify_and_record, workers=workers, **options)
         except ClusterError as error:  # such as a server that has no connections to spare for further processes
-            if workers.where != AUTO or job.command != "run" or workers.pool is None or workers.pool.has_started:
+            if workers.workers_spec != AUTO or job.command != "run" or workers.pool is None or workers.pool.has_started:
                 raise
             notify("warning: several processes could not begin, so one tries")
             warning = f"--workers auto: one process ran all clients, because several could not begin: {error}"
@@ -63,56 +63,56 @@ def on_workers(where: str | None) -> JobExecutor:
     return run_job
 
 
-def workers_for(job: Job, where: str | None) -> _Workers:
+def make_launcher(job: Job, workers_spec: str | None) -> _WorkerLauncher:
     """Parse the ``--workers`` value and return a launcher. Raises ``UsageError`` if the job cannot run on those
     workers."""
-    workers = _Workers((workers_of(job.config) or "1") if where is None else where)
-    where = workers.where
-    if where != AUTO and not workers.are_remote:
-        if not (where.isascii() and where.isdecimal()):
+    workers = _WorkerLauncher((workers_of(job.config) or "1") if workers_spec is None else workers_spec)
+    workers_spec = workers.workers_spec
+    if workers_spec != AUTO and not workers.are_remote:
+        if not (workers_spec.isascii() and workers_spec.isdecimal()):
             raise UsageError(
-                f"--workers {where}: write a number, auto, or a scheduler's address like tcp://10.0.0.1:8786"
+                f"--workers {workers_spec}: write a number, auto, or a scheduler's address like tcp://10.0.0.1:8786"
             )
-        if len(where) > len(str(MAX_SHARDS)) or not 1 <= int(where) <= MAX_SHARDS:
-            raise UsageError(f"--workers {where}: there can be 1 to {MAX_SHARDS}")
-    if where not in (AUTO, "1") and (unsupported_reason := workers_unsupported_error(job)) is not None:
+        if len(workers_spec) > len(str(MAX_SHARDS)) or not 1 <= int(workers_spec) <= MAX_SHARDS:
+            raise UsageError(f"--workers {workers_spec}: there can be 1 to {MAX_SHARDS}")
+    if workers_spec not in (AUTO, "1") and (unsupported_reason := workers_unsupported_error(job)) is not None:
         raise unsupported_reason
     return workers
 
 
-async def check_scheduler(where: str | None) -> None:
-    """If ``where`` is a Dask scheduler's address, raise an error unless its workers are usable."""
-    if where is not None and _Workers(where).are_remote:
+async def check_scheduler(workers_spec: str | None) -> None:
+    """If ``workers_spec`` is a Dask scheduler's address, raise an error unless its workers are usable."""
+    if workers_spec is not None and _WorkerLauncher(workers_spec).are_remote:
         from ycsbpy.fleet.dask_workers import dask_workers
 
-        async with dask_workers(where):
+        async with dask_workers(workers_spec):
             pass
 
 
 @dataclass(slots=True)
-class _Workers:
+class _WorkerLauncher:
     """Starts the local processes or Dask tasks that ``--workers`` specifies. Implements ``Workers``."""
 
-    where: str
+    workers_spec: str
     shown_lines: set[str] = field(default_factory=set)
     """The status lines already shown, so that the workers' duplicates can be suppressed."""
     pool: WorkerPool | None = None
 
     @property
     def are_remote(self) -> bool:
-        return "://" in self.where
+        return "://" in self.workers_spec
 
     async def start(self, running: RunningJob, database: Database, stack: AsyncExitStack) -> WorkerPool | None:
         if self.are_remote:
             from ycsbpy.fleet.dask_workers import dask_workers
 
-            links = await stack.enter_async_context(dask_workers(self.where))
-            count = self._with_work(running, len(links))
-        elif self.where == AUTO:
-            count = _automatic_count(running, database)
+            links = await stack.enter_async_context(dask_workers(self.workers_spec))
+            count = self._limit_worker_count(running, len(links))
+        elif self.workers_spec == AUTO:
+            count = _auto_worker_count(running, database)
         else:
-            count = self._with_work(running, int(self.where))
-        job = running.job = _for_processes(running.job, count, self.where)
+            count = self._limit_worker_count(running, int(self.workers_spec))
+        job = running.job = _adjust_job_for_workers(running.job, count, self.workers_spec)
         if count == 1 and not self.are_remote:
             return None
 
@@ -124,7 +124,7 @@ class _Workers:
             raise UsageError('its module starts workers when it is imported; do that under if __name__ == "__main__":')
         job = replace(job, config=database.placed(job.config))
         if database.is_fresh and job.command == "run":
-            await _load_first(job, running)
+            await _load_fresh_cluster(job, running)
         packed = _pack_job(job)
         if not self.are_remote:
             links = await stack.enter_async_context(local_workers(count))
@@ -137,7 +137,7 @@ class _Workers:
         if line not in self.shown_lines:
             running.notify(line)
 
-    def _with_work(self, running: RunningJob, count: int) -> int:
+    def _limit_worker_count(self, running: RunningJob, count: int) -> int:
         """Limit the worker count so that each worker gets at least one client and one operation."""
         job = running.job
         if job.search is not None:  # a capacity search chooses its own client count
@@ -148,15 +148,15 @@ class _Workers:
         what, max_workers = min(limits.items(), key=lambda limit: limit[1])
         if max_workers < count:
             running.warn(
-                f"--workers {self.where}: uses {max_workers} of {count}, because of only {counted(max_workers, what)}"
+                f"--workers {self.workers_spec}: uses {max_workers} of {count}, because of only {counted(max_workers, what)}"
             )
         return min(max_workers, count)
 
 
-def _automatic_count(running: RunningJob, database: Database) -> int:
+def _auto_worker_count(running: RunningJob, database: Database) -> int:
     """Choose the number of processes for ``--workers auto``."""
     job = running.job
-    if workers_unsupported_error(job) is not None or (count := _helpful_count(job, database)) == 1:
+    if workers_unsupported_error(job) is not None or (count := _useful_worker_count(job, database)) == 1:
         return 1
     try:
         _pack_job(job)
@@ -167,7 +167,7 @@ def _automatic_count(running: RunningJob, database: Database) -> int:
     return count
 
 
-def _helpful_count(job: Job, database: Database) -> int:
+def _useful_worker_count(job: Job, database: Database) -> int:
     if not sys.executable or not database.capabilities.keeps_data:  # each process would have a database of its own
         return 1
     plan, driver = phase_plans(job, load_first=False)[-1], database.driver()
@@ -178,13 +178,13 @@ def _helpful_count(job: Job, database: Database) -> int:
     return useful_processes(plan, driver)
 
 
-def _for_processes(job: Job, count: int, where: str) -> Job:
+def _adjust_job_for_workers(job: Job, count: int, workers_spec: str) -> Job:
     """Return the job with at least one client per process, and with its ``workers`` property matching the flag."""
     config, clients = job.config, max(count, job.settings.threadcount)
     if clients > job.settings.threadcount:
         config = config.with_value("threadcount", str(clients), "--workers")
-    if workers_of(config) not in (None, where):
-        config = config.with_value(WORKERS, AUTO if where == AUTO else str(count), "--workers")
+    if workers_of(config) not in (None, workers_spec):
+        config = config.with_value(WORKERS, AUTO if workers_spec == AUTO else str(count), "--workers")
     return replace(job, config=config, settings=replace(job.settings, threadcount=clients))
 
 
@@ -203,7 +203,11 @@ def _pack_job(job: Job) -> bytes:
 
     config, main = _config_for_workers(job), vars(sys.modules["__main__"])
     named = (job.database, config.text("workload"), str(config.value("tikv.driver")))
-    classes = {name: main[name] for text in named if text.startswith(_MAIN) and (name := text[len(_MAIN) :]) in main}
+    classes = {
+        name: main[name]
+        for text in named
+        if text.startswith(_MAIN_MODULE_PREFIX) and (name := text[len(_MAIN_MODULE_PREFIX) :]) in main
+    }
     workload = job.workload if job.has_workload_object else None
     is_search = job.search is not None
     try:
@@ -215,7 +219,7 @@ def _pack_job(job: Job) -> bytes:
         raise UsageError(f"workers: the workload cannot be sent to them ({error}); {advice}") from error
 
 
-async def _load_first(job: Job, running: RunningJob) -> None:
+async def _load_fresh_cluster(job: Job, running: RunningJob) -> None:
     """Load the records into a cluster that was started for this run. Workers cannot detect that the cluster is new."""
     if not job.workload.operation_names(Phase.LOAD):
         return

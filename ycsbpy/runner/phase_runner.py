@@ -52,17 +52,17 @@ Search = Callable[[PhaseRunner, PhaseOrder], Awaitable[Summary]]
 """Runs several variants of a phase, as a capacity search does, and returns one representative summary."""
 
 
-async def run_here(order: PhaseOrder) -> Summary:
+async def run_here(request: PhaseOrder) -> Summary:
     """Run a phase in this process."""
-    assert order.driver is not None
+    assert request.driver is not None
     return await run_phase(
-        order.plan,
-        order.workload,
-        order.driver,
-        order.clock,
-        stop=order.stop,
-        observer=order.observer,
-        sinks=order.sinks,
-        start=order.start,
-        notify=order.notify,
+        request.plan,
+        request.workload,
+        request.driver,
+        request.clock,
+        stop=request.stop,
+        observer=request.observer,
+        sinks=request.sinks,
+        start=request.start,
+        notify=request.notify,
     )

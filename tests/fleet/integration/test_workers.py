@@ -96,11 +96,11 @@ class When(NullObserver):
 
 
 def run(stores: NullCluster, workers: str, observer: Any = None, **properties: Any) -> Document:
-    from ycsbpy.fleet.workers import on_workers
+    from ycsbpy.fleet.workers import make_worker_executor
 
     values = {"recordcount": 1000, "operationcount": 9000, "threadcount": 12, "target": 3000}
     config = make_config({**values, "tikv.pd": stores.endpoint, **properties})
-    return run_job(Job.of("run", "tikv", config), observer=observer, executor=on_workers(workers))
+    return run_job(Job.of("run", "tikv", config), observer=observer, executor=make_worker_executor(workers))
 
 
 @pytest.mark.release
