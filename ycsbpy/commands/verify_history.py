@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from pathlib import Path
 
-    from ycsbpy.history.calls import Call
+    from ycsbpy.history.calls import HistoryCall
 
 __all__ = ["check_history"]
 
@@ -42,7 +42,7 @@ def check_history(file: Path, show: Callable[[str], None]) -> str:
     return f"one order explains all {calls:,} responses for {counted(records, 'record')}{rest}"
 
 
-def _format_calls(calls: Sequence[Call]) -> list[str]:
+def _format_calls(calls: Sequence[HistoryCall]) -> list[str]:
     """Format calls in order of start time, with times relative to the first call."""
     origin = calls[0].began_ns
     lines = []

@@ -26,17 +26,17 @@ if TYPE_CHECKING:
 
     from ycsbpy.ops import Row
 
-__all__ = ["Call", "read_history", "value_of", "write_call", "write_end"]
+__all__ = ["HistoryCall", "hash_row", "read_history", "write_call", "write_end"]
 
 
-_END = '{"kind": "end"}\n'
+_END_LINE = '{"kind": "end"}\n'
 _FORMAT = Format("history")
-_KINDS = {"read": False, "write": True}
+_IS_WRITE_BY_KIND = {"read": False, "write": True}
 _OUTCOMES = {outcome.name.lower(): outcome for outcome in Outcome}
 _BYTES_PER_CALL = 1000  # a generous estimate of the memory used during the check
 
 
-class Call(NamedTuple):
+class HistoryCall(NamedTuple):
     """A read or write of one record.
 
     ``ended_ns`` is infinite for a write whose outcome is unknown, because it can take effect at any later time.
@@ -51,7 +51,7 @@ class Call(NamedTuple):
     done: bool = True
 
 
-def value_of(row: Row | None) -> str | None:
+def hash_row(row: Row | None) -> str | None:
     """Return a 64-bit hash of all fields of a record, or ``None`` if there is no record."""
     if row is None:
         return None
@@ -73,21 +73,21 @@ def write_call(
 
 def write_end(file: TextIO) -> None:
     """Write the final line, which marks a history file as complete."""
-    file.write(_END)
+    file.write(_END_LINE)
 
 
-def read_history(path: Path) -> tuple[list[Call], bool]:
+def read_history(path: Path) -> tuple[list[HistoryCall], bool]:
     """Read a history file, and return its calls and whether it is complete.
 
     Failed reads are skipped. In an incomplete history, so are reads whose write is missing. Raises ``UsageError`` if
     the file is not a history.
     """
     with closing(numbered_lines(path, MIB)) as lines:
-        return _calls_in(lines, file_name(path))
+        return _parse_calls(lines, file_name(path))
 
 
-def _calls_in(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[Call], bool]:
-    calls: list[Call] = []
+def _parse_calls(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[HistoryCall], bool]:
+    calls: list[HistoryCall] = []
     max_calls = memory_limit() // _BYTES_PER_CALL
     for number, line in lines:
         members = None
@@ -98,7 +98,7 @@ def _calls_in(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[Call], 
                 for later, _ in lines:
                     raise UsageError(f"{name}:{later}: the history ends before this line; check each history by itself")
                 return calls, True
-            call = _parsed(members)
+            call = _parse_call(members)
         except ValueError as error:
             if members is None and calls and not line.endswith("\n"):
                 break  # the recording process was killed while it wrote this line
@@ -111,20 +111,20 @@ def _calls_in(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[Call], 
     return [call for call in calls if (call.key, call.value) in written], False
 
 
-def _nanoseconds(line: dict[str, Any], name: str) -> int:
+def _parse_nanoseconds(line: dict[str, Any], name: str) -> int:
     text = line.get(name)
     is_quoted = isinstance(text, str) and text.isdecimal() and len(text) <= 20  # usual for numbers of 64 bits
     return int(line[name] if is_quoted else typed_field(line, name, (int, float), "a number of nanoseconds"))
 
 
-def _parsed(line: dict[str, Any]) -> Call | None:
-    writes, outcome = choice_field(line, "kind", _KINDS), choice_field(line, "outcome", _OUTCOMES)
+def _parse_call(line: dict[str, Any]) -> HistoryCall | None:
+    writes, outcome = choice_field(line, "kind", _IS_WRITE_BY_KIND), choice_field(line, "outcome", _OUTCOMES)
     if not writes and outcome not in (Outcome.OK, Outcome.NOT_FOUND):
         return None
-    began, ended = _nanoseconds(line, "began_ns"), _nanoseconds(line, "ended_ns")
+    began, ended = _parse_nanoseconds(line, "began_ns"), _parse_nanoseconds(line, "ended_ns")
     if ended < began:
         raise ValueError("the call ends before it begins")
     key = str(typed_field(line, "key", (str, int), "a string"))
     value = None if line.get("value", "") is None else str(typed_field(line, "value", (str, int), "a string or null"))
     unknown = outcome is Outcome.UNKNOWN
-    return Call(key, writes, value, began, math.inf if unknown else ended, outcome is not Outcome.FAILED)
+    return HistoryCall(key, writes, value, began, math.inf if unknown else ended, outcome is not Outcome.FAILED)

@@ -20,7 +20,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.errors import UsageError
-from ycsbpy.history.calls import Call
+from ycsbpy.history.calls import HistoryCall
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -33,16 +33,16 @@ class Violation(NamedTuple):
 
     key: str
     reason: str
-    calls: tuple[Call, ...]
+    calls: tuple[HistoryCall, ...]
 
 
-def find_violations(history: Iterable[Call]) -> tuple[list[Violation], int, int]:
+def find_violations(history: Iterable[HistoryCall]) -> tuple[list[Violation], int, int]:
     """Check a history for linearizability. Return the violations (at most one per record), the call count and the
     record count.
 
     Raises ``UsageError`` if a value was written twice.
     """
-    records: dict[str, list[Call]] = {}
+    records: dict[str, list[HistoryCall]] = {}
     calls = 0
     for call in history:
         records.setdefault(call.key, []).append(call)
@@ -51,12 +51,12 @@ def find_violations(history: Iterable[Call]) -> tuple[list[Violation], int, int]
     return [violation for violation in checked if violation is not None], calls, len(records)
 
 
-class _Group(NamedTuple):
+class _ValueGroup(NamedTuple):
     """A write and the reads that observed it, represented by the call that ends first and the call that begins last."""
 
-    write: Call
-    ends_first: Call
-    begins_last: Call
+    write: HistoryCall
+    ends_first: HistoryCall
+    begins_last: HistoryCall
 
     @property
     def first_end(self) -> float:
@@ -67,29 +67,29 @@ class _Group(NamedTuple):
         return self.begins_last.began_ns
 
     @property
-    def is_required(self) -> bool:
+    def spans_interval(self) -> bool:
         """Whether the record must have had the value for some time, not only at one moment."""
         return self.first_end < self.last_begin
 
-    def with_others(self, *others: _Group) -> tuple[Call, ...]:
+    def sorted_calls_with(self, *others: _ValueGroup) -> tuple[HistoryCall, ...]:
         calls = {call for group in (self, *others) for call in group if call.began_ns > -math.inf}
         return tuple(sorted(calls, key=lambda call: (call.began_ns, call.ended_ns)))
 
 
-def _check_record(key: str, calls: list[Call]) -> Violation | None:
-    writes: dict[str | None, Call] = {}
+def _check_record(key: str, calls: list[HistoryCall]) -> Violation | None:
+    writes: dict[str | None, HistoryCall] = {}
     for call in calls:
         if call.writes:
             if call.value in writes:
                 raise UsageError(f"{key}: the value {call.value} was written twice, so this history cannot be checked")
             writes[call.value] = call
-    reads: dict[str | None, list[Call]] = {}
+    reads: dict[str | None, list[HistoryCall]] = {}
     for call in calls:
         if not call.writes:
             reads.setdefault(call.value, []).append(call)
 
     groups = []
-    initial: Call | None = None
+    initial: HistoryCall | None = None
     for value in dict.fromkeys((*writes, *reads)):
         seen = reads.get(value, [])
         write = writes.get(value)
@@ -97,12 +97,12 @@ def _check_record(key: str, calls: list[Call]) -> Violation | None:
             if initial is not None:
                 return Violation(key, "a value was read that no call has written", (initial, seen[0]))
             initial = seen[0]
-            write = Call(key, writes=True, value=value, began_ns=-math.inf, ended_ns=-math.inf)
+            write = HistoryCall(key, writes=True, value=value, began_ns=-math.inf, ended_ns=-math.inf)
         elif not write.done:
             if seen:
                 return Violation(key, "a value was read whose write had failed", (write, seen[0]))
             continue
-        group = _Group(
+        group = _ValueGroup(
             write,
             min(write, *seen, key=lambda call: call.ended_ns) if seen else write,
             max(write, *seen, key=lambda call: call.began_ns) if seen else write,
@@ -113,14 +113,14 @@ def _check_record(key: str, calls: list[Call]) -> Violation | None:
     return _check_groups(key, groups)
 
 
-def _check_groups(key: str, groups: list[_Group]) -> Violation | None:
+def _check_groups(key: str, groups: list[_ValueGroup]) -> Violation | None:
     """Check that the time spans of a record's values do not conflict (rules 2 and 3 in the module docstring)."""
-    required = sorted((group for group in groups if group.is_required), key=lambda group: group.first_end)
+    required = sorted((group for group in groups if group.spans_interval), key=lambda group: group.first_end)
     for earlier, later in pairwise(required):
         if later.first_end < earlier.last_begin:  # in sorted order, any overlap shows between neighbours
             reason = "an old value was read after a newer one"
-            return Violation(key, reason, earlier.with_others(later))
-    moments = sorted((group for group in groups if not group.is_required), key=lambda group: group.last_begin)
+            return Violation(key, reason, earlier.sorted_calls_with(later))
+    moments = sorted((group for group in groups if not group.spans_interval), key=lambda group: group.last_begin)
     index = 0
     for group in moments:
         while index < len(required) and required[index].last_begin <= group.last_begin:
@@ -129,5 +129,5 @@ def _check_groups(key: str, groups: list[_Group]) -> Violation | None:
             other = required[index]
             if other.first_end < group.last_begin and group.first_end < other.last_begin:
                 reason = "a write had no effect: only an older value was read after it"
-                return Violation(key, reason, other.with_others(group))
+                return Violation(key, reason, other.sorted_calls_with(group))
     return None

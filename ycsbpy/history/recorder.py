@@ -9,7 +9,7 @@ from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.config.values import format_value
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.errors import NotSupportedError, RunError
-from ycsbpy.history.calls import value_of, write_call, write_end
+from ycsbpy.history.calls import hash_row, write_call, write_end
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.workload.registry import CLOSED_ECONOMY
 
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
 __all__ = ["HistoryFile", "check_history_settings", "check_recordable"]
 
-_NEEDED = {"writeallfields": "true", "readallfields": "true", "dataintegrity": "false"}
-_WITHOUT = ("scanproportion", "deleteproportion")
+_REQUIRED_SETTINGS = {"writeallfields": "true", "readallfields": "true", "dataintegrity": "false"}
+_UNSUPPORTED_PROPORTIONS = ("scanproportion", "deleteproportion")
 _MIN_FIELD_BYTES = 8
 """The minimum length in bytes at which random values can be assumed to be unique."""
 
@@ -35,11 +35,11 @@ def check_history_settings(config: Config) -> Config:
     Raises ``PropertyError`` for incompatible settings: the linearizability check needs whole records with unique
     values.
     """
-    for name, needed in _NEEDED.items():
+    for name, needed in _REQUIRED_SETTINGS.items():
         if config.was_set(name) and format_value(config.value(name) or "") != needed:
             raise config.error(name, f"--history needs {name}={needed}")
         config = config.with_value(name, needed, "--history")
-    for name in _WITHOUT:
+    for name in _UNSUPPORTED_PROPORTIONS:
         if config.number(name) > 0:
             raise config.error(name, "--history records reads and writes only; write 0")
     if config.text("workload") == CLOSED_ECONOMY:
@@ -66,30 +66,30 @@ class HistoryFile:
     def __init__(self, path: str, file: TextIO) -> None:
         self._path = path
         self._file = file
-        self._problem: OSError | None = None
+        self._write_error: OSError | None = None
 
-    def recorded(self, driver: Driver | SyncDriver) -> Driver:
+    def wrap_driver(self, driver: Driver | SyncDriver) -> Driver:
         """Return a driver that passes calls on to ``driver`` and records them."""
         return _RecordingDriver(check_recordable(driver), self)
 
     def add(self, kind: str, key: bytes, value: str | None, began_ns: int, outcome: Outcome) -> None:
         """Record a call that began at ``began_ns`` and has just ended."""
-        if self._problem is None:
+        if self._write_error is None:
             try:
                 write_call(self._file, kind, key, value, began_ns, monotonic_ns(), outcome)
             except OSError as error:
-                self._problem = error
+                self._write_error = error
 
     def close(self) -> None:
         """Complete the file. Raises ``RunError`` if calls are missing in it."""
         try:
             with self._file:
-                if self._problem is None:
+                if self._write_error is None:
                     write_end(self._file)
         except OSError as error:
-            self._problem = self._problem or error
-        if self._problem is not None:
-            raise RunError(f"{self._path}: the history is incomplete: {self._problem.strerror}")
+            self._write_error = self._write_error or error
+        if self._write_error is not None:
+            raise RunError(f"{self._path}: the history is incomplete: {self._write_error.strerror}")
 
 
 class _RecordingDriver(Driver):
@@ -123,10 +123,10 @@ class _RecordingDriver(Driver):
         return self._inner
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
-        return await self._recorded("read", key, None, self._inner.read(table, key, fields))
+        return await self._record_call("read", key, None, self._inner.read(table, key, fields))
 
     async def insert(self, table: str, key: bytes, values: Row) -> Result:
-        return await self._recorded("write", key, values, self._inner.insert(table, key, values))
+        return await self._record_call("write", key, values, self._inner.insert(table, key, values))
 
     async def update(self, table: str, key: bytes, values: Row) -> Result:
         return await self.insert(table, key, values)
@@ -137,12 +137,12 @@ class _RecordingDriver(Driver):
     async def delete(self, table: str, key: bytes) -> Result:
         raise NotImplementedError
 
-    async def _recorded(self, kind: str, key: bytes, written: Row | None, call: Awaitable[Result]) -> Result:
+    async def _record_call(self, kind: str, key: bytes, written: Row | None, call: Awaitable[Result]) -> Result:
         began = monotonic_ns()
         result = Result(Outcome.UNKNOWN if kind == "write" else Outcome.FAILED)  # if the call is cancelled or raises
         try:
             result = await call
         finally:
-            value = value_of(result.row if written is None else written)
+            value = hash_row(result.row if written is None else written)
             self._history.add(kind, key, value, began, result.outcome)
         return result

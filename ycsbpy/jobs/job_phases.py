@@ -81,7 +81,7 @@ async def run_phases(
         if checkpointer is not None and table is not None and checkpointer.earlier:
             await _fill_holes(running, checkpointer, table, driver, clock)
         if not stop.reason:
-            client = driver if files.history is None else files.history.recorded(driver)
+            client = driver if files.history is None else files.history.wrap_driver(driver)
             idempotency_guard = IdempotencyGuard(table, stop)
             observer = (
                 running.observer

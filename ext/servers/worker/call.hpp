@@ -87,7 +87,7 @@ class Call {
     /// Whether `found` verifies values. If not, a codec need not decode them.
     [[nodiscard]] bool checks_values() const noexcept { return verb == Verb::read && _context->spec().dataintegrity; }
 
-    /// Finish a read that found its record. If `checks_values`, this calls `value_of(field_index)`, which returns a
+    /// Finish a read that found its record. If `checks_values`, this calls `hash_row(field_index)`, which returns a
     /// `std::optional<std::string_view>` that is valid until its next call.
     template <class ValueOf>
     void found(Row& row, ValueOf&& value_of) {
