@@ -64,7 +64,7 @@ def _cpu(address: str) -> None:
 def _runs(address: str, title: str, properties: dict[str, Any], figures: dict[str, Any]) -> None:
     """Each run has as many scrapes a second as a long one on 100 stores, and also pays for the start of the scraper."""
     config = make_config({"recordcount": 1000, "operationcount": 0, "maxexecutiontime": SECONDS, **properties})
-    job = Job.of("run", "tikv", config.with_value("diagnosis", "false", "bench"))
+    job = Job.from_config("run", "tikv", config.with_value("diagnosis", "false", "bench"))
     jobs = job, replace(job, phase_runner=partial(run_diagnosed, run_here, [address], None))
     pairs = [[run_job(each).phases[-1] for each in jobs] for _ in range(ROUNDS)]
     for name, figure in figures.items():

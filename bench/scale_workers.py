@@ -31,7 +31,7 @@ from ycsbpy.fleet.crew import WorkerPool, _plan_for_shard
 from ycsbpy.fleet.live import CombinedProgress
 from ycsbpy.fleet.member import WorkerLink
 from ycsbpy.fleet.messages import Tick, WindowHistograms
-from ycsbpy.jobs.conclusion import concluded, with_reports
+from ycsbpy.jobs.conclusion import finalize_report, with_reports
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
@@ -125,13 +125,13 @@ def _bytes_in_open_files(folder: str) -> int:
 
 def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
     values = {"recordcount": 10**9, "maxexecutiontime": seconds, "target": 2 * RATE * workers, "allowerrors": "100%"}
-    job = with_reports(Job.of("run", "tikv", make_config({**values, "threadcount": 16 * workers})))
+    job = with_reports(Job.from_config("run", "tikv", make_config({**values, "threadcount": 16 * workers})))
     running, plan = RunningJob(job, NullObserver(), print, StopSignal()), phase_plans(job, load_first=False)[-1]
     crew = WorkerPool([_NoLink("worker", "host") for _ in range(workers)], running, print)
     order = PhaseOrder(plan, job.workload, None, SystemClock())
     usual, failing = (_merged_window(crew, order, stores, is_outage=is_outage) for is_outage in (False, True))
     live = crew._progress = CombinedProgress(order, crew._workers)
-    job.journal.following(Sinks(), plan, running.document(), print)
+    job.journal.attach(Sinks(), plan, running.build_report(), print)
     job.journal.begin(time.time_ns())
     for second in range(seconds):
         window = failing if 0 <= second - seconds * 0.9 < OUTAGE_S else usual
@@ -143,11 +143,11 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
             job.journal._saving.result()
     for member in crew._workers:
         summary = _plan_for_shard(plan, member.shard).summary(_counts_of_worker(seconds))
-        member.document = job.document([summary], cluster={"pd": "simulated"})
+        member.document = job.build_report([summary], cluster={"pd": "simulated"})
 
     began_s, began_cpu_s = time.monotonic(), time.process_time()
     running.phases += crew._merge_results(plan).phases
-    document, _ = concluded(job, running.document(), is_printed_later=True)
+    document, _ = finalize_report(job, running.build_report(), is_printed_later=True)
     assert "Recovery" in as_text(Result(document.phases[0], document.headlines))
     times_s = time.monotonic() - began_s, time.process_time() - began_cpu_s
     cost = Cost(*times_s, _bytes_in_open_files(folder) / 1e6, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1e3)

@@ -37,8 +37,8 @@ from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, driver_spe
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.fleet.workers import make_worker_executor
 from ycsbpy.jobs.bench import run_job
-from ycsbpy.jobs.conclusion import baseline_of, concluded, with_reports
-from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
+from ycsbpy.jobs.conclusion import finalize_report, read_baseline, with_reports
+from ycsbpy.jobs.described_job import LoadComplete, build_job, build_resume_job
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.measure.problems import Kind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
@@ -133,7 +133,7 @@ def run(
     - ``check``: run the scenario's checks afterwards. A failed check is a problem with exit code 3.
     """
     call = _Call(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
-    earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
+    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.on_given_table():
         return _summary(call.do(call.job("run"), earlier, junit))
 
@@ -184,7 +184,7 @@ async def run_async(
     """Run the operations of a workload on the running event loop. The arguments are those of ``run`` and
     ``load_async``."""
     call = _Call(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
-    earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
+    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     with call.on_given_table():
         return _summary(await call.do_async(await asyncio.to_thread(call.job, "run"), stop, earlier, junit))
 
@@ -214,7 +214,7 @@ def capacity(
     report's ``headlines`` say why.
     """
     call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
-    earlier = baseline_of(baseline, fail_on, fail_inconclusive=fail_inconclusive)
+    earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     search = capacity_search(minutes, call.executor(), max_rate)
     with call.on_given_table():
         job = capacity_job(call.name, call.config(), minutes, driver=driver, workload=call.custom_workload)
@@ -364,12 +364,12 @@ class _Call:
         return nullcontext() if workload is None else borrowed_workload(workload, self.config())
 
     def job(self, command: Command) -> Job:
-        return job_for(command, self.name, self.config(), driver=self.driver, workload=self.custom_workload)
+        return build_job(command, self.name, self.config(), driver=self.driver, workload=self.custom_workload)
 
     def resumed(self) -> Job:
         if self.custom_workload is not None:
             raise UsageError("resume: the workload is made from the stored properties; name it instead of passing it")
-        return resumed_job(self.name, self.config(), driver=self.driver)
+        return build_resume_job(self.name, self.config(), driver=self.driver)
 
     def executor(self) -> JobExecutor:
         return make_worker_executor(None if self.workers is None else str(self.workers))
@@ -425,7 +425,7 @@ def _concluded(job: Job, document: Document) -> Document:
     own = {**document.environment, "arguments": []}  # sys.argv belongs to the program that uses the library
     if warning := misleading_ending(job.json_file, "JSON"):
         document = replace(document, warnings=(*document.warnings, f"save={warning}"))
-    return concluded(job, replace(document, environment=own))[0]
+    return finalize_report(job, replace(document, environment=own))[0]
 
 
 def _summary(document: Document) -> Summary:

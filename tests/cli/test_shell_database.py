@@ -89,7 +89,7 @@ def opened(driver: Driver | SyncDriver, monkeypatch: pytest.MonkeyPatch) -> Shel
     ) -> AsyncIterator[Driver | SyncDriver]:
         yield driver
 
-    monkeypatch.setattr(module, "connected", connected)
+    monkeypatch.setattr(module, "connect_driver", connected)
     return ShellDatabase("any", make_config(), print)
 
 
@@ -188,7 +188,7 @@ def test_an_interrupt_at_any_moment_ends_the_opening(moment: int, monkeypatch: p
         await asyncio.Event().wait()
         yield Hanging()
 
-    monkeypatch.setattr(module, "connected", connected)
+    monkeypatch.setattr(module, "connect_driver", connected)
     database = ShellDatabase("any", make_config(), print)
     threads = threading.active_count()
     with pytest.raises(KeyboardInterrupt), interrupted_at(moment):

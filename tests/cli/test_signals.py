@@ -75,7 +75,7 @@ def test_a_signal_before_the_event_loop_runs_stops_the_job() -> None:
         return run_job_async(job, **options)
 
     with sigterm_as_interrupt():
-        document = run_job(Job.of("load", "memory", make_config({"recordcount": 10})), executor=signalled)
+        document = run_job(Job.from_config("load", "memory", make_config({"recordcount": 10})), executor=signalled)
     assert document.headlines[0].title == "Interrupted"
 
 
@@ -88,7 +88,7 @@ def test_a_closed_terminal_interrupts_no_operation(monkeypatch: pytest.MonkeyPat
             return await super().insert(table, key, values)
 
     monkeypatch.setattr("ycsbpy.jobs.database.Database._new_driver", lambda *_: Closing())
-    document = run_job(Job.of("load", "memory", make_config({"recordcount": 10})))
+    document = run_job(Job.from_config("load", "memory", make_config({"recordcount": 10})))
     assert document.phases[0].accounting.ok == 1
     assert [problem.title for problem in document.headlines] == ["Interrupted"]
 
@@ -107,7 +107,9 @@ def test_the_third_ctrl_c_is_the_last_resort_whatever_waits(monkeypatch: pytest.
 
     monkeypatch.setattr("ycsbpy.jobs.database.Database._new_driver", lambda *_: Hanging(MemoryTables()))
     run_job(
-        Job.of("load", "memory", make_config({"recordcount": 10})), notify=say, stop=StopSignal(last_resort=ended.set)
+        Job.from_config("load", "memory", make_config({"recordcount": 10})),
+        notify=say,
+        stop=StopSignal(last_resort=ended.set),
     )
 
 

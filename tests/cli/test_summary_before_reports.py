@@ -15,7 +15,7 @@ def test_a_page_that_fails_after_the_summary_fails_the_command(summary, monkeypa
         raise RunError("the disk is full")
 
     monkeypatch.setattr(job_report, "_LONG_RUN_WINDOWS", -1)
-    monkeypatch.setattr(conclusion, "_write_page", fail)
+    monkeypatch.setattr(conclusion, "_write_html", fail)
     command = f"load memory -p recordcount=5 {summary} --report {tmp_path}/page.html"
     result = CliRunner().invoke(app, command)
     before, after = result.output.split("writing the report")

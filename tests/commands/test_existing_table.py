@@ -15,7 +15,7 @@ from ycsbpy.config import load_config, make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError, NoClusterError
 from ycsbpy.jobs import existing_table
-from ycsbpy.jobs.conclusion import with_advice
+from ycsbpy.jobs.conclusion import with_resume_advice
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.ops import Outcome, Result
@@ -40,10 +40,10 @@ def test_a_description_that_cannot_be_read_is_not_taken_for_a_missing_one(monkey
     async def connected(*_: object, **__: object) -> AsyncIterator[MemoryDriver]:
         yield Failing(MemoryTables(["field0"]))
 
-    monkeypatch.setattr(existing_table, "connected", connected)
+    monkeypatch.setattr(existing_table, "connect_driver", connected)
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):
         existing_table.fetch_table_config("tikv", make_config({"recordcount": "100"}))
-    monkeypatch.setattr("ycsbpy.databases.tikv.database.TikvDatabase.found", lambda *_, **__: nullcontext())
+    monkeypatch.setattr("ycsbpy.databases.tikv.database.TikvDatabase.find_or_start", lambda *_, **__: nullcontext())
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):
         ycsbpy.run("workloada", driver=Failing())
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):
@@ -57,7 +57,7 @@ def test_only_without_a_cluster_there_is_no_table(monkeypatch: pytest.MonkeyPatc
     def connected(*_: object, **__: object) -> NoReturn:
         raise error
 
-    monkeypatch.setattr(existing_table, "connected", connected)
+    monkeypatch.setattr(existing_table, "connect_driver", connected)
     config = make_config({"recordcount": "100"})
     with nullcontext() if isinstance(error, NoClusterError) else pytest.raises(ClusterError, match="no PD responds"):
         assert existing_table.fetch_table_config("tikv", config) == config
@@ -67,7 +67,7 @@ def test_workers_may_reach_a_cluster_that_this_machine_cannot(monkeypatch: pytes
     def connected(*_: object, **__: object) -> NoReturn:
         raise ClusterError("no PD responds")
 
-    monkeypatch.setattr(existing_table, "connected", connected)
+    monkeypatch.setattr(existing_table, "connect_driver", connected)
     [warning] = existing_table.fetch_table_config("tikv", make_config({"recordcount": "100"}), on_workers=True).warnings
     assert "(no PD responds), so set recordcount as for the load" in warning
 
@@ -102,13 +102,13 @@ def test_a_file_that_uses_a_part_of_the_table(tmp_path: Path) -> None:
     ],
 )
 def test_only_a_load_that_can_continue_says_so(database: str, kind: str, missing: int, *, is_said: bool) -> None:
-    job = Job.of("load", database, make_config({"recordcount": "100"}))
+    job = Job.from_config("load", database, make_config({"recordcount": "100"}))
     document = reportkit.document()
     accounting = replace(document.phases[0].accounting, planned=100, ok=100 - missing)
     phase = replace(document.phases[0], accounting=accounting)
     document = replace(document, phases=(phase,), cluster={"kind": kind}, warnings=())
-    assert any("--resume" in text for text in with_advice(job, document).warnings) == is_said
+    assert any("--resume" in text for text in with_resume_advice(job, document).warnings) == is_said
 
     rejected = replace(phase, errors=(ErrorCount("add", "FAILED", "dup_entry", 5, is_mistake=True),))
-    warnings = with_advice(job, replace(document, phases=(rejected,))).warnings
+    warnings = with_resume_advice(job, replace(document, phases=(rejected,))).warnings
     assert any("correct the scenario" in text for text in warnings) == is_said

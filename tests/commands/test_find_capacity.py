@@ -216,11 +216,11 @@ def test_all_operations_fail() -> None:
 
 def test_without_a_result_no_rate_is_shown() -> None:
     """An interruption in the first step."""
-    job = Job.of("run", "memory", make_config({"recordcount": 1, "maxexecutiontime": 180, "slo": "p99<100ms"}))
+    job = Job.from_config("run", "memory", make_config({"recordcount": 1, "maxexecutiontime": 180, "slo": "p99<100ms"}))
     _, summary = search("p99 < 100ms", interrupt_after=4)
 
     async def interrupted(job: Job, **_: object) -> Document:
-        return job.document([summary])
+        return job.build_report([summary])
 
     document = asyncio.run(capacity_search(executor=interrupted)(job))
     assert (document.capacity, document.phases) == (None, ())

@@ -30,7 +30,7 @@ def test_a_driver_that_cannot_close_does_not_cost_the_result(how, monkeypatch):
 
     driver = Blocking(MemoryTables()) if how == "blocks" else Waiting()
     monkeypatch.setattr(Database, "_new_driver", lambda *_: driver)
-    monkeypatch.setattr(opening, "CLOSE_S", 0.01)
+    monkeypatch.setattr(opening, "CLOSE_TIMEOUT_S", 0.01)
     try:
         summary = ycsbpy.load(database="memory", recordcount=10)
     finally:
@@ -41,7 +41,7 @@ def test_a_driver_that_cannot_close_does_not_cost_the_result(how, monkeypatch):
 
 def test_a_random_seed_survives_tools_that_read_numbers_as_floats():
     config = ycsbpy.make_config({"recordcount": 1})
-    assert all(Job.of("load", "memory", config).seed < 2**53 for _ in range(20))
+    assert all(Job.from_config("load", "memory", config).seed < 2**53 for _ in range(20))
 
 
 def test_the_operations_are_those_that_ran():

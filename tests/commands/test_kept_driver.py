@@ -4,7 +4,7 @@ import pytest
 from serverkit import config_of
 
 from ycsbpy import make_config
-from ycsbpy.jobs.database import database_of
+from ycsbpy.jobs.database import make_database
 
 
 @pytest.mark.parametrize(
@@ -20,7 +20,7 @@ from ycsbpy.jobs.database import database_of
 )
 def test_only_a_property_that_the_driver_has_read_needs_another_driver(name, values):
     config = config_of(name, values)
-    database = database_of(name, config)
+    database = make_database(name, config)
     driver = database.driver()
     assert not database.reconfigure(config.with_value("insertorder", "ordered", "the table"))
     assert database.driver() is driver
@@ -31,7 +31,7 @@ def test_only_a_property_that_the_driver_has_read_needs_another_driver(name, val
 @pytest.mark.parametrize("driver", ["native", "python"])
 def test_other_settings_of_tikv_need_another_driver(driver):
     config = make_config({"tikv.pd": "127.0.0.1:1", "tikv.driver": driver})
-    database = database_of("tikv", config)
+    database = make_database("tikv", config)
     assert not database.driver().settings.ttl
     assert database.reconfigure(config.with_value("tikv.ttl", "25", "the table"))
     assert database.driver().settings.ttl == 25

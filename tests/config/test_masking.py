@@ -287,9 +287,9 @@ def test_a_description_has_amounts_but_no_secrets(scenario):
 )
 def test_what_releases_stored_with_more_masks_still_matches(scenario, files, given, stored, progress):
     config = configured(files, [given, "recordcount=2"])
-    text = json.dumps(json.loads(Manifest.of(config, seed=1).text()) | stored)
+    text = json.dumps(json.loads(Manifest.from_config(config, seed=1).text()) | stored)
     assert completed(config, text) == config
-    assert Part.of(config).name(config) == progress
+    assert Part.from_config(config).name(config) == progress
 
 
 @pytest.mark.parametrize(

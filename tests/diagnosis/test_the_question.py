@@ -86,7 +86,7 @@ def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
 )
 def test_the_result_neither_repeats_nor_contradicts_the_early_warning(cause, reason, last, capsys):
     printer = MachineReadablePrinter(
-        Job.of("run", "memory", make_config({"recordcount": 1, "operationcount": 1})), None, verbose=False
+        Job.from_config("run", "memory", make_config({"recordcount": 1, "operationcount": 1})), None, verbose=False
     )
     printer.problem(Problem("Too few clients", "need 8"))
     printer.problem(Problem("Too few clients", "need 9"))

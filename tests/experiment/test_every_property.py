@@ -102,7 +102,7 @@ def test_the_largest_and_smallest_numbers_make_a_job_or_are_refused():
     for name, entry in PROPERTY_TABLE.items():
         for limit in (entry.minimum, entry.maximum) if entry.kind in (Kind.INT, Kind.FLOAT) else ():
             with contextlib.suppress(YcsbpyError):
-                Job.of("run", "memory", load_config(["workloada"], arguments=SMALL | {name: limit}))
+                Job.from_config("run", "memory", load_config(["workloada"], arguments=SMALL | {name: limit}))
 
 
 def test_a_text_for_native_code_is_varied():

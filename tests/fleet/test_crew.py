@@ -21,7 +21,7 @@ from ycsbpy.fleet.member import WorkerLink
 from ycsbpy.fleet.messages import WorkerResult, unpack
 from ycsbpy.fleet.workers import make_worker_executor
 from ycsbpy.jobs.bench import run_job, run_job_async
-from ycsbpy.jobs.database import database_of
+from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.prepare_table import prepared_table
 from ycsbpy.measure.problems import Kind
@@ -72,7 +72,7 @@ def run(files="workloada", **properties):
 
 def job_of(files="workloada", command="run", database="memory", **properties):
     config = configured([files], arguments={**SMALL, **properties}, extra=driver_properties(database))
-    return Job.of(command, database, config)
+    return Job.from_config(command, database, config)
 
 
 async def look_up(db):
@@ -322,7 +322,7 @@ def test_auto_takes_the_processes_that_help(files, properties, processes, monkey
     monkeypatch.setattr("ycsbpy.runner.processes.usable_cores", lambda: 8)
     monkeypatch.setattr("ycsbpy.runner.processes.memory_limit", lambda: 2**40)
     job = job_of(files, **{"database": "tikv", "tikv.pd": "pd.invalid:1", **properties})
-    assert workers._useful_worker_count(job, database_of(job.database, job.config)) == processes
+    assert workers._useful_worker_count(job, make_database(job.database, job.config)) == processes
 
 
 def addresses_of_each_database(host):
@@ -342,7 +342,7 @@ def automatic_count(address, monkeypatch, cores=8, usable=8):
     monkeypatch.setattr("os.cpu_count", lambda: cores)
     monkeypatch.setattr("ycsbpy.runner.processes.max_processes", lambda: usable)
     job = job_of(**address, **LONG, engine="python")
-    return workers._useful_worker_count(job, database_of(job.database, job.config))
+    return workers._useful_worker_count(job, make_database(job.database, job.config))
 
 
 @pytest.mark.parametrize(
@@ -418,7 +418,7 @@ def test_auto_is_not_advised_if_the_local_server_would_keep_the_other_core(cores
 
 def driver_of_pd(address):
     job = job_of(database="tikv", **{"tikv.pd": address})
-    return database_of(job.database, job.config).driver()
+    return make_database(job.database, job.config).driver()
 
 
 def test_auto_takes_one_process_if_the_server_refuses_several(monkeypatch):

@@ -214,7 +214,9 @@ def test_objectives_are_judged_for_all_workers_together():
 
 
 def crew_of(count, now_s=lambda: 0, **properties):
-    job = Job.of("run", "tikv", make_config({"recordcount": 10, "operationcount": 10, "threadcount": 2, **properties}))
+    job = Job.from_config(
+        "run", "tikv", make_config({"recordcount": 10, "operationcount": 10, "threadcount": 2, **properties})
+    )
     links = [Mute(f"worker {index}", "host") for index in range(count)]
     crew = WorkerPool(links, RunningJob(job, Seen(), print, StopSignal()), print, now_s)
     return crew, crew._workers, phase_plans(job, load_first=False)[-1]

@@ -40,7 +40,7 @@ def documents(count: int = 3, **changes: Any) -> dict[str, Document]:
     made = {}
     for index in range(count):
         config = make_config({**VALUES, "target": 100_000, **changes, "shard": f"{index}/{count}"})
-        document = run_job(Job.of("run", "memory", config, driver=driver))
+        document = run_job(Job.from_config("run", "memory", config, driver=driver))
         made[f"{index}.json"] = from_json(json.loads(json.dumps(to_json(document))))
     return made
 

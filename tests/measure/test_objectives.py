@@ -102,7 +102,7 @@ def test_a_slow_last_operation_does_not_miss_a_rate() -> None:
 
 def test_an_objective_for_errors_replaces_the_allowed_errors_of_a_run_only() -> None:
     config = make_config({"recordcount": 10, "operationcount": 10, "slo": "errors<10%"})
-    allowed = {command: Job.of(command, "memory", config).settings.allowed_errors for command in COMMANDS}
+    allowed = {command: Job.from_config(command, "memory", config).settings.allowed_errors for command in COMMANDS}
     assert (allowed["load"].allows(1, 10), allowed["run"].allows(1, 10)) == (False, True)
 
 

@@ -22,7 +22,7 @@ from ycsbpy.config.values import Kind
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.drivers.server_names import SERVER_DRIVERS, aliases
 from ycsbpy.errors import UsageError
-from ycsbpy.jobs.job_files import inputs_of
+from ycsbpy.jobs.job_files import input_files
 from ycsbpy.report.distinct_files import check_distinct, named
 
 SCENARIO = """
@@ -165,7 +165,7 @@ def test_each_property_that_names_an_input_is_known(database):
     names = [entry.name for entry in entries if names_a_file(entry)]
     assert names
     config = make_config({name: f"{number}" for number, name in enumerate(names)}, extra=extra)
-    assert {file.role for file in inputs_of(config)} >= {f"the file of {name}" for name in names}
+    assert {file.role for file in input_files(config)} >= {f"the file of {name}" for name in names}
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from queue import SimpleQueue
 import reportkit
 from phasekit import MS, SECOND, go, taking
 
-from ycsbpy.jobs.journal import Journal
+from ycsbpy.jobs.journal import RecoveryJournal
 from ycsbpy.measure.collector import window_of
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import Progress
@@ -27,8 +27,8 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
     series = {"small": five_blocks, "large": five_blocks, "TOTAL": five_blocks + five_blocks}
     plan = PhasePlan(Phase.LOAD, 2043, batch=200)
 
-    journal = Journal(str(tmp_path / "load.json"))
-    journal.following(Sinks(), plan, reportkit.document(3), print)
+    journal = RecoveryJournal(str(tmp_path / "load.json"))
+    journal.attach(Sinks(), plan, reportkit.document(3), print)
     journal.begin(0)
     journal.window(0, 2 * SECOND, series, {})
     written, window = {"small": 43, "large": 600}, window_of(0, 2 * SECOND, series)
@@ -41,8 +41,8 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
 
 def test_the_time_line_moves_to_the_spare_folder(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    journal, windows = Journal(str(tmp_path / "first/run.json")), reportkit.summary(4).windows
-    journal.following(Sinks(), PhasePlan(Phase.RUN, 5), reportkit.document(3), print)
+    journal, windows = RecoveryJournal(str(tmp_path / "first/run.json")), reportkit.summary(4).windows
+    journal.attach(Sinks(), PhasePlan(Phase.RUN, 5), reportkit.document(3), print)
     counts = PhaseCounts(elapsed_ns=4 * SECOND)
     assert not journal._save(replace(counts, windows=windows[:2]), ())
     shutil.rmtree(tmp_path / "first")

@@ -112,7 +112,7 @@ def shown(name: str) -> str:
     """All that the printer of a run prints: on a terminal of some width, or in a pipe."""
     run, _, where = name.partition("-")
     config = make_config({"threadcount": 8, "recordcount": 1000, "operationcount": 57000, "seed": 7})
-    job = Job.of("run", "tikv", config)
+    job = Job.from_config("run", "tikv", config)
     phase = summary(troubled=run == "troubled")
     document = Document(
         command="run", database="tikv", profile="ycsb", seed=7, config={}, everything={}, driver={}, phases=(phase,),
@@ -138,7 +138,7 @@ def test_screens_look_as_they_did(name: str) -> None:
 
 
 def test_a_search_for_the_capacity_shows_each_warning_once(capsys: pytest.CaptureFixture[str]) -> None:
-    job = Job.of("run", "tikv", make_config({"recordcount": 1, "operationcount": 1}))
+    job = Job.from_config("run", "tikv", make_config({"recordcount": 1, "operationcount": 1}))
     found = replace(reportkit.document(), capacity=reportkit.capacity(), warnings=(str(UNREACHABLE),))
     document = replace(found, phases=(replace(found.phases[0], problems=(UNREACHABLE,)),))
     HumanReadablePrinter(job, None, verbose=False).print_result(document)
@@ -160,7 +160,7 @@ def test_screens_fit(width: str) -> None:
     ],
 )
 def test_people_read_terminals(terminal: bool, properties: dict[str, str], kind: type[ResultPrinter]) -> None:
-    job = Job.of("run", "tikv", make_config({"recordcount": 1, "operationcount": 1, **properties}))
+    job = Job.from_config("run", "tikv", make_config({"recordcount": 1, "operationcount": 1, **properties}))
     with mock.patch("sys.stdout") as stdout:
         stdout.isatty.return_value = terminal
         assert type(printer_for(job, None, verbose=False)) is kind

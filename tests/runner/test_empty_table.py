@@ -15,7 +15,7 @@ from ycsbpy.testing import VirtualClock
 def run(*properties, succeeding=(), as_go_ycsb=False):
     """Run for 6 s. Even numbers are reads, and odd ones updates."""
     given = ["maxexecutiontime=6", "operationcount=100000", "threadcount=1", *properties]
-    job = Job.of("run", "tikv", load_config(["workloada"], given, as_go_ycsb=as_go_ycsb))
+    job = Job.from_config("run", "tikv", load_config(["workloada"], given, as_go_ycsb=as_go_ycsb))
     clock = VirtualClock()
 
     async def answer(number):

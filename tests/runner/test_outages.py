@@ -35,7 +35,7 @@ def through_outage(command, error, start_s, end_s, *, wait_s=1, as_go_ycsb=False
             await clock.sleep_until_ns(clock.now_ns() + (wait_s * SECOND if fails else SECOND // 2))
             return Result(Outcome.UNKNOWN, error=error) if fails else Result(Outcome.OK)
 
-    job = Job.of(command, "memory", replace(make_config({**INSERTS, **properties}), as_go_ycsb=as_go_ycsb))
+    job = Job.from_config(command, "memory", replace(make_config({**INSERTS, **properties}), as_go_ycsb=as_go_ycsb))
     plan = phase_plans(job, load_first=False)[-1]
     return clock.run(run_phase(plan, job.workload, Failing(MemoryTables()), clock))
 

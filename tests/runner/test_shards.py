@@ -135,7 +135,7 @@ def perform_shards(command: Any, driver: MemoryDriver, count: int, **properties:
         jobs = []
         for index in range(count):
             config = make_config({**VALUES, **properties, "shard": f"{index}/{count}"})
-            job = Job.of(command, "memory", config, driver=driver)
+            job = Job.from_config(command, "memory", config, driver=driver)
             jobs.append(run_job_async(job, start=CommonStart(together.ready)))
         return [document.phases[-1] for document in await asyncio.gather(*jobs)]
 
@@ -153,14 +153,14 @@ def test_shards_insert_and_read_the_right_records() -> None:
         parts = perform_shards("run", driver, shards, seed=seed, operationcount=1000, **INSERTS)
         assert sum(part.accounting.ok for part in parts) == 1000
         assert len(rows) - before == sum(part.by_kind["INSERT"].ok for part in parts)
-    key = Job.of("run", "memory", make_config({**VALUES, "operationcount": 1})).workload.key  # type: ignore[attr-defined]
+    key = Job.from_config("run", "memory", make_config({**VALUES, "operationcount": 1})).workload.key  # type: ignore[attr-defined]
     assert {key(number) for number in range(len(rows))} == set(rows)
 
 
 def _job(**properties: Any) -> Job:
     values = {**VALUES, **INSERTS, "operationcount": 9, "shard": "0/2", **properties}
     driver = MemoryDriver(MemoryTables(["field0"]))
-    return Job.of("run", "memory", make_config(values), driver=driver)
+    return Job.from_config("run", "memory", make_config(values), driver=driver)
 
 
 def test_shards_that_insert_need_a_common_start() -> None:

@@ -100,7 +100,7 @@ def test_checks_that_cannot_run_are_refused_first(file, more):
 def test_the_hint_has_what_finds_the_data_and_what_the_checks_need():
     ycsbpy.run("counter.py", database="memory", operationcount=1, save="run.json")
     given = ["tikv.pd=127.0.0.1:1", "table=t", "expected=7", "threadcount=4", "weight.count=2"]
-    job = Job.of("run", "tikv", configured(["counter.py"], given))
+    job = Job.from_config("run", "tikv", configured(["counter.py"], given))
     words = shlex.split(with_hint_for_checks(job, ycsbpy.read_document("run.json")).unchecked.partition(": ")[2])
     assert words[:6] == ["ycsbpy", "verify", "data", "tikv", "-P", "counter.py"]
     assert set(words[6:]) == {"-p", *given[:3]}
@@ -109,7 +109,9 @@ def test_the_hint_has_what_finds_the_data_and_what_the_checks_need():
 def test_the_hint_names_the_server_of_a_url():
     ycsbpy.run("counter.py", database="memory", operationcount=1, save="run.json")
     database, flags = split_database("postgres://ann:secret@127.0.0.1:1/shop")
-    job = Job.of("run", database, configured(["counter.py"], flags=flags, extra=driver_properties(database, "")))
+    job = Job.from_config(
+        "run", database, configured(["counter.py"], flags=flags, extra=driver_properties(database, ""))
+    )
     hint = with_hint_for_checks(job, ycsbpy.read_document("run.json")).unchecked
     assert {"pg.port=1", "pg.user=ann", "pg.db=shop"} <= set(shlex.split(hint))
     assert "secret" not in hint

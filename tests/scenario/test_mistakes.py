@@ -130,7 +130,7 @@ def run_beside_slow_operations(clients, *, broken_weight=0, failing_chance=0.0, 
         assert not draw.chance(failing_chance)
         await clock.sleep_ns(2500 * 10**6)
 
-    workload = Job.of("run", "memory", configured([scenario], ["seed=1"])).workload
+    workload = Job.from_config("run", "memory", configured([scenario], ["seed=1"])).workload
     return clock.run(run_phase(PhasePlan(Phase.RUN, None, clients, seconds=8), workload, MemoryDriver(), clock))
 
 

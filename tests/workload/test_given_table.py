@@ -164,5 +164,5 @@ def test_one_object_cannot_run_on_two_tables_at_once():
 
 
 def test_the_driver_is_told_the_table_of_the_workload():
-    job = Job.of("run", "memory", make_config(FEW), workload=Carts())
+    job = Job.from_config("run", "memory", make_config(FEW), workload=Carts())
     assert check_job(job, print).config.text("table") == "carts"

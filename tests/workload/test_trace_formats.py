@@ -290,7 +290,7 @@ def test_blocks_of_the_store_change_nothing(job_of):
 
 def test_the_operations_of_a_trace_are_known_before_the_run(job_of):
     with job_of("a,get,1") as job:
-        assert not job.writes
+        assert not job.may_write
     with pytest.raises(UsageError, match="SCAN"), job_of("a,get,1", {"slo": "scan.p99<1ms"}):
         pass
 

@@ -24,10 +24,10 @@ from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.fleet.workers import make_launcher
 from ycsbpy.jobs.conclusion import with_reports
-from ycsbpy.jobs.described_job import resumed_job
+from ycsbpy.jobs.described_job import build_resume_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
-from ycsbpy.jobs.job_files import inputs_of
+from ycsbpy.jobs.job_files import input_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.distinct_files import check_distinct, check_files, report_files
 from ycsbpy.report.files import write_whole
@@ -80,7 +80,7 @@ def dry_run(
     if isinstance(job, UsageError):
         raise job
     if resume:
-        job = resumed_job(job.database, job.config)
+        job = build_resume_job(job.database, job.config)
     with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     if baseline is not None:  # --json writes the explanation here, not a report
         check_distinct(baseline.files, report_files(arguments.json_file))
@@ -99,7 +99,7 @@ def print_explanation(jobs: dict[Command, Job | UsageError], arguments: BenchArg
     usable = [job for job in jobs.values() if isinstance(job, Job)]
     if not usable:
         raise next(job for job in jobs.values() if isinstance(job, UsageError))
-    check_files(inputs_of(usable[0].config), report_files(arguments.json_file))
+    check_files(input_files(usable[0].config), report_files(arguments.json_file))
     workload = usable[0].workload
     for warning in dict.fromkeys(line for job in usable for line in job.warnings):
         echo.notify(f"warning: {warning}")
@@ -135,7 +135,7 @@ def _job_or_error(command: Command, arguments: BenchArguments) -> Job | UsageErr
             arguments = replace(
                 arguments, flags={**arguments.flags, "seed": arguments.config().everything().get("seed") or "1"}
             )
-        return Job.of(command, arguments.database, arguments.config())
+        return Job.from_config(command, arguments.database, arguments.config())
     except UsageError as error:
         return error
 
@@ -171,7 +171,7 @@ def _split_keys(jobs: dict[Command, Job | UsageError], workload: Workload) -> li
     The cluster is not contacted, so ``--pre-split auto`` assumes a typical number of stores.
     """
     load = jobs.get("load")
-    if not isinstance(load, Job) or not load.splits or not (_is_tikv(load) or _may_be_tidb(load)):
+    if not isinstance(load, Job) or not load.pre_splits or not (_is_tikv(load) or _may_be_tidb(load)):
         return []
     return region_boundaries(workload, load.settings.pre_split or suggested_regions(workload, stores=USUAL_STORES))
 

@@ -45,9 +45,9 @@ def ci_options(command: Callable[..., None]) -> Callable[..., None]:
         junit: str | None,
         **rest: Any,
     ) -> None:
-        from ycsbpy.jobs.conclusion import baseline_of
+        from ycsbpy.jobs.conclusion import read_baseline
 
-        earlier = baseline_of(baseline or None, fail_on, fail_inconclusive=fail_inconclusive)
+        earlier = read_baseline(baseline or None, fail_on, fail_inconclusive=fail_inconclusive)
         command(*arguments, baseline=earlier, junit_file=junit or "", **rest)
 
     return wrapped

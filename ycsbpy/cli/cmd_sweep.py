@@ -20,7 +20,7 @@ from ycsbpy.experiment.folder import SweepFolder
 from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_vary
 from ycsbpy.experiment.released_sweeps import default_folder
 from ycsbpy.experiment.sweeping import run_sweep
-from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stopped_by_signals
+from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.report.live import live_line
@@ -143,7 +143,7 @@ def sweep(
         )
         return
     printer, stop, loop = _SweepProgressPrinter(), StopSignal(last_resort=exit_immediately), JobLoop()
-    with printer.line or nullcontext(), stopped_by_signals(loop, stop, printer.notify):
+    with printer.line or nullcontext(), stop_on_signals(loop, stop, printer.notify):
         result = run_and_close(loop, run_sweep(plan, folder, stop=stop, notify=printer.notify, observer=printer))
     failures = [failure for variant in result.variants for failure in variant.failures]
     if result.points and len(filter_script_errors(failures)) == len(result.points):

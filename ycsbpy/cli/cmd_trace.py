@@ -59,7 +59,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
     ycsbpy trace -P workloada --seed 7 --from 1000000 --count 3
     ycsbpy trace -P workloadf --seed 7 --count 100000 --target 5000 > f.trace
     """
-    job = Job.of("load" if phase == "load" else "run", arguments.database, arguments.config())
+    job = Job.from_config("load" if phase == "load" else "run", arguments.database, arguments.config())
     if job.workload.own_calls(MemoryDriver(), _PHASES[phase]):
         raise NotSupportedError("trace: the calls of this workload depend on the database's responses; see --dry-run")
     job.workload._ycsbpy_seed_values(job.config.optional_integer("valueseed") or 0)  # noqa: SLF001

@@ -173,7 +173,7 @@ def _verify_and_print(
     from ycsbpy.commands.verify_data import verify_data
     from ycsbpy.fleet.workers import make_worker_executor
     from ycsbpy.jobs.bench import run_job
-    from ycsbpy.jobs.conclusion import concluded, with_reports
+    from ycsbpy.jobs.conclusion import finalize_report, with_reports
 
     notify = echo.notify
 
@@ -181,7 +181,7 @@ def _verify_and_print(
         job = with_reports(job, arguments.json_file)
         with progress_observer() as observer:
             document = run_job(job, observer=observer, notify=notify, executor=make_worker_executor(workers))
-        return concluded(job, document)[0]
+        return finalize_report(job, document)[0]
 
     result = verify_data(
         arguments.database, config, do, logs=logs, on_workers=workers not in (None, "1", "auto"), notify=notify

@@ -14,10 +14,10 @@ from ycsbpy.cli.printers import printer_for
 from ycsbpy.cli.signals import exit_immediately, ignore_first_interrupt, sigterm_as_interrupt
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.workers import make_worker_executor
-from ycsbpy.jobs.bench import run_job, verdict
-from ycsbpy.jobs.conclusion import concluded, with_reports
-from ycsbpy.jobs.described_job import LoadComplete, job_for, resumed_job
-from ycsbpy.jobs.running_job import not_written
+from ycsbpy.jobs.bench import exit_error, run_job
+from ycsbpy.jobs.conclusion import finalize_report, with_reports
+from ycsbpy.jobs.described_job import LoadComplete, build_job, build_resume_job
+from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.report.file_names import written_line
@@ -48,11 +48,11 @@ def execute_load(arguments: BenchArguments, workers: str | None, *, resume: bool
     """Execute ``ycsbpy load``: start or resume the load, and print its result."""
     if not resume:
         run_and_report(
-            job_for("load", arguments.database, arguments.config()), arguments, make_worker_executor(workers)
+            build_job("load", arguments.database, arguments.config()), arguments, make_worker_executor(workers)
         )
         return
     try:
-        job = resumed_job(arguments.database, arguments.config())
+        job = build_resume_job(arguments.database, arguments.config())
         run_and_report(job, arguments, make_worker_executor(workers), first_line=_resume_message)
     except LoadComplete:
         click.echo("the load is complete; nothing was written")
@@ -64,7 +64,7 @@ def _resume_message(job: Job) -> str:
 
 def execute_run(arguments: BenchArguments, workers: str | None, baseline: Baseline | None, junit_file: str) -> None:
     """Execute ``ycsbpy run``: run the benchmark, and print its result."""
-    job = job_for("run", arguments.database, arguments.config())
+    job = build_job("run", arguments.database, arguments.config())
     run_and_report(job, arguments, make_worker_executor(workers), baseline, junit_file=junit_file)
 
 
@@ -104,7 +104,7 @@ def _close_journal(job: Job, document: Document, *, was_printed: bool) -> None:
     """
     if not was_printed:
         with ignore_first_interrupt():
-            job.journal.keep(document)
+            job.journal.save_final_report(document)
     elif not (job.json_file or job.html_file):
         job.journal.remove()
 
@@ -121,7 +121,7 @@ def _save_and_show(job: Job, document: Document, printer: ResultPrinter, *, show
             printer.notify("writing the report …")
 
     with ignore_first_interrupt():
-        saved, comparison = concluded(
+        saved, comparison = finalize_report(
             job, document, is_printed_later=True, before_saving=show if show_before_saving else None
         )
     if not show_before_saving:  # so that problems with standard output cannot prevent saving
@@ -158,10 +158,10 @@ def run_and_report(
         for warning in complete.warnings:
             printer.notify(f"warning: {warning}")
 
-    if job.completion is None:
+    if job.deferred_config is None:
         begin(job)
     else:
-        job = replace(job, completion=replace(job.completion, then=begin))
+        job = replace(job, deferred_config=replace(job.deferred_config, on_resolved=begin))
     stop = StopSignal(last_resort=exit_immediately)
     output_errors: list[OSError] = []
 
@@ -184,12 +184,12 @@ def run_and_report(
     if script_errors:
         raise ScriptError(script_errors, job.config.files)
     reasons = [error.strerror for error in output_errors if error.errno not in _CLOSED_OUTPUT_ERRNOS]
-    problems = [not_written(f"standard output: {reason}") for reason in reasons]
+    problems = [file_write_problem(f"standard output: {reason}") for reason in reasons]
     has_unprinted_problem = is_long and has_problem(document.problems, Kind.FILE_NOT_WRITTEN)
     if printer.shows_problems and not (problems or has_unprinted_problem):
         raise click.exceptions.Exit(document.exit_code)
     document = replace(document, problems=(*document.problems, *problems))
     printer.print_warnings(document)
-    problem = verdict(document)
+    problem = exit_error(document)
     if problem is not None:
         raise problem

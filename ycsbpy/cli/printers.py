@@ -175,7 +175,7 @@ class HumanReadablePrinter(ResultPrinter):
         from ycsbpy.report.screen import Result, notices, show
 
         if self._verbose:
-            properties = properties_lines(self._job.shown_properties(all_of_them=True))
+            properties = properties_lines(self._job.display_properties(include_defaults=True))
             click.echo("\n".join(properties))
         problems = [one for one in document.headlines if one.exit_code or not self._is_on_screen(one)]
         known = set(map(safe_text, self._job.warnings))
@@ -208,7 +208,7 @@ class MachineReadablePrinter(ResultPrinter):
     def _print_header_once(self) -> None:
         if not self._header_printed:
             self._header_printed = True
-            self._echo(properties_lines(self._job.shown_properties(all_of_them=self._verbose)))
+            self._echo(properties_lines(self._job.display_properties(include_defaults=self._verbose)))
 
     def progress(self, progress: Progress) -> None:
         # A script error may end the run before its first result.

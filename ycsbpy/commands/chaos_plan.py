@@ -24,7 +24,7 @@ from ycsbpy.commands.verify_history import check_history
 from ycsbpy.config import load_config
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError
-from ycsbpy.jobs.bench import run_job, verdict
+from ycsbpy.jobs.bench import exit_error, run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.verification import verify_replication
@@ -99,7 +99,7 @@ class ChaosPlan:
             config = load_config(["workloada"], flags=properties | strict)
             _load(_with_properties(config, writelog=logs[0]))
             recorded = load_config(["workloada"], flags=properties | _HISTORY_TABLE)
-            others = [Job.of("run", "tikv", _with_properties(recorded, **tolerant, history=str(file)))]
+            others = [Job.from_config("run", "tikv", _with_properties(recorded, **tolerant, history=str(file)))]
             checks: list[Callable[[], str]] = [
                 partial(_check_replication, playground),
                 partial(check_logs, config, logs),
@@ -108,11 +108,11 @@ class ChaosPlan:
             if self._transactions:
                 economy = load_config(["closedeconomy"], flags=properties | _ECONOMY_TABLE)
                 _load(economy)
-                others.append(Job.of("run", "tikv", _with_properties(economy, **tolerant)))
+                others.append(Job.from_config("run", "tikv", _with_properties(economy, **tolerant)))
                 checks.append(lambda: asyncio.run(verify_total_balance("tikv", economy)))
             tables = [config.text("table"), *(other.config.text("table") for other in others)]
             faults = partial(inject_faults, playground, self._faults, tables, KeyCodec(is_txn=self._transactions))
-            job = Job.of("run", "tikv", _with_properties(config, **tolerant, writelog=logs[1]))
+            job = Job.from_config("run", "tikv", _with_properties(config, **tolerant, writelog=logs[1]))
             yield ChaosRun(job, partial(run_jobs_under_faults, others, faults), partial(with_check_results, checks))
 
     def scenario_flags(self) -> dict[str, str]:
@@ -129,7 +129,7 @@ class ChaosPlan:
         require_checks(_with_properties(config, **self._error_tolerant_properties))
         with Playground(self._spec, notify=notify) as playground:
             config = config.with_value("tikv.pd", ",".join(playground.endpoints), "chaos")
-            job = Job.of("run", "tikv", _with_properties(config, **self._error_tolerant_properties))
+            job = Job.from_config("run", "tikv", _with_properties(config, **self._error_tolerant_properties))
             if job.workload.operation_names(Phase.LOAD):
                 notify("loading the records …")
                 _load(config.without("target", "slo"))
@@ -140,7 +140,7 @@ class ChaosPlan:
 
 
 def _load(config: Config) -> None:
-    if (problem := verdict(run_job(Job.of("load", "tikv", config)))) is not None:
+    if (problem := exit_error(run_job(Job.from_config("load", "tikv", config)))) is not None:
         raise problem
 
 

@@ -25,7 +25,7 @@ def require_checks(config: Config) -> None:
     """Raise ``UsageError`` if the workload cannot run under ``ycsbpy chaos``, or defines no data check."""
     if workers_of(config) not in (None, "1", AUTO) and config.rank(WORKERS) >= Rank.OPTION:
         raise config.error(WORKERS, "chaos runs in one process; leave it out")
-    if not Job.of("run", "tikv", config).workload.checks_table:
+    if not Job.from_config("run", "tikv", config).workload.checks_table:
         raise UsageError("this workload has no check of its data; name a scenario that has a function with @NAME.check")
 
 

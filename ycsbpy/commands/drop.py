@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.jobs.database import Database, database_of
+from ycsbpy.jobs.database import Database, make_database
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.tables.deletion import Deletion, Dropped
 from ycsbpy.tables.which_life import lifecycle_for, open_table
@@ -37,7 +37,7 @@ def drop(
     ``confirm`` receives the confirmation prompt, and may raise an exception to cancel. ``UsageError`` is only raised
     before anything is deleted. Raises ``ClusterError`` if the cluster is missing or fails; a retry deletes the rest.
     """
-    database = database_of(name, config.without("ignoremanifest"), driver)
+    database = make_database(name, config.without("ignoremanifest"), driver)
     if not database.capabilities.has_catalog:
         raise _drop_unsupported_error(database)
     if config.text("table").partition(":")[0] == _METADATA_TABLE:
@@ -51,7 +51,7 @@ def drop(
 
 
 async def _check_can_drop(database: Database, notify: Notify) -> None:
-    async with database.found(notify, may_start=False):
+    async with database.find_or_start(notify, may_start=False):
         await database.check_drop(notify)
 
 
@@ -59,14 +59,14 @@ async def _confirmation_prompt(database: Database, notify: Notify, *, all_keys: 
     """Build the confirmation prompt for a drop. For a scenario, query the database for the tables that it owns."""
     lifecycle = lifecycle_for(database.config)
     if lifecycle.needs_proof and database.capabilities.scenario_tables is not None:
-        async with database.ready_to_drop(notify) as (driver, config):
+        async with database.open_for_drop(notify) as (driver, config):
             if (table := lifecycle.open_table(driver, config)) is not None:
                 return await lifecycle.drop_prompt(table)
     return database.drop_prompt(all_keys=all_keys)
 
 
 async def _drop(database: Database, notify: Notify, *, all_keys: bool) -> Dropped:
-    async with database.ready_to_drop(notify) as (driver, config):
+    async with database.open_for_drop(notify) as (driver, config):
         if (table := open_table(driver, config)) is None:
             raise _drop_unsupported_error(database)
         await table.refresh()

@@ -112,7 +112,7 @@ def build_search_job(
     config = config.with_value("maxexecutiontime", str(60 * minutes), "--minutes")
     if not config.was_set("arrivals"):
         config = config.with_value("arrivals", "poisson", "capacity")  # real requests arrive at random
-    job = Job.of("run", database, config, driver=driver, workload=workload, paced=True)
+    job = Job.from_config("run", database, config, driver=driver, workload=workload, paced=True)
     validate_slos(job.slos)
     return job
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.settings import RunSettings, WorkloadSettings
 from ycsbpy.config.stages import MAX_RATE, mean_rate
 from ycsbpy.errors import NotSupportedError, UsageError
-from ycsbpy.jobs.database import database_of
+from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import (
     Cause,
@@ -84,7 +84,7 @@ def replay_job(
     is_limited = any(config.value(name) for name in ("operationcount", "maxexecutiontime", "stages"))
     limits = RunSettings.from_config(config, "run") if is_limited else None
     speed_used = None if _explicit_rate_property(config) else speed or 1.0
-    capabilities = database_of(database, config, driver).capabilities
+    capabilities = make_database(database, config, driver).capabilities
     can_expire = (
         capabilities.needs_tikv and config.text("tikv.type") == "raw" and config.text("tikv.apiversion") != "V1"
     )
@@ -117,7 +117,7 @@ def replay_job(
         warnings = _warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
         workload.warnings = tuple(f"{reader.name}: {line}" for line in warnings)
         records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
-        job = Job.of("run", database, config, driver=driver, workload=workload)
+        job = Job.from_config("run", database, config, driver=driver, workload=workload)
         truncated_at = None if streams or reader.is_at_end else store.count
         runner = partial(_run_replay, times, stream, truncated_at, _explain_missing_records(store, preload=preload))
         yield replace(job, preload=records, phase_runner=runner, inputs=tuple(named("the trace", *files)))

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, RunError, UsageError, YcsbpyError
-from ycsbpy.jobs.connection import connected
+from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.jobs.existing_table import fetch_table_config, undeleted
+from ycsbpy.jobs.existing_table import fetch_expected_records, fetch_table_config
 from ycsbpy.jobs.job import Job, Notify
-from ycsbpy.jobs.strict_checks import Finding, expecting, strict_result
+from ycsbpy.jobs.strict_checks import RecordMismatch, strict_result, workload_from_write_logs
 from ycsbpy.measure.problems import Kind
 from ycsbpy.report.distinct_files import named
 from ycsbpy.tables.extent import Undeleted
@@ -58,7 +58,7 @@ class Verification:
     text: str
     records: int = 0
     error: YcsbpyError | None = None
-    wrong: Sequence[Finding] = ()
+    wrong: Sequence[RecordMismatch] = ()
     uncertain: Sequence[str] = ()
 
     def __str__(self) -> str:
@@ -92,7 +92,7 @@ def verify_data(
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
     remaining = Undeleted([config])
     with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
-        remaining = undeleted(database, config, notify, driver=driver)
+        remaining = fetch_expected_records(database, config, notify, driver=driver)
     if logs:  # the logs determine which records must exist
         remaining = Undeleted([config], gaps=remaining.gaps)
     for warning in remaining.parts[0].warnings:
@@ -128,13 +128,17 @@ def _verify_range(
     logs: Sequence[str],
     driver: DriverBase | None,
 ) -> Verification:
-    workload, config = expecting(logs, _read_all_config(config), gaps) if logs else (None, _read_all_config(config))
+    workload, config = (
+        workload_from_write_logs(logs, _read_all_config(config), gaps) if logs else (None, _read_all_config(config))
+    )
     settings = WorkloadSettings.from_config(config)
     excluded = Gaps() if logs else gaps.within(range(settings.insertstart, settings.insertstart + settings.insertcount))
     count = settings.insertcount - excluded.size
     config = config.with_value("operationcount", str(count), "verify data")
-    job = Job.of("run", database, config, driver=driver, workload=workload)
-    job = replace(job, existing_data=True, left_out=excluded, inputs=tuple(named("the log of writes", *logs)))
+    job = Job.from_config("run", database, config, driver=driver, workload=workload)
+    job = replace(
+        job, needs_existing_data=True, skipped_records=excluded, inputs=tuple(named("the log of writes", *logs))
+    )
     document, count = execute_job(job), job.settings.shard.local_count(count)
     if workload is None or workload.strict_data is None:
         text = _format_record_counts(document, count) if document.phases and not document.phases[-1].stopped_by else ""
@@ -153,7 +157,7 @@ def check_table(
     workload = make_workload(config, config.optional_integer("seed") or 0)
 
     async def check() -> str:
-        async with connected(database, config, notify, may_start=False, like=driver) as opened:
+        async with connect_driver(database, config, notify, may_start=False, existing_driver=driver) as opened:
             if driver is None and not opened.keeps_data:
                 raise ClusterError(f"{opened.name} keeps no data between commands, so there is nothing to verify")
             if workload.describes_table:

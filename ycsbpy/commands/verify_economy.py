@@ -8,7 +8,7 @@ from ycsbpy.config import Rank
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, UsageError
-from ycsbpy.jobs.connection import connected
+from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.ops import Outcome
 from ycsbpy.tables.loaded_records import check_finished
 from ycsbpy.workload.closed_economy import BALANCE, balance_of
@@ -33,7 +33,7 @@ async def verify_total_balance(database: str, config: Config, notify: Callable[[
     accounts = config.integer("recordcount")
     # Ignore the count in a workload file, which may differ from what actually ran.
     operations = config.integer("operationcount") if config.rank("operationcount") >= Rank.OPTION else 0
-    async with connected(database, config, notify, may_start=False) as driver:
+    async with connect_driver(database, config, notify, may_start=False) as driver:
         if not isinstance(driver, Driver):
             raise NotSupportedError(f"{driver.name} cannot change two records together")
         if not driver.keeps_data:

@@ -34,7 +34,7 @@ from ycsbpy.config.user_folders import state_folder
 from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import ClusterError, Interrupted, YcsbpyError
 from ycsbpy.formats import Format
-from ycsbpy.jobs.bench import run_job, verdict
+from ycsbpy.jobs.bench import exit_error, run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.observe.pd_http import PdHttp
@@ -346,10 +346,10 @@ class _TutorialRunner:
 
     def _run_job(self, command: Command, values: dict[str, object]) -> Document:
         config = load_config(("workloada",), arguments={**self._properties(), **values})
-        job = Job.of(command, "tikv", config)
+        job = Job.from_config(command, "tikv", config)
         with self._make_observer() as observer:
             document = run_job(job, observer=observer, notify=self._notify)
-        problem = verdict(document)
+        problem = exit_error(document)
         if problem is not None:
             raise problem
         return document

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
 from ycsbpy.errors import ClusterError
-from ycsbpy.jobs.database import Database, database_of
+from ycsbpy.jobs.database import Database, make_database
 from ycsbpy.jobs.existing_table import is_empty
 
 if TYPE_CHECKING:
@@ -41,21 +41,21 @@ class SweepClusters:
         self._has_tikv = any(not case.server for case in cases)
         case_by_cluster, errors = {_cluster_key(case): case for case in cases}, []
         for key, case in case_by_cluster.items():
-            database = database_of(case.database, case.config)
+            database = make_database(case.database, case.config)
             try:
-                await self._stack.enter_async_context(database.found(self._notify))
+                await self._stack.enter_async_context(database.find_or_start(self._notify))
                 if case.server and case.has_tables:  # only checks that the server responds
                     await asyncio.to_thread(is_empty, case.database, case.config)
             except ClusterError as error:
-                if not database.is_named:
+                if not database.has_address:
                     raise
                 errors.append(error)
                 continue
             database.check_writes(lambda _: None)  # each run prints these warnings
-            await database.check_calls(lambda _: None)
+            await database.check_access(lambda _: None)
             if case.job.settings.pre_split != 1:
-                await database.check_splits(lambda _: None)
-            database.check_beside(self._databases.values())
+                await database.check_pre_split(lambda _: None)
+            database.check_compatible_with(self._databases.values())
             self._databases[key] = database
         if len(errors) == len(case_by_cluster) and not may_be_down:
             raise errors[0]
@@ -65,7 +65,7 @@ class SweepClusters:
     def config(self, case: SweepCase) -> Config:
         """Return a variant's configuration, with its cluster's address filled in."""
         database = self._databases.get(_cluster_key(case))
-        config = case.config if database is None else database.placed(case.config)
+        config = case.config if database is None else database.with_address(case.config)
         if case.server and self._has_tikv and config.rank("tikv.pd") > Rank.FILE:
             as_in_file = replace(config.settings["tikv.pd"], rank=Rank.FILE)  # avoids a warning: TiKV variants use it
             return replace(config, settings={**config.settings, "tikv.pd": as_in_file})

@@ -195,7 +195,7 @@ class DataPlan:
         if not self._state.tables:
             check_table_names_unused(case, config)
         if not config.integer("recordcount") and case.job.workload.operation_names(Phase.LOAD):
-            Job.of("load", case.database, config_for_load(config))
+            Job.from_config("load", case.database, config_for_load(config))
 
     def _check_deletes(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if a run deletes rows from the user's tables and other runs follow it.
@@ -253,4 +253,4 @@ def _table_location(case: SweepCase) -> list[object]:
 
 def _record_settings(config: Config) -> tuple[Manifest, object, object]:
     """Return all settings that determine which records a load writes."""
-    return Manifest.of(config), config.value("presplit"), config.everything().get(CHECKSUM)
+    return Manifest.from_config(config), config.value("presplit"), config.everything().get(CHECKSUM)

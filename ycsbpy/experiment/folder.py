@@ -13,7 +13,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.experiment.other_settings import describe_changed_settings
 from ycsbpy.experiment.plan import SweepRun
 from ycsbpy.experiment.released_sweeps import legacy_checksums
-from ycsbpy.jobs.job_files import inputs_of, measurement_files
+from ycsbpy.jobs.job_files import input_files, measurement_files
 from ycsbpy.report.distinct_files import SWEEP_STATE, check_distinct, named
 from ycsbpy.report.files import check_writable
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE, STATE_FILE, PlannedVariant, SweepState
@@ -92,7 +92,7 @@ def _settings_changed_error(file: Path, difference: str, advice: str) -> UsageEr
 
 
 def _check_files(path: Path, plan: SweepPlan) -> None:
-    inputs = list(dict.fromkeys(file for case in plan.cases for file in inputs_of(case.config)))
+    inputs = list(dict.fromkeys(file for case in plan.cases for file in input_files(case.config)))
     names = (CSV_FILE, PAGE_FILE, *(run.file for run in plan.runs))
     outputs = [
         *named(SWEEP_STATE, path / STATE_FILE),

@@ -81,7 +81,7 @@ def _may_be_set_by_sweep(name: str, document: Document, case: SweepCase) -> bool
         return document.everything.get(name, "").startswith("sweep_")
     if name == "tikv.pd":
         return not case.config.items(name)
-    manifest = Manifest.of(case.config)
+    manifest = Manifest.from_config(case.config)
     return name in {*manifest.properties, *manifest.of_load} and not is_explicit(case.config, name)
 
 

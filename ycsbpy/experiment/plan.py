@@ -23,7 +23,7 @@ from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.workers import make_launcher
-from ycsbpy.jobs.database import database_of
+from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_files import measurement_files
@@ -98,7 +98,11 @@ class SweepOptions:
 
     def make_job(self, database: str, config: Config) -> Job:
         """Build the job for one run. Raises ``UsageError``."""
-        return build_search_job(database, config, self.minutes) if self.capacity else Job.of("run", database, config)
+        return (
+            build_search_job(database, config, self.minutes)
+            if self.capacity
+            else Job.from_config("run", database, config)
+        )
 
 
 @dataclass(frozen=True, eq=False)
@@ -143,7 +147,7 @@ class SweepCase:
 
         All driver settings count, because each may select another server or table layout.
         """
-        database = database_of(self.database, self.job.config)
+        database = make_database(self.database, self.job.config)
         if database.capabilities.needs_tikv:
             return ()
         values = self.config.everything()
@@ -158,7 +162,7 @@ class SweepCase:
     @cached_property
     def address(self) -> list[str]:
         """The address of the variant's database. Unlike ``server``, this excludes connection options."""
-        properties = database_of(self.database, self.job.config).choice.driver_class.properties
+        properties = make_database(self.database, self.job.config).choice.driver_class.properties
         values = self.config.everything()
         return [
             values.get(entry.name, "").partition("?")[0]
@@ -190,7 +194,7 @@ class SweepCase:
     @cached_property
     def has_tables(self) -> bool:
         """Whether the sweep can load and drop tables in the variant's database."""
-        return database_of(self.database, self.job.config).capabilities.has_catalog
+        return make_database(self.database, self.job.config).capabilities.has_catalog
 
     @cached_property
     def table_names(self) -> set[str]:
@@ -207,7 +211,7 @@ class SweepCase:
         """Whether a scenario's schema may create tables without declaring them in ``tables=``."""
         if self.table_names or not lifecycle_for(self.config).has_schema:
             return False
-        return database_of(self.database, self.config).capabilities.scenario_tables is not None
+        return make_database(self.database, self.config).capabilities.scenario_tables is not None
 
     def may_share_table_names(self, other: SweepCase) -> bool:
         """Whether two variants' table names may collide, so that one database cannot hold both loads."""

@@ -20,7 +20,7 @@ from ycsbpy.experiment.clusters import SweepClusters
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
 from ycsbpy.experiment.tables import SweepTables
 from ycsbpy.fleet.workers import check_scheduler, make_worker_executor
-from ycsbpy.jobs.database import database_of
+from ycsbpy.jobs.database import make_database
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import Cause, Kind, make_problem
 from ycsbpy.report.capacity_curve import describe_capacity
@@ -157,7 +157,7 @@ class _SweepRunner:
             await self._stop.unless_requested(run_before_hook(options.before, run, pd, options.before_timeout))
         if not self._stop.reason and case.has_tables:
             config = await self._tables.prepare(case, config)
-        elif not database_of(case.database, config).capabilities.keeps_data:  # each run loads its own data
+        elif not make_database(case.database, config).capabilities.keeps_data:  # each run loads its own data
             config = self._tables.data.with_table_size(case, config)
         if self._stop.reason:
             return None

@@ -11,8 +11,8 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.data_plan import USER_TABLES_ORIGIN, DataPlan, config_for_load, without_read_only
 from ycsbpy.experiment.users_data import check_table_names_unused, has_table
-from ycsbpy.jobs.bench import verdict
-from ycsbpy.jobs.described_job import LoadComplete, resumed_job
+from ycsbpy.jobs.bench import exit_error
+from ycsbpy.jobs.described_job import LoadComplete, build_resume_job
 from ycsbpy.jobs.existing_table import fetch_manifest, is_empty
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
@@ -172,11 +172,13 @@ class SweepTables:
             self._announced.add(name)
             self._notify(f"{name}, which the sweep does not drop")
         if workload.operation_names(Phase.LOAD):
-            await self._run_load(case, Job.of("load", case.database, config_for_load(config)))
+            await self._run_load(case, Job.from_config("load", case.database, config_for_load(config)))
 
     async def _load(self, case: SweepCase, config: Config) -> None:
         database, key = case.database, self.table_key[case]
-        can_resume = key in self._state.tables and case.job.follows_properties and not config.boolean("ignoremanifest")
+        can_resume = (
+            key in self._state.tables and case.job.config_describes_records and not config.boolean("ignoremanifest")
+        )
         if key not in self._state.tables:
             self._state.loads += 1
             self._state.tables[key] = OwnTable(self._state.loads, "loading")
@@ -186,13 +188,13 @@ class SweepTables:
         if can_resume:
             try:
                 with suppress(LoadComplete):
-                    await self._run_load(case, await asyncio.to_thread(resumed_job, database, config))
+                    await self._run_load(case, await asyncio.to_thread(build_resume_job, database, config))
             except UsageError as error:  # the sweep owns the table, so it may drop it
                 self._notify(f"its load cannot be continued, so it begins again ({error})")
                 await self._drop(case, config)
             else:
                 return
-        await self._run_load(case, Job.of("load", database, config))
+        await self._run_load(case, Job.from_config("load", database, config))
 
     async def _run_load(self, case: SweepCase, job: Job) -> None:
         records = phase_plans(job, load_first=False)[-1].count or 0
@@ -200,7 +202,7 @@ class SweepTables:
         document = await self._run_job(job)
         if script_errors := filter_script_errors(document.headlines):
             raise ScriptError(script_errors, job.config.files)
-        if (error := verdict(document)) is not None:
+        if (error := exit_error(document)) is not None:
             raise type(error)(f"its table was not loaded: {error}")
 
     def _save_table_state(self, key: str, state: str) -> OwnTable:

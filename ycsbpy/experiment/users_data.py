@@ -71,7 +71,7 @@ def _complete_by_manifest(stored: Manifest, config: Config) -> tuple[Config, boo
     """Fill in unset properties from a manifest. Return the configuration, and whether the table matches it."""
     given = {name: text for name, text in config.everything().items() if is_explicit(config, name)}
     config = stored.taken(config, {**stored.properties, **stored.of_load, **given}, "")
-    wanted = Manifest.of(config)
+    wanted = Manifest.from_config(config)
     unknown = [name for name in stored.unknown_parameters(config) if not is_explicit(config, name)]
     known = {name: text for name, text in wanted.properties.items() if name not in unknown}
     has_records = known == {**stored.properties, **stored.subset_for(config)}

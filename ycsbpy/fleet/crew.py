@@ -119,7 +119,7 @@ class WorkerPool:
         for worker in self._workers:
             if worker.error is not None and not isinstance(worker.error, Interrupted):
                 self._running.problems.append(worker.lost_worker_problem())
-        empty = self._running.job.document(())
+        empty = self._running.job.build_report(())
         return merge_shards({one.shard: revised(one.document or empty, phases=()) for one in self._workers})
 
     async def close(self) -> None:
@@ -322,7 +322,9 @@ class WorkerPool:
         started_wall_ns = self._started_wall_ns + worker.metrics.late_ns
         document = worker.document
         if document is None:
-            return replace(self._running.job.document(self._lost_worker_phases(worker, plan)), everything=all_settings)
+            return replace(
+                self._running.job.build_report(self._lost_worker_phases(worker, plan)), everything=all_settings
+            )
         phases = document.phases
         if self._started_wall_ns:
             phases = tuple(replace(phase, started_wall_ns=started_wall_ns) for phase in phases)

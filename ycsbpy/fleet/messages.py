@@ -68,7 +68,7 @@ class JobSpec:
     main_module_classes: Mapping[str, object]
     """The classes that properties name as ``__main__:NAME``."""
     existing_data: bool
-    left_out: Gaps
+    skipped_records: Gaps
     is_search: bool
 
 

@@ -111,13 +111,13 @@ class Worker:
         WORKERS_ON_HOST.set(assignment.workers_on_host)
         spec = _unpack_job(assignment)
         config = spec.config.with_value("shard", str(assignment.shard), "--workers")
-        job = Job.of(spec.command, spec.database, config, workload=spec.workload, paced=spec.is_search)
+        job = Job.from_config(spec.command, spec.database, config, workload=spec.workload, paced=spec.is_search)
         job = replace(job, settings=replace(job.settings, interval_seconds=0.0), phase_runner=self._reporter.run_phase)
-        job = replace(job, existing_data=spec.existing_data, left_out=spec.left_out)
+        job = replace(job, needs_existing_data=spec.existing_data, skipped_records=spec.skipped_records)
         if spec.is_search:
             self._reporter.sends_statements = True
             job = replace(job, search=partial(self._run_steps, job))
-        check_job(job, lambda _: None, has_client=True)  # before the parent drops the table
+        check_job(job, lambda _: None, is_worker=True)  # before the parent drops the table
         await self.stop.unless_requested(self._start.all_gather(0))
         return await run_job_async(job, observer=self._reporter, notify=self._notify, stop=self.stop, start=self._start)
 
@@ -135,7 +135,7 @@ class Worker:
             except YcsbpyError as error:
                 self._send_message(messages.Failed(_to_picklable_error(error), is_for_step=True))
             else:
-                document = _without_sent_windows(job.document((summary,)))
+                document = _without_sent_windows(job.build_report((summary,)))
                 self._send_message(messages.WorkerResult(document, is_for_step=True, stop_reason=self.stop.reason))
         if summary is None:
             raise errors.Interrupted("the search has ended before its first step")

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.bench import run_job_async, verdict
+from ycsbpy.jobs.bench import exit_error, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
@@ -91,7 +91,7 @@ async def check_scheduler(workers_spec: str | None) -> None:
 
 @dataclass(slots=True)
 class _WorkerLauncher:
-    """Starts the local processes or Dask tasks that ``--workers`` specifies. Implements ``Workers``."""
+    """Starts the local processes or Dask tasks that ``--workers`` specifies. Implements ``WorkerLauncher``."""
 
     workers_spec: str
     shown_lines: set[str] = field(default_factory=set)
@@ -122,7 +122,7 @@ class _WorkerLauncher:
 
         if IS_WORKER.get():
             raise UsageError('its module starts workers when it is imported; do that under if __name__ == "__main__":')
-        job = replace(job, config=database.placed(job.config))
+        job = replace(job, config=database.with_address(job.config))
         if database.is_fresh and job.command == "run":
             await _load_fresh_cluster(job, running)
         packed = _pack_job(job)
@@ -194,7 +194,7 @@ def _config_for_workers(job: Job) -> Config:
     config = job.config.with_value("seed", str(job.seed), "--workers")
     outputs = [name for name, entry in config.properties.items() if entry.section is Section.MEASUREMENT]
     config = config.without(*outputs, "startat", "slo", "slo.abort")
-    return config.without("dropdata") if job.drops else config
+    return config.without("dropdata") if job.drops_table else config
 
 
 def _pack_job(job: Job) -> bytes:
@@ -212,7 +212,16 @@ def _pack_job(job: Job) -> bytes:
     is_search = job.search is not None
     try:
         return pack_with_code(
-            JobSpec(job.command, job.database, config, workload, classes, job.existing_data, job.left_out, is_search)
+            JobSpec(
+                job.command,
+                job.database,
+                config,
+                workload,
+                classes,
+                job.needs_existing_data,
+                job.skipped_records,
+                is_search,
+            )
         )
     except Exception as error:  # pickling a user's object can raise anything
         advice = "name it as workload=MODULE:CLASS" if job.has_workload_object else "pass the scenario's file instead"
@@ -225,7 +234,7 @@ async def _load_fresh_cluster(job: Job, running: RunningJob) -> None:
         return
     running.notify("loading the records first, unmeasured")
     config = _config_for_workers(job).without("target", "stages", "maxexecutiontime", "warmuptime", "allowerrors")
-    load = Job.of("load", job.database, config, workload=job.workload if job.has_workload_object else None)
+    load = Job.from_config("load", job.database, config, workload=job.workload if job.has_workload_object else None)
     load = replace(load, settings=replace(load.settings, interval_seconds=0.0))
-    if (error := verdict(await run_job_async(load, observer=running.observer))) is not None:
+    if (error := exit_error(await run_job_async(load, observer=running.observer))) is not None:
         raise ClusterError(f"the load has failed: {error}")

@@ -31,7 +31,7 @@ __all__ = ["Baseline"]
 class Baseline:
     """The earlier reports to compare a run with, and the regressions that make the run fail."""
 
-    old: tuple[NamedDocument, ...]
+    runs: tuple[NamedDocument, ...]
     conditions: tuple[FailOn, ...] = ()
     fail_inconclusive: bool = False
     files: tuple[NamedFile, ...] = ()
@@ -55,23 +55,23 @@ class Baseline:
         print."""
         new = [NamedDocument("this run", document)]
         try:
-            comparison = compare_documents(self.old, new, self.conditions, fail_inconclusive=self.fail_inconclusive)
+            comparison = compare_documents(self.runs, new, self.conditions, fail_inconclusive=self.fail_inconclusive)
         except UsageError as error:
             # A condition that cannot be evaluated counts as violated.
             exit_code = ObjectiveMissed.exit_code if self.conditions else 0
             problems, lines = [make_problem(Kind.NOT_COMPARED, str(error), exit_code)], []
         else:
             problems, lines = condition_problems(comparison, self.conditions), comparison_lines(comparison)
-            document = self._without_false_advice(document, comparison)
+            document = self._without_client_advice(document, comparison)
         return replace(document, problems=(*document.problems, *problems)), lines
 
-    def kept_from(self, document: Document, json_file: str) -> tuple[Document, str]:
+    def redirect_failed_run(self, document: Document, json_file: str) -> tuple[Document, str]:
         """Return the report and the path to save it to, keeping a failed run out of the baseline.
 
         If a failed run replaced the baseline or joined its folder, the next run would pass. So the report gets another
         file name, and a warning that says so.
         """
-        if not document.exit_code or not json_file or not self._includes(json_file):
+        if not document.exit_code or not json_file or not self._contains_path(json_file):
             return document, json_file
         beside = name_for_failed(json_file)
         kept = make_problem(
@@ -79,16 +79,16 @@ class Baseline:
         )
         return replace(document, problems=(*document.problems, kept)), beside
 
-    def _without_false_advice(self, document: Document, comparison: Comparison) -> Document:
+    def _without_client_advice(self, document: Document, comparison: Comparison) -> Document:
         """Remove the advice to add clients if the baseline was faster without having more of them."""
         is_slower = comparison.behind or any(row.change.speed is Speed.SLOWER for row in comparison.rows)
-        if not is_slower or any(each.run.clients > document.phases[-1].clients for each in self.old):
+        if not is_slower or any(each.run.clients > document.phases[-1].clients for each in self.runs):
             return document
         *earlier, run = document.phases
         run = without_more_clients(run, "the baseline was faster without more clients")
         return revised(document, phases=(*earlier, run))
 
-    def _includes(self, path: str) -> bool:
+    def _contains_path(self, path: str) -> bool:
         if any(is_same_file(file.path, path) for file in self.files):
             return True
         written = os.path.realpath(os.path.expanduser(path))  # noqa: PTH111  it raises nothing

@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.drivers.own_reads import force_leader_reads
-from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stopped_by_signals
+from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_memory
-from ycsbpy.jobs.on_workers import Workers, connect_if_possible, prepare_for_workers, run_on_workers
+from ycsbpy.jobs.on_workers import WorkerLauncher, connect_if_possible, prepare_for_workers, run_on_workers
 from ycsbpy.jobs.prepare_table import prepared_table
 from ycsbpy.jobs.running_job import RunningJob
-from ycsbpy.jobs.server_checks import Ready, check_server, connect, found
+from ycsbpy.jobs.server_checks import JobResources, check_server, connect, find_or_start_database
 from ycsbpy.jobs.watchers import with_metrics, with_watcher
 from ycsbpy.measure.progress import NullObserver, Observer, Observers
 from ycsbpy.processes.memory_limit import memory_errors_in_one_line
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job, JobExecutor, Notify
     from ycsbpy.report.document import Document
 
-__all__ = ["run_job", "run_job_async", "verdict"]
+__all__ = ["exit_error", "run_job", "run_job_async"]
 
 
 def run_job(
@@ -59,7 +59,7 @@ def run_job(
     stop, loop = stop or StopSignal(), JobLoop()
     if (start_ns := job.settings.start_at_ns) is not None and start_ns > time.time_ns():
         notify(start_text(start_ns))
-    with stopped_by_signals(loop, stop, notify):
+    with stop_on_signals(loop, stop, notify):
         return run_and_close(loop, (executor or run_job_async)(job, observer=observer, notify=notify, stop=stop))
 
 
@@ -70,7 +70,7 @@ async def run_job_async(
     notify: Notify = lambda _: None,
     stop: StopSignal | None = None,
     start: CommonStart | None = None,
-    workers: Workers | None = None,
+    workers: WorkerLauncher | None = None,
 ) -> Document:
     """Run a job on the current event loop and return its report.
 
@@ -81,62 +81,66 @@ async def run_job_async(
     running = RunningJob(
         job, observers, notify, stop or StopSignal(), start or _scheduled_start(job), is_worker=start is not None
     )
-    reads = force_leader_reads() if job.existing_data else nullcontext()  # a verification must see every write
+    reads = force_leader_reads() if job.needs_existing_data else nullcontext()  # a verification must see every write
     with memory_errors_in_one_line(), use_connection_log(ConnectionLog()), reads:
         async with AsyncExitStack() as stack:
             await _run_steps(running, workers, stack)
-    return running.document()
+    return running.build_report()
 
 
-async def _run_steps(running: RunningJob, workers: Workers | None, stack: AsyncExitStack) -> None:
+async def _run_steps(running: RunningJob, workers: WorkerLauncher | None, stack: AsyncExitStack) -> None:
     job, stop = running.job, running.stop
     is_remote = workers is not None and workers.are_remote
-    database = check_job(job, running.warn_once, is_local=not is_remote, has_client=running.is_worker)
+    database = check_job(job, running.warn_once, is_local=not is_remote, is_worker=running.is_worker)
     running.observer = await stack.enter_async_context(with_metrics(running.observer, job, running.notify))
-    needs_database = not (is_remote and database.is_named)
+    needs_database = not (is_remote and database.has_address)
     if needs_database:
-        await stack.enter_async_context(found(job, database, running.notify))
+        await stack.enter_async_context(find_or_start_database(job, database, running.notify))
         running.cluster = database.cluster_info
     if database.choice.reason:
         running.notify(f"driver {database.choice.name}: {database.choice.reason}")
     connection = await stack.enter_async_context(AsyncExitStack())
     connecting = connect if needs_database else connect_if_possible
-    ready = await stop.unless_requested(connecting(running, database, connection))
+    resources = await stop.unless_requested(connecting(running, database, connection))
     if stop.reason:
         return
-    if job.completion is not None and not is_remote:
+    if job.deferred_config is not None and not is_remote:
         check_memory(running.job, None)  # the table may have larger records
     started = None if workers is None else await stop.unless_requested(workers.start(running, database, stack))
-    if ready is not None and not stop.reason:
+    if resources is not None and not stop.reason:
         if started is None:
-            ready = await stop.unless_requested(check_server(running, database, ready, connection))
+            resources = await stop.unless_requested(check_server(running, database, resources, connection))
         else:
-            await stop.unless_requested(prepare_for_workers(running, database, ready, connection))
+            await stop.unless_requested(prepare_for_workers(running, database, resources, connection))
     if stop.reason:
         return
     if started is not None:
         await connection.aclose()
-        with _outputs(running, database) as files:
+        with _open_outputs(running, database) as files:
             await run_on_workers(running, started, files)
-    elif ready is not None:
-        await _write(running, database, ready)
+    elif resources is not None:
+        await _prepare_and_run(running, database, resources)
 
 
-async def _write(running: RunningJob, database: Database, ready: Ready) -> None:
+async def _prepare_and_run(running: RunningJob, database: Database, resources: JobResources) -> None:
     """Prepare the table and run the phases. This is the first step of a job that writes."""
-    running.job = with_watcher(running.job, database, ready.driver)
-    with _outputs(running, database) as files:
-        async with database.watched(running), prepared_table(running, database, ready):
-            await run_phases(running, ready.workload, ready.driver, ready.table, files, is_new=ready.is_new)
+    running.job = with_watcher(running.job, database, resources.driver)
+    with _open_outputs(running, database) as files:
+        async with database.record_events(running), prepared_table(running, database, resources):
+            await run_phases(
+                running, resources.workload, resources.driver, resources.table, files, is_new=resources.is_new
+            )
 
 
 @contextmanager
-def _outputs(running: RunningJob, database: Database) -> Iterator[Recording]:
+def _open_outputs(running: RunningJob, database: Database) -> Iterator[Recording]:
     """Open the output files of the measured phase, and attach the database's live dashboard if it has one."""
     job = running.job
     with (
         recording(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
-        nullcontext(running.observer) if running.is_worker else database.shown(running.observer) as running.observer,
+        nullcontext(running.observer)
+        if running.is_worker
+        else database.with_dashboard(running.observer) as running.observer,
     ):
         yield files
 
@@ -145,6 +149,6 @@ def _scheduled_start(job: Job) -> CommonStart | None:
     return None if job.settings.start_at_ns is None else CommonStart.at(job.settings.start_at_ns)
 
 
-def verdict(document: Document) -> YcsbpyError | None:
+def exit_error(document: Document) -> YcsbpyError | None:
     """Return the error that determines the exit code of a finished job, or ``None`` if the job succeeded."""
     return document.headlines[0].error() if document.headlines else None

@@ -24,29 +24,33 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.report.document import Document
 
-__all__ = ["run_checks_after", "validate_check_option", "with_hint_for_checks"]
+__all__ = ["run_workload_checks", "validate_check_option", "with_hint_for_checks"]
 
-_CHECK = "check.after"
-_NOT_FOR_CHECKS = (Section.RUN, Section.MEASUREMENT, Section.OPERATIONS)
+_CHECK_PROPERTY = "check.after"
+_RUN_ONLY_SECTIONS = (Section.RUN, Section.MEASUREMENT, Section.OPERATIONS)
 
 
 def validate_check_option(job: Job, *, is_worker: bool) -> None:
     """Raise ``UsageError`` if ``--check`` is set, but the workload has no checks or other shards may still write."""
-    if not job.config.boolean(_CHECK):
+    if not job.config.boolean(_CHECK_PROPERTY):
         return
     if not job.workload.checks_table:
-        raise job.config.error(_CHECK, "this workload has no checks of its own; ycsbpy verify data reads its records")
+        raise job.config.error(
+            _CHECK_PROPERTY, "this workload has no checks of its own; ycsbpy verify data reads its records"
+        )
     if not job.settings.shard.is_unsharded and not is_worker:
-        raise job.config.error(_CHECK, "other shards may still write; run ycsbpy verify data when all have ended")
+        raise job.config.error(
+            _CHECK_PROPERTY, "other shards may still write; run ycsbpy verify data when all have ended"
+        )
 
 
-async def run_checks_after(running: RunningJob, driver: DriverBase) -> None:
+async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
     """Run the workload's checks if ``--check`` is set, and record the result.
 
     With workers, the first worker runs the checks after all have finished.
     """
     job = running.job
-    if not job.config.boolean(_CHECK):
+    if not job.config.boolean(_CHECK_PROPERTY):
         return
     have_all_ended = await running.agree(is_ok=True)
     if job.settings.shard.index != 0:
@@ -65,13 +69,15 @@ async def run_checks_after(running: RunningJob, driver: DriverBase) -> None:
         exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
         running.problems.append(make_problem(Kind.NOT_PROVEN, str(error), exit_code))
     else:
-        running.proofs.append(proof)
+        running.passed_checks.append(proof)
 
 
 def with_hint_for_checks(job: Job, document: Document) -> Document:
     """Add a hint to a run's report if the workload has checks that were not run."""
-    is_plain_run = job.command == "run" and not job.existing_data and document.capacity is None
-    has_verdict = document.proofs or has_problem(document.problems, Kind.NOT_PROVEN) or job.config.boolean(_CHECK)
+    is_plain_run = job.command == "run" and not job.needs_existing_data and document.capacity is None
+    has_verdict = (
+        document.proofs or has_problem(document.problems, Kind.NOT_PROVEN) or job.config.boolean(_CHECK_PROPERTY)
+    )
     if not (is_plain_run and job.workload.checks_table and document.phases) or has_verdict:
         return document
     hint = "not run; add --check"
@@ -93,13 +99,13 @@ def _verify_command(job: Job, document: Document) -> str:
         return ""
     models = {str(path): name for name, path in builtin_scenario_paths().items()}
     args = ["ycsbpy", "verify", "data", job.database]
-    of_user = " ".join(config.origin(name) for name in config.settings if config.rank(name) == Rank.USER)
+    user_origins = " ".join(config.origin(name) for name in config.settings if config.rank(name) == Rank.USER)
     for file in config.files:
-        if file not in of_user:  # every command reads the user's settings file anyway
+        if file not in user_origins:  # every command reads the user's settings file anyway
             args += ["-P", models.get(file, file.removeprefix(f"{Path.cwd()}/"))]
     secrets = []
     for name, text in config.non_default().items():
-        is_for_runs = config.properties[name].section in _NOT_FOR_CHECKS or name.startswith("weight.")
+        is_for_runs = config.properties[name].section in _RUN_ONLY_SECTIONS or name.startswith("weight.")
         is_derived = config.settings[name]._is_derived  # noqa: SLF001  the command finds such a value again
         is_in_command = config.rank(name) >= Rank.OPTION or config.origin(name) == URL_SCHEME_ORIGIN
         if not is_in_command or is_for_runs or is_derived:

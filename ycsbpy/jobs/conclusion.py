@@ -9,9 +9,9 @@ from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.checks_after import with_hint_for_checks
 from ycsbpy.jobs.conflicts import with_conflicts_allowed
 from ycsbpy.jobs.existing_table import uses_metadata
-from ycsbpy.jobs.job_files import inputs_of, measurement_files
-from ycsbpy.jobs.journal import Journal
-from ycsbpy.jobs.running_job import not_written
+from ycsbpy.jobs.job_files import input_files, measurement_files
+from ycsbpy.jobs.journal import RecoveryJournal
+from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.measure.problems import Kind, has_problem
 from ycsbpy.report.distinct_files import check_distinct, report_files
 from ycsbpy.report.document import write_document
@@ -27,17 +27,17 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.report.sources import Sources
 
-__all__ = ["baseline_of", "check_files", "concluded", "with_advice", "with_reports"]
+__all__ = ["check_files", "finalize_report", "read_baseline", "with_reports", "with_resume_advice"]
 
-_ADVICE = "Load can continue: --resume starts at the first missing record"
-_ADVICE_FOR_SCENARIO = "To go on: --resume continues the load if that is safe, or says how to start over"
+_RESUME_ADVICE = "Load can continue: --resume starts at the first missing record"
+_SCENARIO_RESUME_ADVICE = "To go on: --resume continues the load if that is safe, or says how to start over"
 _SCRIPT_ERROR_ADVICE = (
     "To continue: correct the scenario first; use --resume only if the loaded records are still right, and otherwise "
     "drop them and load again"
 )
 
 
-def baseline_of(reports: Sources | None, fail_on: str | Sequence[str], *, fail_inconclusive: bool) -> Baseline | None:
+def read_baseline(reports: Sources | None, fail_on: str | Sequence[str], *, fail_inconclusive: bool) -> Baseline | None:
     """Read the baseline reports, or return ``None`` if none are given. Raises ``UsageError`` for invalid options."""
     if reports is not None:
         from ycsbpy.jobs.baseline import Baseline
@@ -56,7 +56,7 @@ def with_reports(
     """Return a copy of the job with its report files and baseline set. Raises ``UsageError`` for an unusable path."""
     job = replace(job, json_file=json_file, html_file=html_file, junit_file=junit_file, baseline=baseline)
     check_files(job)
-    return replace(job, journal=Journal(json_file or html_file))
+    return replace(job, journal=RecoveryJournal(json_file or html_file))
 
 
 def check_files(job: Job) -> None:
@@ -65,7 +65,7 @@ def check_files(job: Job) -> None:
     Only the JSON report may overwrite the baseline.
     """
     reports, measurements = report_files(job.json_file, job.html_file, job.junit_file), measurement_files(job)
-    check_distinct([*inputs_of(job.config), *job.inputs], [*reports, *measurements])
+    check_distinct([*input_files(job.config), *job.inputs], [*reports, *measurements])
     if job.baseline is not None:
         check_distinct(job.baseline.files, [*report_files(None, job.html_file, job.junit_file), *measurements])
     for report in reports:
@@ -73,7 +73,7 @@ def check_files(job: Job) -> None:
     check_outputs(job.outputs)
 
 
-def concluded(
+def finalize_report(
     job: Job,
     document: Document,
     *,
@@ -85,55 +85,55 @@ def concluded(
     Return the report with any new problems, and the comparison as text. If ``is_printed_later`` is set and the job has
     no report file, the caller must remove the journal.
     """
-    document = with_conflicts_allowed(job, with_advice(job, with_hint_for_checks(job, document)))
+    document = with_conflicts_allowed(job, with_resume_advice(job, with_hint_for_checks(job, document)))
     comparison: list[str] = []
     if job.baseline is not None:
         document, comparison = job.baseline.compare(document)
-        document, json_file = job.baseline.kept_from(document, job.json_file)
+        document, json_file = job.baseline.redirect_failed_run(document, job.json_file)
         job = replace(job, json_file=json_file)
     if before_saving is not None:
         before_saving(document, comparison)
-    document = _save_reports(job, document, is_safe=not (is_printed_later or job.json_file or job.html_file))
+    document = _save_reports(job, document, is_delivered=not (is_printed_later or job.json_file or job.html_file))
     if job.junit_file:
         from ycsbpy.report.junit import write_junit
 
-        document, _ = _save_one(document, job.junit_file, write_junit)
+        document, _ = _save_with_fallback(document, job.junit_file, write_junit)
     return document, comparison
 
 
-def with_advice(job: Job, document: Document) -> Document:
+def with_resume_advice(job: Job, document: Document) -> Document:
     """Add advice on ``--resume`` to the report of an incomplete load, if the load can be resumed."""
     is_complete = all(phase.accounting.ok == phase.accounting.planned for phase in document.phases)
     is_gone = document.cluster.get("kind") == "embedded"  # it was started for this load
-    if job.command != "load" or is_complete or is_gone or not job.follows_properties:
+    if job.command != "load" or is_complete or is_gone or not job.config_describes_records:
         return document
     is_lost = has_problem(document.problems, Kind.TABLE_LOST)
     if is_lost or not uses_metadata(job.database, job.config, job.driver):
         return document
-    advice = _ADVICE_FOR_SCENARIO if lifecycle_for(job.workload).needs_proof else _ADVICE
+    advice = _SCENARIO_RESUME_ADVICE if lifecycle_for(job.workload).needs_proof else _RESUME_ADVICE
     if any(error.is_mistake for phase in document.phases for error in phase.errors):
         advice = _SCRIPT_ERROR_ADVICE
     return replace(document, warnings=(*document.warnings, advice))
 
 
-def _save_reports(job: Job, document: Document, *, is_safe: bool) -> Document:
-    """Save the JSON and HTML reports. Remove the recovery journal if either was written, or if ``is_safe`` is set."""
-    for file, write in ((job.json_file, write_document), (job.html_file, _write_page)):
+def _save_reports(job: Job, document: Document, *, is_delivered: bool) -> Document:
+    """Save the JSON and HTML reports. Remove the recovery journal if either was written, or if ``is_delivered`` is set."""
+    for file, write in ((job.json_file, write_document), (job.html_file, _write_html)):
         if file:
-            document, is_written = _save_one(document, file, write)
-            is_safe |= is_written
-    if is_safe:
+            document, is_written = _save_with_fallback(document, file, write)
+            is_delivered |= is_written
+    if is_delivered:
         job.journal.remove()
     return document
 
 
-def _write_page(document: Document, path: str) -> None:
+def _write_html(document: Document, path: str) -> None:
     from ycsbpy.report.page.run_report import write_page
 
     write_page(document, path)
 
 
-def _save_one(document: Document, path: str, write: Callable[[Document, str], None]) -> tuple[Document, bool]:
+def _save_with_fallback(document: Document, path: str, write: Callable[[Document, str], None]) -> tuple[Document, bool]:
     """Write a report to ``path``, or to a fallback location if that fails.
 
     Return the report, with a problem added if ``path`` failed, and whether it was written anywhere.
@@ -141,6 +141,6 @@ def _save_one(document: Document, path: str, write: Callable[[Document, str], No
     try:
         write_somewhere(path, lambda place: write(document, place))
     except RunError as error:
-        problems = (*document.problems, not_written(str(error)))
+        problems = (*document.problems, file_write_problem(str(error)))
         return replace(document, problems=problems), isinstance(error, SavedElsewhereError)
     return document, True

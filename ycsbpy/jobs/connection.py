@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import asynccontextmanager, nullcontext
 from typing import TYPE_CHECKING
 
-from ycsbpy.jobs.database import database_of
-from ycsbpy.jobs.opening import opened
+from ycsbpy.jobs.database import make_database
+from ycsbpy.jobs.opening import open_driver
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -16,34 +16,34 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.job import Notify
 
-__all__ = ["connected"]
+__all__ = ["connect_driver"]
 
 
 @asynccontextmanager
-async def connected(
+async def connect_driver(
     name: str,
     config: Config,
     notify: Notify,
     *,
     may_start: bool = True,
     guarded: bool = True,
-    like: DriverBase | None = None,
+    existing_driver: DriverBase | None = None,
     on_open: Callable[[Database], None] = lambda _: None,
 ) -> AsyncIterator[Driver | SyncDriver]:
     """Yield an open driver for individual requests, on the cluster that a job would use.
 
-    On exit, close the driver, and stop the cluster if it was started here. ``like`` is an open driver to reuse, or to
+    On exit, close the driver, and stop the cluster if it was started here. ``existing_driver`` is an open driver to reuse, or to
     copy the connection settings from. ``on_open`` receives the database; call its ``check_writes`` before any write.
 
     Raises ``YcsbpyError`` if the driver or the cluster is unavailable, and ``NoClusterError`` if there is no cluster
     and ``may_start`` is false.
     """
-    database = database_of(name, config, like).for_other_loop()
-    database.driver_to_check()
-    async with database.found(notify, may_start=may_start):
+    database = make_database(name, config, existing_driver).for_other_loop()
+    database.driver_for_validation()
+    async with database.find_or_start(notify, may_start=may_start):
         driver = database.driver()
-        async with opened(driver, notify) if database.given is None else nullcontext():
+        async with open_driver(driver, notify) if database.user_driver is None else nullcontext():
             if guarded:
-                await database.check_calls(notify)
+                await database.check_access(notify)
             on_open(database)
             yield driver

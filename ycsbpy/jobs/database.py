@@ -18,7 +18,7 @@ from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DriverChoice, choose_driver
 from ycsbpy.errors import DriverError, NotSupportedError
-from ycsbpy.jobs.opening import opened
+from ycsbpy.jobs.opening import open_driver
 from ycsbpy.observe.events import recorded_events
 
 if TYPE_CHECKING:
@@ -31,10 +31,10 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.progress import Observer
 
-__all__ = ["Database", "database_of"]
+__all__ = ["Database", "make_database"]
 
 
-def database_of(name: str, config: Config, driver: DriverBase | None = None) -> Database:
+def make_database(name: str, config: Config, driver: DriverBase | None = None) -> Database:
     """Create the ``Database`` for a database name or an open driver, without connecting.
 
     Raises the errors of ``choose_driver``.
@@ -53,14 +53,14 @@ def database_of(name: str, config: Config, driver: DriverBase | None = None) -> 
 class Database:
     """The target database of a job, with the hooks that the job calls in each step.
 
-    ``given`` is the open driver that the user passed, if any. ``cluster_info`` describes the cluster in the report.
+    ``user_driver`` is the open driver that the user passed, if any. ``cluster_info`` describes the cluster in the report.
     """
 
-    def __init__(self, choice: DriverChoice, config: Config, given: Driver | SyncDriver | None = None) -> None:
+    def __init__(self, choice: DriverChoice, config: Config, user_driver: Driver | SyncDriver | None = None) -> None:
         self.choice = choice
         self.config = config
-        self.given = given
-        self.capabilities = capabilities_of(choice.driver_class if given is None else given)
+        self.user_driver = user_driver
+        self.capabilities = capabilities_of(choice.driver_class if user_driver is None else user_driver)
         self.cluster_info = {"kind": "none"}
         self.is_fresh = False
         """Whether the database was started for this command."""
@@ -74,8 +74,8 @@ class Database:
 
         Raises ``UsageError`` if the driver does not support the properties.
         """
-        if self.given is not None:
-            return self.given
+        if self.user_driver is not None:
+            return self.user_driver
         if self._driver is None:
             self._driver_settings = _TrackedSettings(self.config.settings)
             self._driver = self._new_driver(replace(self.config, settings=self._driver_settings))
@@ -93,23 +93,23 @@ class Database:
     def reconfigure(self, config: Config) -> bool:
         """Switch to a new configuration. Return whether a new driver is needed, because a setting it read has
         changed."""
-        self.config = self.placed(config)
-        if self._driver_settings.change_to(self.config.settings):
+        self.config = self.with_address(config)
+        if self._driver_settings.try_replace(self.config.settings):
             return False
         self._driver = None
         return True
 
-    def driver_to_check(self) -> DriverBase | None:
+    def driver_for_validation(self) -> DriverBase | None:
         """Return a driver for offline validation, or ``None`` if none can be created yet."""
         return self.driver()
 
     def check_job(self, job: Job, warn: Notify) -> None:
         """Raise ``UsageError`` if this kind of database does not support the job."""
-        if job.splits:
+        if job.pre_splits:
             raise NotSupportedError(f"presplit: needs TiKV or TiDB, not {self.choice.name}")
 
     @property
-    def is_named(self) -> bool:
+    def has_address(self) -> bool:
         """Whether the configuration specifies the database's address."""
         return True
 
@@ -118,7 +118,7 @@ class Database:
         address = self.capabilities.address
         return "" if address is None else f"server at {printable(address(self.driver()), 200)}"
 
-    def placed(self, config: Config) -> Config:
+    def with_address(self, config: Config) -> Config:
         """Return ``config`` with the address at which the database was discovered."""
         return config
 
@@ -129,7 +129,7 @@ class Database:
     # -- reading
 
     @asynccontextmanager
-    async def found(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
+    async def find_or_start(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
         """Discover the database, or start one for the duration of the context.
 
         Raises ``NoClusterError`` if there is none and ``may_start`` is false.
@@ -137,20 +137,22 @@ class Database:
         yield
 
     @asynccontextmanager
-    async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent) -> AsyncIterator[None]:
+    async def guard_job(
+        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
+    ) -> AsyncIterator[None]:
         """Reject a job that would harm the database, and stop the job if it becomes harmful within the context."""
         yield
 
-    async def check_calls(self, notify: Notify) -> None:
+    async def check_access(self, notify: Notify) -> None:
         """Raise ``UsageError`` if even reading the table would harm the database."""
 
     def check_writes(self, notify: Notify, table: str = "") -> None:
         """Raise ``UsageError`` if writes would harm the database. ``table`` overrides the configured table."""
 
-    async def check_splits(self, notify: Notify) -> None:
+    async def check_pre_split(self, notify: Notify) -> None:
         """Query the server, and raise ``UsageError`` if it does not support ``--pre-split``."""
 
-    def check_beside(self, others: Iterable[Database]) -> None:
+    def check_compatible_with(self, others: Iterable[Database]) -> None:
         """Raise ``UsageError`` if commands on this database would interfere with commands on any of ``others``."""
 
     async def check_drop(self, notify: Notify) -> None:
@@ -164,18 +166,18 @@ class Database:
     # -- writing
 
     @asynccontextmanager
-    async def ready_to_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
+    async def open_for_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
         """Yield an open driver that can drop the table, and the configuration that identifies the table's keys."""
-        async with opened(self.driver(), notify) if self.given is None else nullcontext():
+        async with open_driver(self.driver(), notify) if self.user_driver is None else nullcontext():
             yield self.driver(), self.config
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         """Prepare the newly created table for a load, for example by pre-splitting it."""
 
     @asynccontextmanager
-    async def watched(self, running: RunningJob) -> AsyncIterator[None]:
+    async def record_events(self, running: RunningJob) -> AsyncIterator[None]:
         """Record cluster events, such as leader changes, for the duration of the context."""
-        cluster, job = self._known_cluster(), running.job
+        cluster, job = self._tikv_cluster(), running.job
         polls_pd = not job.settings.shard.index and job.config.boolean("events")  # only one shard polls PD
         pd, tls = (cluster.pd, cluster.tls_files) if cluster is not None and polls_pd else ((), None)
         with recorded_events(running.observer, pd, tls) as events:
@@ -183,17 +185,17 @@ class Database:
             yield
         running.events += events.events
 
-    def _known_cluster(self) -> TikvSettings | None:
+    def _tikv_cluster(self) -> TikvSettings | None:
         """Return the settings of the underlying TiKV cluster, if there is one, so that its events can be recorded."""
         return None
 
-    def widened(self, watcher: Watcher, job: Job) -> Watcher:
+    def extend_watcher(self, watcher: Watcher, job: Job) -> Watcher:
         """Extend the driver's watcher to also monitor the storage behind its servers. By default, return it
         unchanged."""
         return watcher
 
     @contextmanager
-    def shown(self, observer: Observer) -> Iterator[Observer]:
+    def with_dashboard(self, observer: Observer) -> Iterator[Observer]:
         """Yield an observer that also sends live metrics to the database's dashboard, if it has one."""
         yield observer
 
@@ -203,10 +205,10 @@ class _TrackedSettings(Mapping[str, Setting]):
 
     def __init__(self, settings: Mapping[str, Setting]) -> None:
         self._settings = settings
-        self._read: set[str] = set()
+        self._accessed: set[str] = set()
 
     def __getitem__(self, name: str) -> Setting:
-        self._read.add(name)
+        self._accessed.add(name)
         return self._settings[name]
 
     def __iter__(self) -> Iterator[str]:
@@ -215,10 +217,10 @@ class _TrackedSettings(Mapping[str, Setting]):
     def __len__(self) -> int:
         return len(self._settings)
 
-    def change_to(self, settings: Mapping[str, Setting]) -> bool:
+    def try_replace(self, settings: Mapping[str, Setting]) -> bool:
         """Replace the settings and return True. Return False instead if a setting that was already read would
         change."""
-        if any(self._settings[name].value != settings[name].value for name in self._read & self._settings.keys()):
+        if any(self._settings[name].value != settings[name].value for name in self._accessed & self._settings.keys()):
             return False
         self._settings = settings
         return True

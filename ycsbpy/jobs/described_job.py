@@ -12,8 +12,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
-from ycsbpy.jobs.existing_table import query_table, reads_properties, uses_metadata
-from ycsbpy.jobs.job import Completion, Job
+from ycsbpy.jobs.existing_table import query_table, reads_table_properties, uses_metadata
+from ycsbpy.jobs.job import DeferredConfig, Job
 from ycsbpy.tables.as_loaded import as_loaded, as_planned
 from ycsbpy.tables.description import may_be_cured
 from ycsbpy.tables.resume import rest_of_load
@@ -27,10 +27,10 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["LoadComplete", "build_run_job", "job_for", "resumed_job"]
+__all__ = ["LoadComplete", "build_job", "build_resume_job", "build_run_job"]
 
-_STAND_INS_OF_RUNS = {"recordcount": "1000"}
-_STAND_INS_OF_LOADS = {**_STAND_INS_OF_RUNS, "seed": "0"}
+_RUN_PLACEHOLDERS = {"recordcount": "1000"}
+_LOAD_PLACEHOLDERS = {**_RUN_PLACEHOLDERS, "seed": "0"}
 """Placeholder values for required properties, used until the manifest has been read."""
 
 
@@ -38,7 +38,7 @@ class LoadComplete(Exception):  # noqa: N818  no error
     """Raised by ``--resume`` if the load is already complete."""
 
 
-def job_for(
+def build_job(
     command: Command,
     database: str,
     config: Config,
@@ -47,18 +47,18 @@ def job_for(
     workload: Workload | None = None,
 ) -> Job:
     """Build a load or run job. A run takes the properties that the user did not set from the table's manifest."""
-    make = partial(Job.of, command, database, driver=driver, workload=workload)
+    make = partial(Job.from_config, command, database, driver=driver, workload=workload)
     return build_run_job(make, database, config, driver) if command == "run" and workload is None else make(config)
 
 
 def build_run_job(make: Callable[[Config], Job], database: str, config: Config, driver: DriverBase | None) -> Job:
     """Build a run job with ``make``. Properties that the user did not set are read from the table's manifest."""
-    if not reads_properties(database, config, driver):
+    if not reads_table_properties(database, config, driver):
         return make(config)
-    return _job_to_complete(Completion(config, as_loaded, make), _STAND_INS_OF_RUNS, database, driver)
+    return _build_provisional_job(DeferredConfig(config, as_loaded, make), _RUN_PLACEHOLDERS, database, driver)
 
 
-def resumed_job(database: str, config: Config, *, driver: DriverBase | None = None) -> Job:
+def build_resume_job(database: str, config: Config, *, driver: DriverBase | None = None) -> Job:
     """Build the job that resumes the table's interrupted load.
 
     Building or running the job raises ``LoadComplete`` if nothing is left to load, and ``UsageError`` if there is no
@@ -70,17 +70,17 @@ def resumed_job(database: str, config: Config, *, driver: DriverBase | None = No
         raise NotSupportedError("--resume: needs a database that stores load checkpoints, without --ignore-manifest")
 
     def make(rest: Config) -> Job:
-        job = Job.of("load", database, rest, driver=driver)
-        if not job.follows_properties:
+        job = Job.from_config("load", database, rest, driver=driver)
+        if not job.config_describes_records:
             raise NotSupportedError(f"--resume: {type(job.workload).__name__} stores no checkpoints (describes_table)")
         return job
 
-    return _job_to_complete(
-        Completion(config.without("dropdata"), _config_for_rest_of_load, make), _STAND_INS_OF_LOADS, database, driver
+    return _build_provisional_job(
+        DeferredConfig(config.without("dropdata"), _read_resume_config, make), _LOAD_PLACEHOLDERS, database, driver
     )
 
 
-async def _config_for_rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+async def _read_resume_config(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     if table.manifest is None:
         config = as_planned(table, config)
     if (rest := await rest_of_load(driver, table, config)) is None:
@@ -88,33 +88,33 @@ async def _config_for_rest_of_load(driver: Driver | SyncDriver, table: Table, co
     return rest
 
 
-def _job_to_complete(
-    completion: Completion, stand_ins: Mapping[str, str], database: str, driver: DriverBase | None
+def _build_provisional_job(
+    deferred: DeferredConfig, placeholders: Mapping[str, str], database: str, driver: DriverBase | None
 ) -> Job:
     """Build a provisional job, whose configuration is completed from the manifest after connecting.
 
-    If the user's properties are insufficient, retry with ``stand_ins``. As a last resort, read the manifest now.
+    If the user's properties are insufficient, retry with ``placeholders``. As a last resort, read the manifest now.
     """
-    config = completion.config
+    config = deferred.config
     try:
-        return replace(completion.make(config), completion=completion)
+        return replace(deferred.build_job(config), deferred_config=deferred)
     except UsageError as error:
-        if not may_be_cured(config, error, *stand_ins):
+        if not may_be_cured(config, error, *placeholders):
             raise
         original_error = error
     filled = config
-    for name, text in stand_ins.items():
+    for name, text in placeholders.items():
         if not config.value(name):
             filled = filled.with_value(name, text, "the table")
     with suppress(UsageError):
-        return replace(completion.make(filled), completion=replace(completion, otherwise=original_error))
+        return replace(deferred.build_job(filled), deferred_config=replace(deferred, deferred_error=original_error))
     # The job cannot be built without the manifest, so read it on a separate connection.
     if driver is not None and not driver.needs_tikv:  # it may belong to another event loop
         raise original_error
     try:
         config = query_table(
-            database, config, driver, lambda opened, table: completion.read(opened, table, config), config
+            database, config, driver, lambda opened, table: deferred.read_config(opened, table, config), config
         )
     except (ClusterError, DriverError):
         raise original_error from None
-    return completion.make(config)
+    return deferred.build_job(config)

@@ -18,11 +18,11 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.runner.stop import StopSignal
 
-__all__ = ["JobLoop", "run_and_close", "run_blocking", "stopped_by_signals"]
+__all__ = ["JobLoop", "run_and_close", "run_blocking", "stop_on_signals"]
 
 T = TypeVar("T")
 
-_CLEAN_UP_S = 2.0
+_CLEANUP_TIMEOUT_S = 2.0
 _SIGNAL_POLL_S = 1.0
 """How often ``run_blocking`` lets Python handle signals. A signal that arrives just before a wait does not end that
 wait. The interval is long, because each wake-up takes the GIL from the job."""
@@ -37,18 +37,18 @@ class JobLoop(uvloop.Loop):
 
     def __init__(self) -> None:
         super().__init__()
-        self._secured: dict[Any, Any] = {}
+        self._tls_transports: dict[Any, Any] = {}
         """Maps each plain transport to the TLS transport that wraps it."""
         self._prune_threshold = 0
-        """When ``_secured`` grows beyond this size, its closed transports are removed."""
-        self._of_pymongo: WeakSet[Any] = WeakSet()
+        """When ``_tls_transports`` grows beyond this size, its closed transports are removed."""
+        self._pymongo_protocols: WeakSet[Any] = WeakSet()
         """The asyncio protocol objects of PyMongo's connections."""
 
     async def create_connection(self, protocol_factory: Any, *arguments: Any, **options: Any) -> Any:
         def new_protocol() -> Any:
             protocol = protocol_factory()
             if type(protocol).__module__.startswith("pymongo."):
-                self._of_pymongo.add(protocol)
+                self._pymongo_protocols.add(protocol)
             return protocol
 
         return await super().create_connection(new_protocol, *arguments, **options)
@@ -56,16 +56,16 @@ class JobLoop(uvloop.Loop):
     async def start_tls(self, transport: Any, *arguments: Any, **options: Any) -> Any:
         secured = await super().start_tls(transport, *arguments, **options)
         if secured is not None:
-            self._secured[transport] = secured
-        if len(self._secured) > self._prune_threshold:
-            self._secured = {plain: tls for plain, tls in self._secured.items() if not plain.is_closing()}
-            self._prune_threshold = 2 * len(self._secured)
+            self._tls_transports[transport] = secured
+        if len(self._tls_transports) > self._prune_threshold:
+            self._tls_transports = {plain: tls for plain, tls in self._tls_transports.items() if not plain.is_closing()}
+            self._prune_threshold = 2 * len(self._tls_transports)
         return secured
 
     def close(self) -> None:
-        leaving = [plain for plain, tls in self._secured.items() if tls.is_closing() and not plain.is_closing()]
-        self._secured.clear()
-        transports = (getattr(protocol, "transport", None) for protocol in self._of_pymongo)
+        leaving = [plain for plain, tls in self._tls_transports.items() if tls.is_closing() and not plain.is_closing()]
+        self._tls_transports.clear()
+        transports = (getattr(protocol, "transport", None) for protocol in self._pymongo_protocols)
         leaving += [transport for transport in transports if transport is not None and not transport.is_closing()]
         for transport in leaving:
             transport.abort()
@@ -82,7 +82,7 @@ def run_and_close(loop: asyncio.AbstractEventLoop, work: Awaitable[T]) -> T:
         if left := asyncio.all_tasks(loop):
             for task in left:
                 task.cancel()
-            loop.run_until_complete(asyncio.wait(left, timeout=_CLEAN_UP_S))
+            loop.run_until_complete(asyncio.wait(left, timeout=_CLEANUP_TIMEOUT_S))
         loop.run_until_complete(loop.shutdown_asyncgens())
         loop.close()
 
@@ -109,7 +109,7 @@ def run_blocking(work: Coroutine[Any, Any, T], interrupt: Callable[[], object] |
 
 
 @contextmanager
-def stopped_by_signals(loop: asyncio.AbstractEventLoop, stop: StopSignal, notify: Notify) -> Iterator[None]:
+def stop_on_signals(loop: asyncio.AbstractEventLoop, stop: StopSignal, notify: Notify) -> Iterator[None]:
     """Turn Ctrl-C, SIGTERM and SIGHUP into stop requests within the context. Under ``nohup``, SIGHUP stays ignored.
 
     The context must cover the event loop's startup and shutdown, which an exception from a signal handler would break.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, TypeVar
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import ClusterError, DriverError, NoClusterError
-from ycsbpy.jobs.connection import connected
+from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.tables.as_loaded import as_loaded
@@ -25,18 +25,18 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
 
 __all__ = [
+    "fetch_expected_records",
     "fetch_manifest",
     "fetch_table_config",
     "is_empty",
     "query_table",
-    "reads_properties",
-    "undeleted",
-    "unread",
+    "reads_table_properties",
     "uses_metadata",
+    "with_manifest_warning",
 ]
 
 T = TypeVar("T")
-Other = TypeVar("Other")
+Default = TypeVar("Default")
 
 
 def fetch_table_config(
@@ -47,23 +47,25 @@ def fetch_table_config(
     Raises ``PropertyError`` if a user's value contradicts the manifest, and ``ClusterError`` or ``DriverError`` if the
     cluster does not respond. With ``on_workers``, the latter is only a warning, because the workers may still reach it.
     """
-    if not reads_properties(database, config, driver):
+    if not reads_table_properties(database, config, driver):
         return config
     try:
         return query_table(database, config, driver, lambda opened, table: as_loaded(opened, table, config), config)
     except (ClusterError, DriverError) as error:
         if not on_workers:
             raise
-        return unread(config, error)
+        return with_manifest_warning(config, error)
 
 
-def unread(config: Config, error: Exception) -> Config:
+def with_manifest_warning(config: Config, error: Exception) -> Config:
     """Return the configuration with a warning that this machine could not read the manifest."""
     reason = f"this machine cannot read the manifest of the table ({error})"
     return config.with_warning(f"{reason}, so set recordcount as for the load")
 
 
-def undeleted(database: str, config: Config, notify: Notify, *, driver: DriverBase | None = None) -> Undeleted:
+def fetch_expected_records(
+    database: str, config: Config, notify: Notify, *, driver: DriverBase | None = None
+) -> Undeleted:
     """Return the records that must still exist, excluding those that runs have deleted or left in doubt.
 
     ``config`` must come from ``fetch_table_config``, whose errors also apply here. Raises ``RunError`` if no record is left.
@@ -99,7 +101,7 @@ def uses_metadata(database: str, config: Config, driver: DriverBase | None) -> b
     return capabilities_of(driver_class(database) if driver is None else driver).has_catalog
 
 
-def reads_properties(database: str, config: Config, driver: DriverBase | None) -> bool:
+def reads_table_properties(database: str, config: Config, driver: DriverBase | None) -> bool:
     """Return whether a run reads properties from the database: from the manifest, or from a scenario's table sizes."""
     can_find_size = isinstance(config, LoadConfig) and config.can_find_size
     return uses_metadata(database, config.without("ignoremanifest") if can_find_size else config, driver)
@@ -110,17 +112,19 @@ def query_table(
     config: Config,
     driver: DriverBase | None,
     query: Callable[[Driver | SyncDriver, Table], Awaitable[T]],
-    default: Other,
-) -> T | Other:
+    default: Default,
+) -> T | Default:
     """Open the table on a separate connection, and call ``query`` with it.
 
     Return the result, or ``default`` if there is no cluster or the driver has no catalog.
     """
 
-    async def connect_and_query() -> T | Other:
+    async def connect_and_query() -> T | Default:
         async with AsyncExitStack() as stack:
             try:
-                connection = connected(database, config, lambda _: None, may_start=False, guarded=False, like=driver)
+                connection = connect_driver(
+                    database, config, lambda _: None, may_start=False, guarded=False, existing_driver=driver
+                )
                 opened = await stack.enter_async_context(connection)
             except NoClusterError:
                 return default

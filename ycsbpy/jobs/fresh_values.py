@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.jobs.job import Job
 
-__all__ = ["equal_values", "seed_values"]
+__all__ = ["noop_update_warning", "seed_values"]
 
-_UPDATES = (OpKind.UPDATE.name, OpKind.READ_MODIFY_WRITE.name)
+_UPDATE_KINDS = (OpKind.UPDATE.name, OpKind.READ_MODIFY_WRITE.name)
 
 
 def seed_values(job: Job, workload: Workload) -> None:
@@ -28,10 +28,10 @@ def seed_values(job: Job, workload: Workload) -> None:
     workload._ycsbpy_seed_values(secrets.randbits(64) if chosen is None else chosen)  # noqa: SLF001
 
 
-def equal_values(job: Job, driver: DriverBase) -> Problem | None:
+def noop_update_warning(job: Job, driver: DriverBase) -> Problem | None:
     """Return a warning if the run's updates may rewrite identical values, and the database skips such writes."""
     workload = job.workload
-    updates = any(name.removeprefix("BATCH_") in _UPDATES for name in workload.operation_names(Phase.RUN))
+    updates = any(name.removeprefix("BATCH_") in _UPDATE_KINDS for name in workload.operation_names(Phase.RUN))
     if job.command != "run" or not updates or not capabilities_of(unwrapped(driver)).skips_noop_updates:
         return None
     if job.config.text("dataintegrity") == "true":

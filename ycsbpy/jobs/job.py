@@ -15,7 +15,7 @@ from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import check_history_settings
-from ycsbpy.jobs.journal import Journal
+from ycsbpy.jobs.journal import RecoveryJournal
 from ycsbpy.measure.objectives import Objective, for_operations, parse_slos
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Completion", "Job", "JobExecutor", "Notify"]
+__all__ = ["DeferredConfig", "Job", "JobExecutor", "Notify"]
 
 Notify = Callable[[str], None]
 """A callback that shows a status message to the user."""
@@ -55,18 +55,18 @@ _SEED_BITS = 53
 
 
 @dataclass(frozen=True, slots=True)
-class Completion:
+class DeferredConfig:
     """The deferred step that fills in a job's properties from the table's manifest after connecting.
 
-    ``read`` merges the table's metadata into the user's ``config``, and ``make`` builds the final job from the result.
+    ``read_config`` merges the table's metadata into the user's ``config``, and ``build_job`` builds the final job from the result.
     """
 
     config: Config
-    read: Callable[[Driver | SyncDriver, Table, Config], Awaitable[Config]]
-    make: Callable[[Config], Job]
-    otherwise: UsageError | None = None
+    read_config: Callable[[Driver | SyncDriver, Table, Config], Awaitable[Config]]
+    build_job: Callable[[Config], Job]
+    deferred_error: UsageError | None = None
     """The error to raise if the manifest does not supply the missing properties. If set, the job is a placeholder."""
-    then: Callable[[Job], None] = lambda _: None
+    on_resolved: Callable[[Job], None] = lambda _: None
     """A callback that receives the final job."""
 
 
@@ -75,7 +75,7 @@ class Job:
     """The immutable specification of one load or run.
 
     ``driver`` is an open driver passed by a library user; otherwise the configuration selects one. ``warnings``
-    describe settings that are valid but probably unintended. With ``existing_data``, the job starts no cluster and
+    describe settings that are valid but probably unintended. With ``needs_existing_data``, the job starts no cluster and
     loads nothing, and raises ``ClusterError`` if there are no data. At the end, ``concluded`` compares the result with
     ``baseline``, and writes ``json_file`` and ``html_file``.
     """
@@ -90,7 +90,7 @@ class Job:
     outputs: OutputSettings = field(default_factory=OutputSettings)
     warnings: tuple[str, ...] = ()
     slos: tuple[Objective, ...] = ()
-    existing_data: bool = False
+    needs_existing_data: bool = False
     phase_runner: PhaseRunner = run_here
     """The function that runs each measured phase, in this process or on workers."""
     search: Search | None = None
@@ -98,7 +98,7 @@ class Job:
     json_file: str = ""
     html_file: str = ""
     junit_file: str = ""
-    journal: Journal = field(default_factory=Journal)
+    journal: RecoveryJournal = field(default_factory=RecoveryJournal)
     baseline: Baseline | None = None
     has_workload_object: bool = False
     """Whether the workload was passed as an object, so that the configuration may not describe it."""
@@ -106,12 +106,12 @@ class Job:
     """The number of records that a run loads first, unmeasured. By default all, but only into a new database."""
     inputs: tuple[NamedFile, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
-    completion: Completion | None = None
-    left_out: Gaps = field(default_factory=Gaps)
+    deferred_config: DeferredConfig | None = None
+    skipped_records: Gaps = field(default_factory=Gaps)
     """The records that a verification skips, because their inserts were never acknowledged."""
 
     @classmethod
-    def of(
+    def from_config(
         cls,
         command: Command,
         database: str,
@@ -148,8 +148,8 @@ class Job:
         if command == "run":  # a load may share its file with a run
             slos = for_operations(slos, names)
         outputs = OutputSettings.from_config(config)
-        of_workload = (*workload.warnings, *table_warnings(workload, config))
-        warnings = dict.fromkeys((*config.warnings, *settings.warnings, *of_workload, *outputs.warnings))
+        workload_warnings = (*workload.warnings, *table_warnings(workload, config))
+        warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload_warnings, *outputs.warnings))
         return cls(
             command=command,
             database=database,
@@ -170,14 +170,14 @@ class Job:
             return await self.phase_runner(order)
         return await self.search(self.phase_runner, order)
 
-    def completed(self, config: Config) -> Job:
+    def with_resolved_config(self, config: Config) -> Job:
         """Rebuild the job with ``config``, which now includes the manifest's properties. Raises ``UsageError``."""
-        completion, job = self.completion, replace(self, completion=None)
-        assert completion is not None
-        if config != completion.config or completion.otherwise is not None:
-            new = completion.make(config)
+        deferred, job = self.deferred_config, replace(self, deferred_config=None)
+        assert deferred is not None
+        if config != deferred.config or deferred.deferred_error is not None:
+            new = deferred.build_job(config)
             job = replace(job, **{name: getattr(new, name) for name in _FIELDS_FROM_PROPERTIES})
-        completion.then(job)
+        deferred.on_resolved(job)
         return job
 
     @property
@@ -188,13 +188,13 @@ class Job:
         return self.config.with_value("table", self.workload.table, type(self.workload).__name__)
 
     @property
-    def drops(self) -> bool:
+    def drops_table(self) -> bool:
         """Whether this is a load that drops the table first (``dropdata``), on a database that supports that."""
         config = self.config
         return self.command == "load" and config.boolean("dropdata") and not config.properties["dropdata"].ignored
 
     @property
-    def splits(self) -> bool:
+    def pre_splits(self) -> bool:
         """Whether this is a load that pre-splits its table."""
         return self.command == "load" and self.settings.pre_split != 1
 
@@ -204,7 +204,7 @@ class Job:
         return self.command == "run" and self.workload.finds_all and not self.config.integer("tikv.ttl")
 
     @property
-    def writes(self) -> bool:
+    def may_write(self) -> bool:
         """Whether the job may write."""
         reads = {OpKind.READ.name, OpKind.BATCH_READ.name, OpKind.SCAN.name}
         if self.command == "load" or self.preload:
@@ -212,14 +212,14 @@ class Job:
         return any(name not in reads for name in self.workload.operation_names(Phase.RUN))
 
     @property
-    def follows_properties(self) -> bool:
+    def config_describes_records(self) -> bool:
         """Whether the configuration describes the workload's records. A workload object may have different settings."""
         if self.has_workload_object and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
             return self.workload.describes_table and _shape_of_records(own) == _shape_of_records(named)
         return self.workload.describes_table and self.workload.table == self.config.text("table")
 
-    def chosen_properties(self) -> dict[str, str]:
+    def non_default_properties(self) -> dict[str, str]:
         """Return the non-default properties that affect this job.
 
         This excludes ``operationcount`` in a timed run, and a scenario's TiKV-only settings on other databases.
@@ -231,12 +231,12 @@ class Job:
             chosen.pop(name, None)
         return chosen
 
-    def shown_properties(self, *, all_of_them: bool = False) -> dict[str, str]:
+    def display_properties(self, *, include_defaults: bool = False) -> dict[str, str]:
         """Return the properties to display: the non-default ones (or all), plus the command, profile and seed."""
-        shown = self.config.everything() if all_of_them else self.chosen_properties()
+        shown = self.config.everything() if include_defaults else self.non_default_properties()
         return {**shown, "command": self.command, "profile": self.config.text("profile"), "seed": str(self.seed)}
 
-    def document(
+    def build_report(
         self,
         phases: Iterable[Summary],
         *,
@@ -247,24 +247,24 @@ class Job:
         events: Iterable[ClusterEvent] = (),
     ) -> Document:
         """Build the job's report from the summaries of its phases."""
-        around = environment(self.config.secret_names())
+        context = environment(self.config.secret_names())
         if self.has_workload_object:  # then the properties do not say what was measured
-            around["workload_class"] = type(self.workload).__name__
+            context["workload_class"] = type(self.workload).__name__
         if isinstance(self.config, ConfigWithWorkload):
-            around |= self.config.parameter_roles()
+            context |= self.config.parameter_roles()
         warnings = tuple(warnings)
         for warning in (*self.warnings, *warnings):
             if isinstance(warning, NoEffectWarning):
-                around.setdefault("unused_settings", {}).update(warning.reasons)
+                context.setdefault("unused_settings", {}).update(warning.reasons)
         added = (entry for name, entry in self.config.properties.items() if name not in PROPERTY_TABLE)
         if names := [entry.name for entry in added if not entry.affects_result]:  # a reader may lack the driver
-            around["not_affecting"] = " ".join(names)
+            context["not_affecting"] = " ".join(names)
         return Document(
             command=self.command,
             database=self.database,
             profile=self.config.text("profile"),
             seed=self.seed,
-            config=self.chosen_properties(),
+            config=self.non_default_properties(),
             everything=self.config.everything(),
             cluster=cluster or {},
             driver=driver or {},
@@ -272,7 +272,7 @@ class Job:
             warnings=warnings,
             problems=tuple(problems),
             events=tuple(events),
-            environment=around,
+            environment=context,
             written_at=datetime.now(UTC).isoformat(timespec="seconds"),
         )
 

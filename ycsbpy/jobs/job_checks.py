@@ -12,7 +12,7 @@ from ycsbpy.drivers.capabilities import JobIntent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import check_recordable
 from ycsbpy.jobs.checks_after import validate_check_option
-from ycsbpy.jobs.database import database_of
+from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.memory_check import check_memory
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import OpKind, Phase
@@ -28,36 +28,36 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.job import Job, Notify
 
-__all__ = ["check_driver", "check_job", "intent_of"]
+__all__ = ["check_driver", "check_job", "job_intent"]
 
 _HASH_DIGITS = 19
 
 
 def check_job(
-    job: Job, warn: Notify, *, is_local: bool = True, has_client: bool = False, is_dry_run: bool = False
+    job: Job, warn: Notify, *, is_local: bool = True, is_worker: bool = False, is_dry_run: bool = False
 ) -> Database:
     """Validate a job without connecting, and return its ``Database``.
 
-    ``is_local`` is false if remote workers run the job. ``has_client`` is true if this process is a worker. Raises
+    ``is_local`` is false if remote workers run the job. ``is_worker`` is true if this process is a worker. Raises
     ``UsageError``, or ``DriverError`` if the driver cannot be imported.
     """
-    database = database_of(job.database, job.database_config, job.driver)
+    database = make_database(job.database, job.database_config, job.driver)
     capabilities, settings = database.capabilities, job.settings
     is_new = job.driver is None and not capabilities.keeps_data
-    if job.existing_data and is_new:
+    if job.needs_existing_data and is_new:
         raise ClusterError(f"{database.choice.name} keeps no data between commands, so there is nothing to verify")
     if is_local:
         check_memory(job, database.choice if job.driver is None else None)
     if settings.batch > 1:
         check_batches(job.driver or database.choice.driver_class, job.workload)
-    if settings.start_at_ns is None and not has_client:
-        _check_inserts_of_shard(job)
+    if settings.start_at_ns is None and not is_worker:
+        _check_shard_inserts(job)
     _check_limits(job, capabilities.data_limits)
-    if (driver := database.driver_to_check()) is not None:
-        check_driver(job, driver, replace(intent_of(job, warn, is_new=is_new), is_dry_run=is_dry_run))
+    if (driver := database.driver_for_validation()) is not None:
+        check_driver(job, driver, replace(job_intent(job, warn, is_new=is_new), is_dry_run=is_dry_run))
     database.check_job(job, warn)
     _check_dropdata(job, warn)
-    validate_check_option(job, is_worker=has_client)
+    validate_check_option(job, is_worker=is_worker)
     for warning in lifecycle_for(job.workload).warnings(job.database, capabilities):
         warn(warning)
     if capabilities.has_server and not capabilities.needs_tikv and job.config.rank("tikv.pd") >= Rank.OPTION:
@@ -86,7 +86,7 @@ def check_driver(job: Job, driver: DriverBase, intent: JobIntent) -> None:
         capabilities.check_job(driver, intent)
 
 
-def intent_of(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
+def job_intent(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
     """Summarise what the job will do, for the database's checks. In a new database, a run loads the records first."""
     loads = job.command == "load" or is_new or bool(job.preload)
     operations = operations_of(job.workload, Phase.RUN) if job.command == "run" else frozenset()
@@ -99,26 +99,26 @@ def intent_of(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
         table=job.workload.table,
         operations=operations,
         loads=loads,
-        writes=loads or job.writes,
-        drops=job.drops,
+        writes=loads or job.may_write,
+        drops=job.drops_table,
         max_record_bytes=settings.largest_record if settings else 0,
         warn=warn,
         max_key_bytes=_max_key_length(settings) if settings else 0,
         resumes=set_by_resume(job.config, "insertstart"),
-        verifies=job.existing_data,
+        verifies=job.needs_existing_data,
         database=job.database,
     )
     return lifecycle_for(job.workload).complete_intent(intent)
 
 
 def _check_dropdata(job: Job, warn: Notify) -> None:
-    if job.drops and (not job.settings.shard.is_unsharded or job.config.integer("insertstart")):
+    if job.drops_table and (not job.settings.shard.is_unsharded or job.config.integer("insertstart")):
         raise job.config.error("dropdata", "a part of a load would drop the other parts; use ycsbpy drop before them")
-    if job.command != "load" and replace(job, command="load").drops:
+    if job.command != "load" and replace(job, command="load").drops_table:
         warn(no_effect_warning("dropdata", "a table is dropped only before a load"))
 
 
-def _check_inserts_of_shard(job: Job) -> None:
+def _check_shard_inserts(job: Job) -> None:
     """Raise ``UsageError`` if another shard could insert records while this one looks for the first unused record
     number."""
     settings, workload = job.settings, job.workload

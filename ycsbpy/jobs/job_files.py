@@ -22,11 +22,11 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.jobs.job import Job
 
-__all__ = ["inputs_of", "measurement_files", "playground_files"]
+__all__ = ["input_files", "measurement_files", "playground_files"]
 
-_NAME_OF_FILE = re.compile(r"(file|path|cert|key|[._-]ca)$", re.IGNORECASE)
+_FILE_OPTION_PATTERN = re.compile(r"(file|path|cert|key|[._-]ca)$", re.IGNORECASE)
 _OPTION_IN_URL = re.compile(r"[?&;]([\w.-]+)=([^&;]+)")
-_VARIABLES_OF_FILES = (
+_CREDENTIAL_FILE_VARIABLES = (
     *("SSL_CERT_FILE", "OPENSSL_CONF", "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"),
     *("KRB5_CONFIG", "KRB5CCNAME", "KRB5_CLIENT_KTNAME"),
     *("AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AZURE_FEDERATED_TOKEN_FILE"),
@@ -34,15 +34,15 @@ _VARIABLES_OF_FILES = (
 """Environment variables that name files which drivers or client libraries read to authenticate."""
 
 
-def inputs_of(config: Config) -> list[NamedFile]:
+def input_files(config: Config) -> list[NamedFile]:
     """Return a job's input files: its property files, and the files named by properties or environment variables."""
     files = named("the file of the settings", *config.files)
     for role, path in login_files():
         files += named(role, path)
-    for variable in _VARIABLES_OF_FILES:
+    for variable in _CREDENTIAL_FILE_VARIABLES:
         files += named(f"the file of {variable}", os.environ.get(variable, "").removeprefix("FILE:"))
     for name, entry in config.properties.items():
-        if entry.kind is Kind.PATH and entry.section is not Section.MEASUREMENT and _is_used(config, name):
+        if entry.kind is Kind.PATH and entry.section is not Section.MEASUREMENT and _is_path_used(config, name):
             files += named(f"the file of {name}", config.text(name))
         elif entry.section is Section.DRIVER and isinstance(text := config.value(name), str):
             files += _possible_files(name, text)
@@ -54,11 +54,11 @@ def inputs_of(config: Config) -> list[NamedFile]:
 def _possible_files(name: str, text: str) -> list[NamedFile]:
     """Return the possible file paths in a free-text property, including those in the options of a URL."""
     values = [(name, text), *((option, unquote(value)) for option, value in _OPTION_IN_URL.findall(text))]
-    paths = [value for key, value in values if _NAME_OF_FILE.search(key) or "." in value or "/" in value]
+    paths = [value for key, value in values if _FILE_OPTION_PATTERN.search(key) or "." in value or "/" in value]
     return named(f"the file of {name}", *(path for path in paths if path != "-"))
 
 
-def _is_used(config: Config, name: str) -> bool:
+def _is_path_used(config: Config, name: str) -> bool:
     if name == "fieldlengthhistogram" and not config.was_set(name):
         return config.text("fieldlengthdistribution") == "histogram"
     return bool(config.value(name))

@@ -14,12 +14,12 @@ from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import (
     ClusterError,
 )
-from ycsbpy.jobs.fresh_values import equal_values, seed_values
+from ycsbpy.jobs.fresh_values import noop_update_warning, seed_values
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.ordered_load import steps_in_order
-from ycsbpy.jobs.plans import phase_plans, with_steps
-from ycsbpy.jobs.running_job import not_written
-from ycsbpy.jobs.strict_checks import save_log
+from ycsbpy.jobs.plans import phase_plans, with_load_steps
+from ycsbpy.jobs.running_job import file_write_problem
+from ycsbpy.jobs.strict_checks import save_write_log
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import Kind, has_problem, make_problem
 from ycsbpy.measure.progress import Observers
@@ -63,12 +63,12 @@ async def run_phases(
     *unmeasured, measured = phase_plans(job, load_first=is_new and job.command == "run")
     measured = replace(measured, begins_empty=running.begins_empty)
     seed_values(job, workload)
-    if problem := equal_values(job, driver):
+    if problem := noop_update_warning(job, driver):
         running.problems.append(problem)
     with closing(SystemClock()) as clock:
         for plan in unmeasured:
             if plan.phase == Phase.LOAD and not stop.reason:
-                await _load_first(running, plan, workload, driver, clock)
+                await _preload(running, plan, workload, driver, clock)
         if job.command == "run" and not stop.reason:
             broadcast = running.start.broadcast_from_first if running.is_worker and running.start is not None else None
             await stop.unless_requested(
@@ -77,9 +77,9 @@ async def run_phases(
         for plan in unmeasured:
             if plan.phase != Phase.LOAD and not stop.reason:
                 await _run_unmeasured(running, plan, workload, driver, clock)
-        checkpointer = None if stop.reason else await _begin_keeping_progress(running, workload, table)
+        checkpointer = None if stop.reason else await _start_checkpointing(running, workload, table)
         if checkpointer is not None and table is not None and checkpointer.earlier:
-            await _fill_holes(running, checkpointer, table, driver, clock)
+            await _rewrite_lost_records(running, checkpointer, table, driver, clock)
         if not stop.reason:
             client = driver if files.history is None else files.history.wrap_driver(driver)
             idempotency_guard = IdempotencyGuard(table, stop)
@@ -88,18 +88,18 @@ async def run_phases(
                 if checkpointer is None
                 else Observers(running.observer, checkpointer, idempotency_guard)
             )
-            sinks = job.journal.following(files.sinks, measured, running.document(), running.notify)
+            sinks = job.journal.attach(files.sinks, measured, running.build_report(), running.notify)
             async with steps_in_order(running, workload):
                 summary = await job.measure(
                     PhaseOrder(measured, workload, client, clock, stop, observer, sinks, running.start, running.notify)
                 )
             running.phases.append(summary)
-            running.ran = True
+            running.has_measured = True
             if job.command == "load":
                 await _end_load(running, summary, idempotency_guard)
             await finish_files(running, files, summary)
     if job.outputs.write_log and running.phases and workload.strict_data is not None:
-        running.problems += map(not_written, save_log(workload, job.outputs.write_log, began_ns))
+        running.problems += map(file_write_problem, save_write_log(workload, job.outputs.write_log, began_ns))
 
 
 async def _end_load(running: RunningJob, summary: Summary, idempotency_guard: IdempotencyGuard) -> None:
@@ -114,12 +114,12 @@ async def _end_load(running: RunningJob, summary: Summary, idempotency_guard: Id
         running.problems.append(make_problem(Kind.LOAD_NOT_CHECKED, text))
 
 
-async def _load_first(
+async def _preload(
     running: RunningJob, plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, clock: SystemClock
 ) -> None:
     """Load the records that a run needs, without measuring the load."""
     load = workload._ycsbpy_for_load()  # noqa: SLF001  ours
-    plan = with_steps(plan, load)
+    plan = with_load_steps(plan, load)
     running.notify(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
     async with steps_in_order(running, load):
         await _run_unmeasured(running, plan, load, driver, clock)
@@ -152,10 +152,10 @@ async def _run_unmeasured(
         running.warn(line)
 
 
-async def _begin_keeping_progress(running: RunningJob, workload: Workload, table: Table | None) -> Checkpointer | None:
+async def _start_checkpointing(running: RunningJob, workload: Workload, table: Table | None) -> Checkpointer | None:
     """Write the manifest and return the checkpointer. Return ``None`` unless the job loads a persistent table."""
     job = running.job
-    if job.command != "load" or not job.follows_properties or table is None:
+    if job.command != "load" or not job.config_describes_records or table is None:
         return None
     checkpointer = running.checkpointer = lifecycle_for(workload).make_checkpointer(job, table)
     connection_log().listeners.append(checkpointer.failover_watch.server_lost)
@@ -169,20 +169,20 @@ async def _begin_keeping_progress(running: RunningJob, workload: Workload, table
     return checkpointer
 
 
-async def _fill_holes(
+async def _rewrite_lost_records(
     running: RunningJob, checkpointer: Checkpointer, table: Table, driver: Driver | SyncDriver, clock: SystemClock
 ) -> None:
     """Rewrite previously loaded records that the database has lost, before a load resumes."""
     job = running.job
-    refill = await running.stop.unless_requested(plan_refill(job, driver, table, checkpointer, running.notify))
-    if refill is None:
+    repair = await running.stop.unless_requested(plan_refill(job, driver, table, checkpointer, running.notify))
+    if repair is None:
         return
     running.warn(
-        f"--resume: {refill.holes}; the load writes {'it' if refill.holes.missing == 1 else 'them'} again first"
+        f"--resume: {repair.holes}; the load writes {'it' if repair.holes.missing == 1 else 'them'} again first"
     )
-    for config in refill.loads:
+    for config in repair.loads:
         if not running.stop.reason:
-            load = Job.of("load", job.database, config.with_value("seed", str(job.seed), RESUME_ORIGIN))
+            load = Job.from_config("load", job.database, config.with_value("seed", str(job.seed), RESUME_ORIGIN))
             seed_values(load, load.workload)
             plan = replace(phase_plans(load, load_first=False)[-1], seconds=None, interval=0.0, slos=())
             await _run_unmeasured(running, plan, load.workload, driver, clock)
@@ -199,4 +199,4 @@ async def finish_files(running: RunningJob, files: Recording, summary: Summary) 
         running.notify(line)
     for line in finished.warnings:
         running.warn(line)
-    running.problems += map(not_written, finished.problems)
+    running.problems += map(file_write_problem, finished.problems)

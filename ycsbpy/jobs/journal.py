@@ -30,18 +30,18 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["Journal"]
+__all__ = ["RecoveryJournal"]
 
-_FIRST_NS, _EVERY_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SECOND
+_FIRST_SAVE_NS, _MAX_SAVE_INTERVAL_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SECOND
 """The time of the first save, and the maximum interval between saves.
 
 In between, the journal saves whenever the elapsed time has about doubled. Saving can delay Python clients.
 """
-_ABOUT_TO_BEGIN_NS = 50_000_000
+_START_GRACE_NS = 50_000_000
 """The grace period before an operation that is due but has not started counts as dropped."""
 
 
-class Journal(NullObserver):
+class RecoveryJournal(NullObserver):
     """Periodically saves the partial results of the measured phase, for recovery after a crash.
 
     A background thread writes, so that a slow disk delays no operation. ``report`` is the path of the job's final
@@ -56,14 +56,14 @@ class Journal(NullObserver):
         """Whether the current journal folder is writable."""
         self._thread: ThreadPoolExecutor | None = None
         self._saving: Future[str] | None = None
-        self._due_ns = _FIRST_NS
-        self._total: dict[str, Series] = {}
-        self._inner: dict[str, Series] = {}
-        self._seen: list[Problem] = []
+        self._next_save_ns = _FIRST_SAVE_NS
+        self._total_series: dict[str, Series] = {}
+        self._inner_series: dict[str, Series] = {}
+        self._problems: list[Problem] = []
         self._events: dict[ClusterEvent, None] = {}
         self._new_windows: list[Window] = []
 
-    def following(self, sinks: Sinks, plan: PhasePlan, document: Document, notify: Callable[[str], None]) -> Sinks:
+    def attach(self, sinks: Sinks, plan: PhasePlan, document: Document, notify: Callable[[str], None]) -> Sinks:
         """Attach the journal to a phase, and return ``sinks`` with it added. ``document`` is the report so far."""
         if not self._candidate_paths:
             return sinks
@@ -77,12 +77,12 @@ class Journal(NullObserver):
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
         """Add the latencies of one time window to the totals."""
-        self._total, self._inner = added((self._total, series)), added((self._inner, inner))
+        self._total_series, self._inner_series = added((self._total_series, series)), added((self._inner_series, inner))
 
     def problem(self, problem: Problem) -> None:
         """Remember a problem for the next save."""
         if self._thread is not None:
-            self._seen.append(problem)
+            self._problems.append(problem)
 
     def progress(self, progress: Progress) -> None:
         """Collect the latest time window, and save the partial results if a save is due."""
@@ -90,22 +90,22 @@ class Journal(NullObserver):
             return
         self._new_windows.append(progress.window)
         self._events |= dict.fromkeys(progress.events)
-        if progress.elapsed_ns < self._due_ns or (self._saving is not None and not self._saving.done()):
+        if progress.elapsed_ns < self._next_save_ns or (self._saving is not None and not self._saving.done()):
             return
         if self._saving is not None and (reason := self._saving.exception() or self._saving.result()):
             self._notify(f"warning: results are no longer saved during the run, only at its end: {reason}")
             self._thread = None
             return
-        self._due_ns = progress.elapsed_ns + min(_EVERY_NS, progress.elapsed_ns * 3 // 4)
+        self._next_save_ns = progress.elapsed_ns + min(_MAX_SAVE_INTERVAL_NS, progress.elapsed_ns * 3 // 4)
         windows, self._new_windows = self._new_windows, []
         counts = replace(
             progress.counts,
             started_wall_ns=self._started_wall_ns,
             elapsed_ns=progress.window.end_ns,
-            series=self._total,
-            inner=self._inner,
+            series=self._total_series,
+            inner=self._inner_series,
             windows=windows,
-            problems=tuple(problem for problem in self._seen if problem.kind not in SUMMARY_PROBLEM_KINDS),
+            problems=tuple(problem for problem in self._problems if problem.kind not in SUMMARY_PROBLEM_KINDS),
         )
         self._saving = self._thread.submit(self._save, counts, tuple(self._events))
 
@@ -116,7 +116,7 @@ class Journal(NullObserver):
         while self._folders:
             self._folders.pop().remove()
 
-    def keep(self, document: Document) -> None:
+    def save_final_report(self, document: Document) -> None:
         """Save a final report that could not be delivered. If this fails too, the last partial result remains."""
         if self._thread is not None:
             self._thread.shutdown()
@@ -148,7 +148,7 @@ def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     """Summarise the phase as if it had been killed at the end of the last time window."""
     due = 0
     if (times := plan.recorded or due_times(plan)) is not None:
-        due = plan.shard.local_count(times.due_before(max(0, counts.elapsed_ns - _ABOUT_TO_BEGIN_NS)))
+        due = plan.shard.local_count(times.due_before(max(0, counts.elapsed_ns - _START_GRACE_NS)))
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
     phase = plan.summary(counts.cut_off(planned=plan.operations, due=due))
     text = f"killed after {seconds(phase.seconds)} or more; later operations are missing"

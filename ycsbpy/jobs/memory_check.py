@@ -15,9 +15,9 @@ if TYPE_CHECKING:
 
 __all__ = ["check_memory"]
 
-_PER_RECORD, _PER_FIELD = 250, 55
+_RECORD_OVERHEAD_BYTES, _FIELD_OVERHEAD_BYTES = 250, 55
 """The overhead of Python objects in the memory driver, in bytes."""
-_SMALL = 8 * 2**20
+_NEGLIGIBLE_BYTES = 8 * 2**20
 
 
 def check_memory(job: Job, choice: DriverChoice | None) -> None:
@@ -31,21 +31,23 @@ def check_memory(job: Job, choice: DriverChoice | None) -> None:
     kept = loaded if choice is not None and choice.driver_class is MemoryDriver else 0
     if job.command == "load":  # a timed or paced load may never write all records
         kept = 0 if settings.max_seconds or settings.target else settings.shard.local_count(kept)
-    _check_kept(job, kept, 0)  # fail early: sampling the size of records with very many fields takes seconds
+    _check_stored_records_fit(
+        job, kept, 0
+    )  # fail early: sampling the size of records with very many fields takes seconds
     record = job.workload.load_bytes() // loaded
     in_flight = min(
         max(1, settings.shard.local_count(settings.threadcount)) * settings.batch, settings.operations or math.inf
     )
     if lack := lack_of_memory("the records in flight", int(in_flight) * record * COPIES_IN_FLIGHT):
         raise conflict_error(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")
-    _check_kept(job, kept, record)
+    _check_stored_records_fit(job, kept, record)
 
 
-def _check_kept(job: Job, records: int, record_bytes: int) -> None:
-    size = records * (record_bytes + _PER_RECORD + _PER_FIELD * job.config.integer("fieldcount"))
+def _check_stored_records_fit(job: Job, records: int, record_bytes: int) -> None:
+    size = records * (record_bytes + _RECORD_OVERHEAD_BYTES + _FIELD_OVERHEAD_BYTES * job.config.integer("fieldcount"))
     what = f"{records:,} records in the database {job.database}"
     if lack := lack_of_memory(what, size):
         raise job.config.error("recordcount", lack)
-    if size > _SMALL and size > (free_bytes := free_memory()):
+    if size > _NEGLIGIBLE_BYTES and size > (free_bytes := free_memory()):
         sizes = f"{size / 2**30:,.2f} GiB of memory, but only {max(0, free_bytes) / 2**30:,.2f} GiB are free"
         raise job.config.error("recordcount", f"{what} would need about {sizes}")

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.errors import ClusterError, DriverError, Interrupted
-from ycsbpy.jobs.existing_table import unread
+from ycsbpy.jobs.existing_table import with_manifest_warning
 from ycsbpy.jobs.job_phases import finish_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
@@ -26,15 +26,15 @@ if TYPE_CHECKING:
 
     from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.jobs.server_checks import Ready
+    from ycsbpy.jobs.server_checks import JobResources
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
     from ycsbpy.report.recording import Recording
 
-__all__ = ["StartedWorkers", "Workers", "connect_if_possible", "prepare_for_workers", "run_on_workers"]
+__all__ = ["StartedWorkers", "WorkerLauncher", "connect_if_possible", "prepare_for_workers", "run_on_workers"]
 
 
-class Workers(Protocol):
+class WorkerLauncher(Protocol):
     """The interface for starting a job's worker processes."""
 
     @property
@@ -56,36 +56,38 @@ class StartedWorkers(Protocol):
         """Wait for the workers to finish, and return a report with their warnings, problems and events."""
 
 
-async def connect_if_possible(running: RunningJob, database: Database, stack: AsyncExitStack) -> Ready | None:
+async def connect_if_possible(running: RunningJob, database: Database, stack: AsyncExitStack) -> JobResources | None:
     """Connect the parent of remote workers to the database, if it needs the manifest or has to drop the table.
 
     If the database is unreachable, a run continues without the manifest, and the result is ``None``.
     """
     job = running.job
-    if job.completion is None and not job.drops:
+    if job.deferred_config is None and not job.drops_table:
         return None
     try:
-        await stack.enter_async_context(database.found(running.notify, may_start=False))
+        await stack.enter_async_context(database.find_or_start(running.notify, may_start=False))
         return await connect(running, database, stack)
     except (ClusterError, DriverError) as error:
-        if job.command == "load" or job.completion is None:
+        if job.command == "load" or job.deferred_config is None:
             raise
-        running.job = job.completed(unread(job.completion.config, error))
+        running.job = job.with_resolved_config(with_manifest_warning(job.deferred_config.config, error))
         return None
 
 
-async def prepare_for_workers(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> None:
+async def prepare_for_workers(
+    running: RunningJob, database: Database, resources: JobResources, stack: AsyncExitStack
+) -> None:
     """Before workers load, drop the table if requested, and check that the server accepts all clients.
 
     A worker can do neither: it would drop what the others have loaded, and it has only some of the clients.
     """
     job = running.job
-    if job.drops and ready.table is not None:
-        await check_server(running, database, ready, stack)
-        await drop_data(job, ready.table, running.notify)
-    elif job.command == "load" and ready.table is not None and database.capabilities.has_server:
+    if job.drops_table and resources.table is not None:
+        await check_server(running, database, resources, stack)
+        await drop_data(job, resources.table, running.notify)
+    elif job.command == "load" and resources.table is not None and database.capabilities.has_server:
         await try_clients(
-            phase_plans(job, load_first=False)[-1], job.workload, ready.driver, running.stop, running.notify
+            phase_plans(job, load_first=False)[-1], job.workload, resources.driver, running.stop, running.notify
         )
 
 
@@ -93,17 +95,17 @@ async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Re
     """Run the job's phases on the workers, and collect their results in ``running``."""
     job = replace(running.job, phase_runner=workers.run_phase)
     plan = phase_plans(job, load_first=False)[-1]
-    sinks = job.journal.following(files.sinks, plan, replace(running.document(), driver={}), running.notify)
+    sinks = job.journal.attach(files.sinks, plan, replace(running.build_report(), driver={}), running.notify)
     with closing(SystemClock()) as clock, suppress(Interrupted):
         order = PhaseOrder(plan, job.workload, None, clock, running.stop, running.observer, sinks)
         running.phases.append(await job.measure(order))
-        running.ran = True
+        running.has_measured = True
     shards = await workers.finish()
     running.cluster = {**shards.cluster, **running.cluster}
     running.driver = dict(shards.driver)
     running.warnings += other_warnings(shards)
     running.problems += shards.problems
-    running.proofs += shards.proofs
+    running.passed_checks += shards.proofs
     running.events += shards.events
-    if running.ran:
+    if running.has_measured:
         await finish_files(running, files, running.phases[-1])

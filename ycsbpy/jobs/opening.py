@@ -18,14 +18,14 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Notify
     from ycsbpy.measure.problems import Problem
 
-__all__ = ["finish_cancelling", "opened"]
+__all__ = ["open_driver", "wait_for_cancellations"]
 
-CLOSE_S = 5.0
+CLOSE_TIMEOUT_S = 5.0
 """The timeout for closing a driver."""
 
 
 @asynccontextmanager
-async def opened(driver: Driver | SyncDriver, notify: Notify, warn: Notify | None = None) -> AsyncIterator[None]:
+async def open_driver(driver: Driver | SyncDriver, notify: Notify, warn: Notify | None = None) -> AsyncIterator[None]:
     """Open the driver for the duration of the context."""
     if reports_waits_to := capabilities_of(driver).set_wait_notifier:
         reports_waits_to(driver, notify)
@@ -38,12 +38,12 @@ async def opened(driver: Driver | SyncDriver, notify: Notify, warn: Notify | Non
     finally:
         warn = warn or (lambda line: notify(f"warning: {line}"))
         try:
-            await finish_cancelling(driver, lambda problem: warn(str(problem)))
+            await wait_for_cancellations(driver, lambda problem: warn(str(problem)))
         finally:
             await _close(driver, warn)
 
 
-async def finish_cancelling(driver: Driver | SyncDriver, report: Callable[[Problem], object]) -> None:
+async def wait_for_cancellations(driver: Driver | SyncDriver, report: Callable[[Problem], object]) -> None:
     """Wait until the server has cancelled abandoned requests. If some may still run, pass a warning to ``report``."""
     inner = unwrapped(driver)
     finish = capabilities_of(inner).finish_cancelling
@@ -53,15 +53,17 @@ async def finish_cancelling(driver: Driver | SyncDriver, report: Callable[[Probl
 
 async def _close(driver: Driver | SyncDriver, warn: Notify) -> None:
     """Close a driver. If that hangs or fails, only warn, so that the results are not lost."""
-    closing = _on_daemon(driver.close) if isinstance(driver, SyncDriver) else asyncio.ensure_future(driver.close())
-    await asyncio.wait([closing], timeout=CLOSE_S)
+    closing = (
+        _run_on_daemon_thread(driver.close) if isinstance(driver, SyncDriver) else asyncio.ensure_future(driver.close())
+    )
+    await asyncio.wait([closing], timeout=CLOSE_TIMEOUT_S)
     if closing.cancel():
-        warn(f"driver {driver.name}: close() did not return within {CLOSE_S:g} s")
+        warn(f"driver {driver.name}: close() did not return within {CLOSE_TIMEOUT_S:g} s")
     elif not closing.cancelled() and (error := closing.exception()) is not None:
         warn(f"driver {driver.name}: close() raised {type(error).__name__}")
 
 
-def _on_daemon(call: Callable[[], None]) -> asyncio.Future[None]:
+def _run_on_daemon_thread(call: Callable[[], None]) -> asyncio.Future[None]:
     """Run a function on a daemon thread, which cannot block the exit of the process."""
     done: Future[None] = Future()
     done.set_running_or_notify_cancel()

@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
 __all__ = ["finish_load", "steps_in_order"]
 
-_ADVICE = "load --resume calls it again"
-_CONNECTIONS_BROKE = "connections broke at the end of the load"
+_RESUME_ADVICE = "load --resume calls it again"
+_CONNECTION_LOSS_MESSAGE = "connections broke at the end of the load"
 
 
 @asynccontextmanager
@@ -40,7 +40,7 @@ async def steps_in_order(running: RunningJob, workload: Workload) -> AsyncIterat
     if load is None or load.order is None:
         yield
         return
-    opening = asyncio.create_task(_open_steps(running, load, load.order))
+    opening = asyncio.create_task(_advance_steps(running, load, load.order))
     try:
         yield
         if load.has_written_all:
@@ -51,7 +51,7 @@ async def steps_in_order(running: RunningJob, workload: Workload) -> AsyncIterat
             await opening
 
 
-async def _open_steps(running: RunningJob, load: ScenarioLoad, order: StepOrder) -> None:
+async def _advance_steps(running: RunningJob, load: ScenarioLoad, order: StepOrder) -> None:
     await order.wait_for_clients()
     try:
         for kind, size in zip(load.kinds, load.sizes, strict=True):
@@ -81,9 +81,11 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
     if running.stop.reason or not await running.agree(is_written):
         is_reported = has_failed or any(problem.exit_code for problem in summary.problems)
         if is_first and not is_reported and load.config.has_after_load:
-            running.problems.append(_incomplete(running, "after_load was not called, because the load has ended early"))
+            running.problems.append(
+                _incomplete_load_problem(running, "after_load was not called, because the load has ended early")
+            )
         return
-    problem = await _finish_once(running, driver, table) if is_first else None
+    problem = await _run_after_load(running, driver, table) if is_first else None
     if problem is not None:
         running.problems.append(problem)
     if await running.agree(problem is None) and isinstance(checkpointer, StepCheckpointer):
@@ -91,20 +93,20 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
         await running.stop.unless_requested(checkpointer.ensure_stored(running.notify, running.warn))
 
 
-async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
+async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
     """Verify the batch log and call ``after_load``. Return a problem if the load is incomplete."""
     checkpointer, lifecycle = running.checkpointer, lifecycle_for(running.job.workload)
     has_log = checkpointer is not None and checkpointer.has_log
 
     def failure(error: YcsbpyError) -> Problem:
-        return make_problem(Kind.LOAD_INCOMPLETE, f"{error}; {_ADVICE}", error.exit_code)
+        return make_problem(Kind.LOAD_INCOMPLETE, f"{error}; {_RESUME_ADVICE}", error.exit_code)
 
     async def attempt() -> Problem | None:
         """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
         servers_lost = 0 if checkpointer is None else checkpointer.failover_watch.servers_lost
         if isinstance(checkpointer, StepCheckpointer) and (gone := await checkpointer.rewind_to_lost_batches()):
             text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
-            return _incomplete(running, text)
+            return _incomplete_load_problem(running, text)
         try:
             await lifecycle.finish_load(driver, table, running.notify)
         except ClusterError as error:
@@ -114,9 +116,9 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
         if checkpointer is None or checkpointer.failover_watch.servers_lost == servers_lost:
             return None
         if has_log and lifecycle.can_retry_finish() and load_backoff(running.job.config):
-            raise ClusterError(_CONNECTIONS_BROKE)  # a failover may have lost batches or indexes
+            raise ClusterError(_CONNECTION_LOSS_MESSAGE)  # a failover may have lost batches or indexes
         await checkpointer.take_back(checkpointer.part.end - 1)
-        return _incomplete(running, f"{_CONNECTIONS_BROKE}; load --resume continues it")
+        return _incomplete_load_problem(running, f"{_CONNECTION_LOSS_MESSAGE}; load --resume continues it")
 
     try:
         if has_log and table is not None:
@@ -126,9 +128,13 @@ async def _finish_once(running: RunningJob, driver: DriverBase, table: Table | N
         problem = await running.stop.unless_requested(finishing)
     except (ClusterError, RunError, UsageError) as error:
         return failure(error)
-    return _incomplete(running, f"after_load was stopped; {_ADVICE}") if running.stop.reason else problem
+    return (
+        _incomplete_load_problem(running, f"after_load was stopped; {_RESUME_ADVICE}")
+        if running.stop.reason
+        else problem
+    )
 
 
-def _incomplete(running: RunningJob, text: str) -> Problem:
+def _incomplete_load_problem(running: RunningJob, text: str) -> Problem:
     exit_code = Interrupted.exit_code if running.stop.reason == INTERRUPT else RunError.exit_code
     return make_problem(Kind.LOAD_INCOMPLETE, text, exit_code)

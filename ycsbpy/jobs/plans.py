@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
     from ycsbpy.workload.base import Workload
 
-__all__ = ["phase_plans", "with_steps"]
+__all__ = ["phase_plans", "with_load_steps"]
 
 
 def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
@@ -39,7 +39,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         allowed_errors=settings.allowed_errors,
         finds_all=job.finds_all,
         allowed_misses=job.config.allowed_errors("allowmisses"),
-        stops_if_empty=not (job.existing_data or job.config.as_go_ycsb or is_cache(job.config)),
+        stops_if_empty=not (job.needs_existing_data or job.config.as_go_ycsb or is_cache(job.config)),
         slos=tuple(one for one in job.slos if shard.is_unsharded or one.of_target or one.figure != "rate"),
         shard=shard,
         abort_after=settings.abort_seconds,
@@ -50,7 +50,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         threads=job.config.integer("native.threads"),
     )
     if job.command == "load":
-        measured = with_steps(_with_load_retries(measured, job), job.workload)
+        measured = with_load_steps(_with_load_retries(measured, job), job.workload)
     elif settings.max_seconds or settings.stages:
         measured = replace(measured, max_outage=max_timed_run_outage(job.config))
     if settings.stages:
@@ -60,7 +60,7 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         planned = times.due_before(times.end_ns) * settings.batch
         measured = replace(measured, count=planned, seconds=min(length, settings.max_seconds or length))
     plans = []
-    if records := _loaded_first(job, is_needed=load_first):
+    if records := _preload_count(job, is_needed=load_first):
         load = PhasePlan(
             phase=Phase.LOAD,
             count=records,
@@ -84,14 +84,14 @@ def _with_load_retries(plan: PhasePlan, job: Job) -> PhasePlan:
     return replace(plan, insert_retries=retries, max_outage=max_load_outage(job.config))
 
 
-def with_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
+def with_load_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
     """Return the plan with the workload's load steps and their total record count, if the workload has steps."""
     if (steps := workload._ycsbpy_steps) is None:  # noqa: SLF001  ours
         return plan
     return replace(plan, steps=steps, count=sum(step.records for step in steps))
 
 
-def _loaded_first(job: Job, *, is_needed: bool) -> int | None:
+def _preload_count(job: Job, *, is_needed: bool) -> int | None:
     if job.preload is not None:
         return job.preload
     if is_needed and job.workload.operation_names(Phase.LOAD):

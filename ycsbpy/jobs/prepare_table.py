@@ -5,9 +5,9 @@ from __future__ import annotations
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
-from ycsbpy.jobs.checks_after import run_checks_after
+from ycsbpy.jobs.checks_after import run_workload_checks
 from ycsbpy.jobs.ordered_load import finish_load
-from ycsbpy.jobs.server_checks import user_of
+from ycsbpy.jobs.server_checks import writer_info
 from ycsbpy.tables.analysis import analyze
 from ycsbpy.tables.deleted_records import noting_deletes
 from ycsbpy.tables.deletion import Deletion
@@ -24,37 +24,41 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.jobs.running_job import RunningJob
-    from ycsbpy.jobs.server_checks import Ready
+    from ycsbpy.jobs.server_checks import JobResources
 
 __all__ = ["drop_data", "prepared_table"]
 
 
 @asynccontextmanager
-async def prepared_table(running: RunningJob, database: Database, ready: Ready) -> AsyncIterator[None]:
+async def prepared_table(running: RunningJob, database: Database, resources: JobResources) -> AsyncIterator[None]:
     """Prepare the table, register the job as its writer within the context, and check the data afterwards.
 
     If a stop was requested, the table may not have been prepared.
     """
     async with AsyncExitStack() as stack:
-        heartbeat = await running.stop.unless_requested(_prepare(running, database, ready, stack))
+        heartbeat = await running.stop.unless_requested(_prepare(running, database, resources, stack))
         yield
-        if running.ran:
-            await _conclude(running, ready, heartbeat)
-            await run_checks_after(running, ready.driver)
+        if running.has_measured:
+            await _check_and_finish(running, resources, heartbeat)
+            await run_workload_checks(running, resources.driver)
 
 
-async def _prepare(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> Heartbeat | None:
-    job, driver, table, heartbeat = running.job, ready.driver, ready.table, None
+async def _prepare(
+    running: RunningJob, database: Database, resources: JobResources, stack: AsyncExitStack
+) -> Heartbeat | None:
+    job, driver, table, heartbeat = running.job, resources.driver, resources.table, None
     lifecycle = lifecycle_for(job.workload)
-    if table is not None and job.drops:
+    if table is not None and job.drops_table:
         await drop_data(job, table, running.notify)
-    if table is not None and job.writes:
+    if table is not None and job.may_write:
         stack.push_async_callback(lifecycle.end_writes, table)
-        heartbeat = await stack.enter_async_context(using(table, user_of(job), running.report, running.stop))
+        heartbeat = await stack.enter_async_context(
+            using(table, writer_info(job), running.report_problem, running.stop)
+        )
         await lifecycle.create_table(table)
-        await stack.enter_async_context(noting_deletes(job, driver, table, ready.workload))
-        await stack.enter_async_context(noting_inserts(job, driver, table, ready.workload))
-    if job.command == "load" or ready.is_new:
+        await stack.enter_async_context(noting_deletes(job, driver, table, resources.workload))
+        await stack.enter_async_context(noting_inserts(job, driver, table, resources.workload))
+    if job.command == "load" or resources.is_new:
         await lifecycle.begin_load(job, driver, table, running.notify)
     await database.prepare(running, driver)
     return heartbeat
@@ -70,16 +74,16 @@ async def drop_data(job: Job, table: Table, notify: Notify) -> None:
     await table.refresh()
 
 
-async def _conclude(running: RunningJob, ready: Ready, heartbeat: Heartbeat | None) -> None:
+async def _check_and_finish(running: RunningJob, resources: JobResources, heartbeat: Heartbeat | None) -> None:
     """After the last phase, check for lost records. After a load, also finish it and update the table statistics."""
-    job, table, summary, stop = running.job, ready.table, running.phases[-1], running.stop
-    problem = await stop.unless_requested(loss_after(job, ready.driver, table, ready.workload, summary))
+    job, table, summary, stop = running.job, resources.table, running.phases[-1], running.stop
+    problem = await stop.unless_requested(loss_after(job, resources.driver, table, resources.workload, summary))
     if problem is None and table is not None and heartbeat is not None and running.checkpointer is not None:
-        check = LoadCheck(job, ready.driver, table, running.checkpointer, summary)
+        check = LoadCheck(job, resources.driver, table, running.checkpointer, summary)
         await stop.unless_requested(check.run(heartbeat, running.notify))
         problem = check.problem()
     if problem is not None:
         running.problems.append(problem)
-    await finish_load(running, ready.driver, table, summary)
+    await finish_load(running, resources.driver, table, summary)
     if job.command == "load" and table is not None:
         await stop.unless_requested(analyze(table, job.config, running.notify, running.warn))

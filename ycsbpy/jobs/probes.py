@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.errors import YcsbpyError
-from ycsbpy.jobs.opening import opened
+from ycsbpy.jobs.opening import open_driver
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.server_facts import Probe
 from ycsbpy.measure.window_index import has_responses
@@ -23,15 +23,15 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Watcher
     from ycsbpy.measure.progress import Progress
 
-__all__ = ["Prober"]
+__all__ = ["LivenessProber"]
 
 _PROBE_TIMEOUT_S = 3.0
-_PAUSE_NS = 5 * NS_PER_SECOND
+_PROBE_INTERVAL_NS = 5 * NS_PER_SECOND
 """The minimum time between two probes during one stall."""
 _MAX_PROBES = 20
 
 
-class Prober(NullObserver):
+class LivenessProber(NullObserver):
     """Probes the server after each time window in which pending operations got no response.
 
     A probe tries both the watcher's connection and a new one, and either response is enough. The former may be blocked
@@ -45,13 +45,13 @@ class Prober(NullObserver):
         self._context = copy_context()
         self._probes: list[Probe] = []
         self._tasks: list[asyncio.Task[None]] = []
-        self._next_ns = 0
+        self._next_probe_ns = 0
 
     def progress(self, progress: Progress) -> None:
         if progress.window is None or progress.begun <= progress.ended or has_responses(progress.window):
-            self._next_ns = 0
-        elif progress.elapsed_ns >= self._next_ns and len(self._tasks) < _MAX_PROBES:
-            self._next_ns = progress.elapsed_ns + _PAUSE_NS
+            self._next_probe_ns = 0
+        elif progress.elapsed_ns >= self._next_probe_ns and len(self._tasks) < _MAX_PROBES:
+            self._next_probe_ns = progress.elapsed_ns + _PROBE_INTERVAL_NS
             self._tasks.append(asyncio.create_task(self._probe(), context=self._context.copy()))
 
     async def finish(self) -> tuple[Probe, ...]:
@@ -70,7 +70,7 @@ class Prober(NullObserver):
         with use_connection_log(ConnectionLog()):  # keep the probes out of the phase's connection log
             requests = [asyncio.create_task(all_answer())]
             if self._new_driver is not None and servers <= 1:
-                requests.append(asyncio.create_task(_can_open(self._new_driver)))
+                requests.append(asyncio.create_task(_can_connect(self._new_driver)))
         try:
             with suppress(TimeoutError):
                 for request in asyncio.as_completed(requests, timeout=_PROBE_TIMEOUT_S):
@@ -83,10 +83,10 @@ class Prober(NullObserver):
             await _cancel(requests)
 
 
-async def _can_open(new_driver: Callable[[], Driver | SyncDriver]) -> bool:
+async def _can_connect(new_driver: Callable[[], Driver | SyncDriver]) -> bool:
     """Return whether a new driver can connect and gets a response to its first request."""
     try:
-        async with opened(new_driver(), notify=lambda _: None):
+        async with open_driver(new_driver(), notify=lambda _: None):
             return True
     except (YcsbpyError, OSError):
         return False

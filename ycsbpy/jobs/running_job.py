@@ -26,10 +26,10 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.tables.load_progress import Checkpointer
 
-__all__ = ["RunningJob", "not_written"]
+__all__ = ["RunningJob", "file_write_problem"]
 
 
-def not_written(reason: str) -> Problem:
+def file_write_problem(reason: str) -> Problem:
     """Return the problem for an output file that could not be written. ``reason`` includes the file name."""
     return make_problem(Kind.FILE_NOT_WRITTEN, reason, RunError.exit_code)
 
@@ -49,7 +49,7 @@ class RunningJob:
     is_worker: bool = False
     """Whether this process is a worker. If so, the parent process shows the progress."""
     phases: list[Summary] = field(default_factory=list)
-    ran: bool = False
+    has_measured: bool = False
     """Whether the measured phase has run."""
     begins_empty: bool = False
     """Whether a sample of reads before the run found none of the expected records."""
@@ -59,13 +59,13 @@ class RunningJob:
     driver: dict[str, str] = field(default_factory=dict)
     warnings: list[str] = field(default_factory=list)
     problems: list[Problem] = field(default_factory=list)
-    proofs: list[str] = field(default_factory=list)
+    passed_checks: list[str] = field(default_factory=list)
     events: list[ClusterEvent] = field(default_factory=list)
 
     @property
     def splits_table(self) -> bool:
         """Whether this process pre-splits the table. With workers, only the first does, and the others wait."""
-        return self.job.splits and not (self.is_worker and self.job.settings.shard.index > 0)
+        return self.job.pre_splits and not (self.is_worker and self.job.settings.shard.index > 0)
 
     async def agree(self, is_ok: bool) -> bool:
         """Wait at a barrier for all workers, and return whether all of them passed a true ``is_ok``.
@@ -86,18 +86,18 @@ class RunningJob:
         if line not in self.warnings:
             self.warn(line)
 
-    def report(self, problem: Problem) -> None:
+    def report_problem(self, problem: Problem) -> None:
         """Show a problem now, and keep it for the report."""
         self.problems.append(problem)
         self.observer.problem(problem)
 
-    def document(self) -> Document:
+    def build_report(self) -> Document:
         """Build the report from the results so far."""
         measured = {problem.kind for phase in self.phases for problem in phase.problems}  # these supersede samples
         problems = [problem for problem in dict.fromkeys(self.problems) if problem.kind not in measured]
         if (
             self.stop.reason not in ("", LOW_DISK, TABLE_LOST)
-            and not self.ran
+            and not self.has_measured
             and not any(phase.stopped_by for phase in self.phases)
         ):
             problems.append(make_problem(Kind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
@@ -105,7 +105,7 @@ class RunningJob:
         driver = dict(self.driver)
         if "server" in driver and any(phase.engine == "native" for phase in phases):
             driver["client"] = f"ycsbpy {__version__}, native engine"
-        document = self.job.document(
+        document = self.job.build_report(
             phases,
             cluster=self.cluster,
             driver=driver,
@@ -113,4 +113,4 @@ class RunningJob:
             problems=problems,
             events=with_ddl_jobs(self.events, phases),
         )
-        return revised(document, proofs=tuple(self.proofs))
+        return revised(document, proofs=tuple(self.passed_checks))

@@ -13,8 +13,8 @@ from ycsbpy.clock import SystemClock
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
 from ycsbpy.jobs.conclusion import check_files
-from ycsbpy.jobs.job_checks import check_driver, intent_of
-from ycsbpy.jobs.opening import finish_cancelling, opened
+from ycsbpy.jobs.job_checks import check_driver, job_intent
+from ycsbpy.jobs.opening import open_driver, wait_for_cancellations
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.calls import get_custom_calls
@@ -40,12 +40,12 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Ready", "check_server", "connect", "found", "user_of"]
+__all__ = ["JobResources", "check_server", "connect", "find_or_start_database", "writer_info"]
 
 _READ_TIMEOUT_S = 5.0
 
 
-class Ready(NamedTuple):
+class JobResources(NamedTuple):
     """The open driver, table and workload of a connected job.
 
     ``table`` is ``None`` if the data do not outlive the job, or the driver has no catalog. ``workload`` is adjusted to
@@ -59,41 +59,41 @@ class Ready(NamedTuple):
 
 
 @asynccontextmanager
-async def found(job: Job, database: Database, notify: Notify) -> AsyncIterator[None]:
+async def find_or_start_database(job: Job, database: Database, notify: Notify) -> AsyncIterator[None]:
     """Discover the job's database, or start one for the duration of the context."""
-    deferred_error = None if job.completion is None else job.completion.otherwise
-    may_start = job.settings.shard.is_unsharded and not job.existing_data and deferred_error is None
+    deferred_error = None if job.deferred_config is None else job.deferred_config.deferred_error
+    may_start = job.settings.shard.is_unsharded and not job.needs_existing_data and deferred_error is None
     async with AsyncExitStack() as stack:
         try:
-            await stack.enter_async_context(database.found(notify, may_start=may_start))
+            await stack.enter_async_context(database.find_or_start(notify, may_start=may_start))
         except NoClusterError as error:
             raise deferred_error or error from None
         yield
 
 
-async def connect(running: RunningJob, database: Database, stack: AsyncExitStack) -> Ready:
+async def connect(running: RunningJob, database: Database, stack: AsyncExitStack) -> JobResources:
     """Open the driver, read the table's metadata, and fill in the job's properties from it.
 
     The database must already have been discovered. The driver stays open until ``stack`` closes.
     """
     connection = await stack.enter_async_context(AsyncExitStack())
-    await _open(running, database, connection)
-    ready, completion = await _with_table(running.job, database), running.job.completion
-    if completion is None:
-        return ready
-    config = completion.config
-    if ready.table is not None:
-        config = await completion.read(ready.driver, ready.table, config)
-        if completion.otherwise is not None and database.capabilities.has_server:
-            await _check_exists(ready.table)
-    elif running.job.command == "load" and not ready.is_new:
-        raise NotSupportedError(f"--resume: the driver {ready.driver.name} stores no load checkpoints")
-    running.job = running.job.completed(config)
+    await _open_job_driver(running, database, connection)
+    resources, deferred = await _open_resources(running.job, database), running.job.deferred_config
+    if deferred is None:
+        return resources
+    config = deferred.config
+    if resources.table is not None:
+        config = await deferred.read_config(resources.driver, resources.table, config)
+        if deferred.deferred_error is not None and database.capabilities.has_server:
+            await _check_exists(resources.table)
+    elif running.job.command == "load" and not resources.is_new:
+        raise NotSupportedError(f"--resume: the driver {resources.driver.name} stores no load checkpoints")
+    running.job = running.job.with_resolved_config(config)
     check_files(running.job)
     if database.reconfigure(running.job.database_config):  # an open driver cannot change its record format
         await connection.aclose()
-        await _open(running, database, connection)
-    return await _with_table(running.job, database)
+        await _open_job_driver(running, database, connection)
+    return await _open_resources(running.job, database)
 
 
 async def _check_exists(table: Table) -> None:
@@ -105,46 +105,48 @@ async def _check_exists(table: Table) -> None:
                 raise RunError(f"no such table, or an empty one: {printable(table.name)}; {advice}")
 
 
-async def _open(running: RunningJob, database: Database, stack: AsyncExitStack) -> None:
+async def _open_job_driver(running: RunningJob, database: Database, stack: AsyncExitStack) -> None:
     driver = database.driver()
-    if database.given is None:
-        await stack.enter_async_context(opened(driver, running.notify, running.warn))
-    stack.push_async_callback(finish_cancelling, driver, running.problems.append)
+    if database.user_driver is None:
+        await stack.enter_async_context(open_driver(driver, running.notify, running.warn))
+    stack.push_async_callback(wait_for_cancellations, driver, running.problems.append)
     running.driver = {"name": driver.name} | {name: str(fact) for name, fact in driver.describe().items()}
 
 
-async def _with_table(job: Job, database: Database) -> Ready:
+async def _open_resources(job: Job, database: Database) -> JobResources:
     driver = database.driver()
-    is_new = database.given is None and (database.is_fresh or not driver.keeps_data)
+    is_new = database.user_driver is None and (database.is_fresh or not driver.keeps_data)
     table = None if is_new else open_table(driver, job.config, job.workload.table)
     if table is not None:
-        await _read_metadata(table, is_needed=job.command == "load" or job.completion is not None)
-    return Ready(driver, table, job.workload, is_new)
+        await _read_metadata(table, is_needed=job.command == "load" or job.deferred_config is not None)
+    return JobResources(driver, table, job.workload, is_new)
 
 
-async def check_server(running: RunningJob, database: Database, ready: Ready, stack: AsyncExitStack) -> Ready:
+async def check_server(
+    running: RunningJob, database: Database, resources: JobResources, stack: AsyncExitStack
+) -> JobResources:
     """Run the checks that need the server. The database's safety guard stays active until ``stack`` closes."""
-    job, driver, table = running.job, ready.driver, ready.table
-    intent = intent_of(job, running.warn_once, is_new=ready.is_new)
+    job, driver, table = running.job, resources.driver, resources.table
+    intent = job_intent(job, running.warn_once, is_new=resources.is_new)
     check_driver(job, driver, intent)
     get_custom_calls(driver, job.workload, Phase.LOAD if job.command == "load" else Phase.RUN)
-    await stack.enter_async_context(database.guarded(running, driver, intent))
+    await stack.enter_async_context(database.guard_job(running, driver, intent))
     if database.capabilities.check_server is not None:
         await database.capabilities.check_server(driver, intent)
     if table is not None and job.command == "load":
         await lifecycle_for(job.workload).check_load(job, table)
     workload = job.workload
-    if job.command == "run" and not ready.is_new:
-        workload = await _on_existing_records(running, driver, table)
+    if job.command == "run" and not resources.is_new:
+        workload = await _adapt_to_existing_records(running, driver, table)
         workload = await _insert_after_existing(running, driver, workload)
-    if table is not None and job.writes:
-        await check_not_used(table, User("drop") if job.drops else user_of(job))
+    if table is not None and job.may_write:
+        await check_not_used(table, User("drop") if job.drops_table else writer_info(job))
     if table is not None and job.command == "load" and database.capabilities.has_server:
-        await _check_clients(running, driver)
-    return ready._replace(workload=workload)
+        await _check_clients_can_connect(running, driver)
+    return resources._replace(workload=workload)
 
 
-async def _check_clients(running: RunningJob, driver: Driver | SyncDriver) -> None:
+async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncDriver) -> None:
     """Check that the server accepts connections for all clients, before a load changes the table.
 
     Shards skip this check: they must connect together to be spread evenly behind a load balancer.
@@ -165,21 +167,21 @@ async def _read_metadata(table: Table, *, is_needed: bool) -> None:
         table.uses_metadata = False
 
 
-async def _on_existing_records(running: RunningJob, driver: Driver | SyncDriver, table: Table | None) -> Workload:
+async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncDriver, table: Table | None) -> Workload:
     job, workload = running.job, running.job.workload
     if table is not None:
         await check_not_dropped(table)
-    if not job.existing_data:  # a verification has chosen its records
-        workload, line = await on_remaining(job, running.report, driver, table)
+    if not job.needs_existing_data:  # a verification has chosen its records
+        workload, line = await on_remaining(job, running.report_problem, driver, table)
         if line:
             running.warnings.append(line)
             running.notify(line)
-    elif job.left_out and isinstance(workload, CoreWorkload):
-        workload = on_records(workload, records_of(workload), job.left_out)
-    if job.follows_properties and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
-        wanted = Part.of(job.config)
+    elif job.skipped_records and isinstance(workload, CoreWorkload):
+        workload = on_records(workload, records_of(workload), job.skipped_records)
+    if job.config_describes_records and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
+        wanted = Part.from_config(job.config)
         records = records_of(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
-        await check_records(job, running.report, driver, table, records)
+        await check_records(job, running.report_problem, driver, table, records)
         if table is not None and table.manifest is None:
             running.begins_empty = await lacks_all_records(job, driver, records)
     return workload
@@ -208,11 +210,11 @@ async def _insert_after_existing(running: RunningJob, driver: Driver | SyncDrive
     return keep_given_table(workload, workload.with_inserts_from(free))
 
 
-def user_of(job: Job) -> User:
+def writer_info(job: Job) -> User:
     """Describe a writing job for its heartbeat, so that other commands can detect conflicts."""
     records = {}
-    if job.follows_properties:
-        manifest = Manifest.of(job.config)
+    if job.config_describes_records:
+        manifest = Manifest.from_config(job.config)
         records = {**manifest.shape, "workload": manifest.workload}
         if job.command == "run" and not manifest.is_scenario:  # the built-in workloads can run on each other's records
             del records["workload"]

@@ -25,10 +25,10 @@ if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
     from ycsbpy.workload.gaps import Gap
 
-__all__ = ["Finding", "StrictResult", "expecting", "save_log", "strict_result"]
+__all__ = ["RecordMismatch", "StrictResult", "save_write_log", "strict_result", "workload_from_write_logs"]
 
 
-def save_log(workload: Workload, path: str, began_ns: int) -> list[str]:
+def save_write_log(workload: Workload, path: str, began_ns: int) -> list[str]:
     """Save the log of acknowledged writes, and return any error messages. ``began_ns`` is the job's Unix start time."""
     data, ended_ns = workload.strict_data, time.time_ns()
     assert data is not None
@@ -47,7 +47,9 @@ def save_log(workload: Workload, path: str, began_ns: int) -> list[str]:
     return []
 
 
-def expecting(logs: Sequence[str], config: Config, gaps: Iterable[Gap] = ()) -> tuple[CoreWorkload, Config]:
+def workload_from_write_logs(
+    logs: Sequence[str], config: Config, gaps: Iterable[Gap] = ()
+) -> tuple[CoreWorkload, Config]:
     """Return a workload that verifies the table against write logs, and a configuration that covers all logged records.
 
     Records from the first of ``gaps`` onwards were inserted by runs, so only the logs determine which must exist.
@@ -78,7 +80,7 @@ def _check_version(log: str) -> None:
             Format("log of writes").version_of({"version": int(first_line[1])}, log)
 
 
-class Finding(NamedTuple):
+class RecordMismatch(NamedTuple):
     """A record that differs from its last acknowledged write.
 
     If ``expected`` is empty, the record is valid but ambiguous: other writes overlapped the last one or have an unknown
@@ -98,7 +100,7 @@ class Finding(NamedTuple):
 class StrictResult(NamedTuple):
     """The result of a verification: wrong records, and the keys of those whose last write is uncertain."""
 
-    wrong: Sequence[Finding]
+    wrong: Sequence[RecordMismatch]
     uncertain: Sequence[str]
 
     def check(self, document: Document, count: int) -> None:
@@ -124,7 +126,7 @@ def strict_result(data: StrictData) -> StrictResult:
     for key, region, store, expected, found in data.findings():
         name = key.decode("utf-8", "backslashreplace")
         if found:
-            wrong.append(Finding(name, region, store, expected, found))
+            wrong.append(RecordMismatch(name, region, store, expected, found))
         else:
             uncertain.append(name)
     return StrictResult(sorted(wrong), sorted(uncertain))

@@ -10,7 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.jobs.probes import Prober
+from ycsbpy.jobs.probes import LivenessProber
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.progress import NullObserver, Observer, Observers
 from ycsbpy.runner.run_problems import with_diagnosis
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 __all__ = ["with_metrics", "with_watcher"]
 
-_BEFORE_START_S = 3.0
+_WATCHER_LEAD_TIME_S = 3.0
 
 
 @asynccontextmanager
@@ -55,12 +55,12 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
         return job
 
     async def run_watched(order: PhaseOrder) -> Summary:
-        watcher = database.widened(new_watcher(driver), job)
-        prober = Prober(watcher, database.second_driver if database.given is None else None)
+        watcher = database.extend_watcher(new_watcher(driver), job)
+        prober = LivenessProber(watcher, database.second_driver if database.user_driver is None else None)
         if job.config.boolean("diagnosis"):
             order = order.with_observer(Observers(prober, watcher) if isinstance(watcher, NullObserver) else prober)
         try:
-            summary = await _after_begin(watcher, job, order)
+            summary = await _start_watcher_and_run(watcher, job, order)
         finally:
             await watcher.stop()
             probes = await prober.finish()
@@ -72,10 +72,10 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
     return replace(job, phase_runner=run_watched)
 
 
-async def _after_begin(watcher: Watcher, job: Job, order: PhaseOrder) -> Summary:
+async def _start_watcher_and_run(watcher: Watcher, job: Job, order: PhaseOrder) -> Summary:
     """Start the watcher and run the phase. With a distant ``--start-at``, the watcher starts just before that time."""
     begin = partial(watcher.begin, reads=job.config.boolean("diagnosis"))
-    pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _BEFORE_START_S
+    pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _WATCHER_LEAD_TIME_S
     if pause_s <= 0:
         await begin()
         return await job.phase_runner(order)

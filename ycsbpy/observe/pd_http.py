@@ -30,7 +30,7 @@ TIMEOUT_S = 5.0
 SERVER_ERROR = 500
 """The lowest HTTP status at which a GET is retried on another PD member. The first may be cut off from the leader."""
 T = TypeVar("T")
-Other = TypeVar("Other")
+Default = TypeVar("Default")
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +49,7 @@ class StoreView:
     started_at: int = 0
 
 
-def answer_or(ask: Callable[[], T], otherwise: Other) -> T | Other:
+def answer_or(ask: Callable[[], T], otherwise: Default) -> T | Default:
     """Return the result of a PD request, or ``otherwise`` if it fails, as it does before the first store has joined."""
     try:
         return ask()

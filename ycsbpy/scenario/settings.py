@@ -36,7 +36,7 @@ class CallSettings(NamedTuple):
     read_timestamps: bool
 
     @classmethod
-    def of(cls, config: Config, capabilities: Capabilities) -> CallSettings:
+    def from_config(cls, config: Config, capabilities: Capabilities) -> CallSettings:
         has_only_keys = capabilities.scenario_calls == {"keys"}
         return cls(
             is_raw=has_only_keys and config.text("tikv.type") == "raw",
@@ -48,7 +48,7 @@ class CallSettings(NamedTuple):
 
 
 def scenario_warnings(scenario: Scenario, config: Config, database: str, capabilities: Capabilities) -> Iterator[str]:
-    settings = CallSettings.of(config, capabilities)
+    settings = CallSettings.from_config(config, capabilities)
     if settings.is_raw and scenario.has_transactions:
         yield "tikv.type=raw: the scenario's transactions run as single calls, neither atomic nor isolated"
     if capabilities.needs_tikv or not capabilities.has_server:

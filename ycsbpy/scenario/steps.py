@@ -51,7 +51,7 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
     API."""
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"{driver.name} has no key-value API, which a scenario needs")
-    settings = CallSettings.of(config, capabilities_of(driver))
+    settings = CallSettings.from_config(config, capabilities_of(driver))
     access = driver.access(config.text("table"), atomic=scenario.atomic, read_timestamps=settings.read_timestamps)
     table = Table(
         access,

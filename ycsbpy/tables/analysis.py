@@ -40,7 +40,7 @@ async def analyze(table: Table, config: Config, notify: Callable[[str], None], w
 
 async def _others_are_loading(table: Table, config: Config) -> bool:
     """Return whether another part of this load is unfinished. Without checkpoints, assume that none is."""
-    own = Part.of(config)
+    own = Part.from_config(config)
     if own.shards == 1 and (own.first, own.end) == (0, own.recordcount):
         return False
     await table.refresh()

@@ -40,7 +40,7 @@ async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -
         if (stored := table.manifest) is None or stored.is_scenario or not capabilities_of(driver).has_server:
             raise
         first = range(min(_SAMPLE, stored.all_records, config.integer("recordcount") or _SAMPLE))
-        wanted = await exist(driver, _workload_for_keys(Manifest.of(config), table.name), first)
+        wanted = await exist(driver, _workload_for_keys(Manifest.from_config(config), table.name), first)
         if not all(wanted) or all(await exist(driver, _workload_for_keys(stored, table.name), first)):
             raise
     config = config.with_warning(f"another tool has reloaded {table}, so its manifest is not used")

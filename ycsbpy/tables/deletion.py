@@ -101,7 +101,7 @@ class Deletion:
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
         name = f"{table.name}:{inner}"[:-1]
         self.result = Dropped(name, was_described=stored is not None, _is_of_scenario=has_scenario_tables)
-        named = Manifest.of(config)
+        named = Manifest.from_config(config)
         self._records = RecordRecognizer(named, stored)
         self._checked_records = 0
         self._has_rows = not (stored or named).is_scenario

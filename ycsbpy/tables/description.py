@@ -139,7 +139,7 @@ class Manifest:
     """The names of the properties that only a scenario's schema uses. ``None`` in manifests of version 0.4.0."""
 
     @classmethod
-    def of(cls, config: Config, seed: int | None = None) -> Manifest:
+    def from_config(cls, config: Config, seed: int | None = None) -> Manifest:
         """Build the manifest for a load with this configuration."""
         everything, workload = config.everything(), config.text("workload")
         of_load = {name: everything[name] for name in _OF_LOAD}
@@ -220,7 +220,7 @@ class Manifest:
 
     def applies_to(self, config: Config) -> bool:
         """Return whether the configured workload can use the records that this manifest describes."""
-        workload = Manifest.of(config).workload
+        workload = Manifest.from_config(config).workload
         return workload == self.workload or (workload in _BUILT_IN and self.workload in _BUILT_IN)
 
     def changed_parameters(self, config: Config) -> str:

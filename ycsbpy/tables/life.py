@@ -173,5 +173,5 @@ def _known_entry_names(config: Config) -> list[str]:
     """Return the predictable names of metadata entries, for drivers that cannot list them."""
     names = [DROPPING, DELETES]
     if config.integer("recordcount"):
-        names.append(Part.of(config).name(config))
+        names.append(Part.from_config(config).name(config))
     return names

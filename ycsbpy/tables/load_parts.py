@@ -36,7 +36,7 @@ class Part(NamedTuple):
     recordcount: int
 
     @classmethod
-    def of(cls, config: Config) -> Part:
+    def from_config(cls, config: Config) -> Part:
         """Return the part of the load that this configuration selects, with no progress yet."""
         settings = RunSettings.from_config(config, "load")
         first, shard = config.integer("insertstart"), settings.shard
@@ -66,7 +66,7 @@ class Part(NamedTuple):
 
         The record format comes from ``loaded_with``, or else from ``config``.
         """
-        records = as_in_releases(loaded_with or Manifest.of(config).of_records)
+        records = as_in_releases(loaded_with or Manifest.from_config(config).of_records)
         manifest = {**records, "recordcount": str(self.recordcount)}
         text = json.dumps([[self.end, self.shard, self.shards, self.batch], manifest])
         return PREFIX + blake2b(text.encode(), digest_size=8).hexdigest()

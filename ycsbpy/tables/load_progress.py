@@ -58,7 +58,7 @@ def _parse_part(config: Config, name: str, text: str, loaded_with: Mapping[str, 
         stored = json.loads(text)
         if isinstance(stored, list):
             first, behind = map(int, stored)
-            own = Part.of(config)._replace(first=first, next=behind)
+            own = Part.from_config(config)._replace(first=first, next=behind)
             possible = [own, own._replace(end=own.recordcount, shard=0, shards=1, batch=1)]
         else:
             FORMAT.version_of(stored, f"table {printable(config.text('table'))}")
@@ -100,7 +100,7 @@ class Checkpointer(NullObserver):
         self._table = table
         self._config = config
         self._workload = workload
-        self.part = Part.of(config)
+        self.part = Part.from_config(config)
         """The records that this command has to write."""
         self.failover_watch = FailoverWatch(self.part, workload, HEARTBEAT_TIMEOUT_S)
         self.earlier = range(self.part.first, self.part.first)
@@ -131,7 +131,7 @@ class Checkpointer(NullObserver):
     async def begin(self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Store the manifest and the first checkpoint, and delete outdated metadata."""
         table, config, part = self._table, self._config, self.part
-        old, new, parts = table.manifest, Manifest.of(config, seed), stored_parts(table, config)
+        old, new, parts = table.manifest, Manifest.from_config(config, seed), stored_parts(table, config)
         if set_by_resume(config, "insertstart"):
             self.earlier = range(_first_written([each for each in parts.values() if each], part.first), part.first)
         if self.earlier and old is not None and old.of_schema is None:  # the values of its schema are not known

@@ -133,7 +133,7 @@ async def _check_incomplete(
 
 async def _check_holes(job: Work, report: Report, driver: Driver | SyncDriver, table: Table, records: range) -> None:
     """Warn if records are still missing where the checkpoint marks a loss. A verification counts them itself."""
-    if job.existing_data or is_cache(job.config) or deletes(job.workload):
+    if job.needs_existing_data or is_cache(job.config) or deletes(job.workload):
         return
     names = [name for name, part in stored_parts(table, job.config).items() if part is not None]
     suspects = [span.start for span in stored_suspects(table, names).interruptions if span.start in records]
@@ -150,7 +150,7 @@ async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
     await table.refresh()
     await check_not_dropped(table)
     if config.integer("recordcount"):
-        wanted = Part.of(config)
+        wanted = Part.from_config(config)
         state = await state_of(table, config, range(wanted.first, wanted.end), inspect_tables=table.uses_metadata)
         if state.condition in (Condition.LOST, Condition.INCOMPLETE):
             raise DataIntegrityError(state.reason)
@@ -189,7 +189,7 @@ def _report_or_raise(job: Work, report: Report, problem: Problem, *, is_fatal: b
     A verification always continues, to count the missing records. So does an insert-only run.
     """
     reads = set(job.workload.operation_names(Phase.RUN)) - {OpKind.INSERT.name, OpKind.BATCH_INSERT.name}
-    if is_fatal and reads and not job.existing_data:
+    if is_fatal and reads and not job.needs_existing_data:
         raise RunError(problem.text)
     report(problem)
 

@@ -59,7 +59,7 @@ async def rest_of_load(driver: Driver | SyncDriver, table: Table, config: Config
                 config, "was loaded with another batch.size, insertcount or shard; use the same values as the load"
             )
     config = _with_range(config, same, parts)
-    this_part = Part.of(config)
+    this_part = Part.from_config(config)
     start = min(this_part.end, _next_record(config, this_part, parts))
     if (rest := await lifecycle_for(config).proven_rest(table, this_part, start)) is not None:
         return _config_for_rest(table, config, this_part, start, rest)
@@ -84,7 +84,7 @@ def _config_for_rest(table: Table, config: Config, this_part: Part, start: int, 
 
 def _with_manifest(config: Config, manifest: Manifest) -> Config:
     """Return the configuration with the manifest's properties. Raises ``UsageError`` if the two conflict."""
-    if not manifest.applies_to(config) or manifest.workload not in ("", Manifest.of(config).workload):
+    if not manifest.applies_to(config) or manifest.workload not in ("", Manifest.from_config(config).workload):
         workload = printable(manifest.workload or "core")
         raise _resume_error(config, f"was loaded by the workload {workload}; name that one")
     if changes := manifest.changed_parameters(config):
@@ -111,7 +111,7 @@ def _with_range(config: Config, same: list[Part], parts: list[Part]) -> Config:
         if len(unfinished or firsts) == 1:
             [(end, first)] = (unfinished or firsts).items()
             config = _with_records(config, first, end)
-    end = Part.of(config).end
+    end = Part.from_config(config).end
     latest = max((part for part in same if part.end == end), key=lambda part: part.next, default=None)
     if latest is not None and not is_explicit(config, "batch.size"):
         config = config.with_value("batch.size", str(latest.batch), RESUME_ORIGIN)
@@ -148,7 +148,7 @@ async def _start_for_holes(driver: Driver | SyncDriver, table: Table, config: Co
 
     The result is usually ``start``, because the job finds and rewrites lost records itself.
     """
-    this_part, workload = Part.of(config), make_workload(config, 0)
+    this_part, workload = Part.from_config(config), make_workload(config, 0)
     stretch = stretch_of(RunSettings.from_config(config, "load"))
     if not numbers_its_records(workload):  # no lookups, so rewrite the records before a lost connection
         spans = stored_suspects(table, stored_parts(table, config)).before(start).interruptions

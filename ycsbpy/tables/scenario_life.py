@@ -138,17 +138,17 @@ class ScenarioLifecycle(DataLifecycle):
         is_first = _is_first(job) or (self._config.continues_load() and job.config.integer("insertstart") > 0)
         if is_first:  # the other parts may see its schema half done
             found = (await self._state_for_load(table, self._config)).ownership
-            is_new_load = not (job.drops or adds_records)
+            is_new_load = not (job.drops_table or adds_records)
             if is_new_load and found and found.created.is_ready and found.owned_tables and not await table.is_empty():
                 raise UsageError(
                     f"an earlier load has filled {catalog.inventory.names_text(found.owned_tables)}; -p dropdata=true starts "
                     "over, and --resume continues that load"
                 )
-            if _is_first(job) and not job.drops and found:
+            if _is_first(job) and not job.drops_table and found:
                 await check_create_tables(catalog, found, is_alone=_is_alone(job))
-        if _is_first(job) and not (job.drops or _is_alone(job)):  # then the tables and their log stay
+        if _is_first(job) and not (job.drops_table or _is_alone(job)):  # then the tables and their log stay
             await check_log_has_tables(table, self._config)
-        if adds_records and not job.drops and table.manifest is not None:
+        if adds_records and not job.drops_table and table.manifest is not None:
             earlier = await state_of(table, job.config, range(job.config.integer("insertstart")), inspect_tables=False)
             implied = implied_by_parts(job.config) if earlier.condition is Condition.COMPLETE else ()
             table.manifest.check_same_schema(job.config, except_for=implied)

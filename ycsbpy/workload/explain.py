@@ -21,7 +21,7 @@ __all__ = ["Explanation", "explain"]
 SAMPLE_OPERATIONS = 10_000
 HOT = 10
 MIB = 1 << 20
-_MAX_SAMPLE_BYTES, _PER_FIELD = 2048 * MIB, 500
+_MAX_SAMPLE_BYTES, _FIELD_OVERHEAD_BYTES = 2048 * MIB, 500
 """The byte budget that shrinks the sample when records are large, and the per-field overhead that counts against it."""
 REGION_MIB = 256
 """TiKV's default ``coprocessor.region-split-size`` since version 8.3, in MiB."""
@@ -75,7 +75,8 @@ def explain(workload: _ExplainableWorkload, *, sample_size: int = SAMPLE_OPERATI
     """Sample the first operations of a load and of a run, and summarize their sizes, mix and key skew."""
     settings = workload.settings
     sample_size = min(
-        sample_size, max(10, _MAX_SAMPLE_BYTES // (settings.largest_record + _PER_FIELD * len(settings.fieldnames)))
+        sample_size,
+        max(10, _MAX_SAMPLE_BYTES // (settings.largest_record + _FIELD_OVERHEAD_BYTES * len(settings.fieldnames))),
     )
     source = workload.source.clone()
     columns = {name: index for index, name in enumerate(settings.fieldnames)}

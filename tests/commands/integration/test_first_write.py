@@ -12,7 +12,7 @@ from ycsbpy.databases.tikv import python_driver as tikv_python
 from ycsbpy.databases.tikv.errors import store_failure
 from ycsbpy.databases.tikv.storage_api import check_api_version
 from ycsbpy.errors import ClusterError, PropertyError, UsageError
-from ycsbpy.jobs.connection import connected
+from ycsbpy.jobs.connection import connect_driver
 
 
 def command(pd, line):
@@ -69,7 +69,7 @@ def test_opening_waits_for_an_election_only_if_there_can_be_one(dead, monkeypatc
 
             for store in dead:
                 await cluster.relays[store].stop()
-            async with connected("tikv", ycsbpy.make_config({"tikv.pd": cluster.pd}), say, guarded=False):
+            async with connect_driver("tikv", ycsbpy.make_config({"tikv.pd": cluster.pd}), say, guarded=False):
                 pass
 
     if len(dead) == 1:

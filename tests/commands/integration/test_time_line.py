@@ -31,7 +31,7 @@ def run_with_a_stopped_store() -> tuple[Document, int, int]:
     with MiniCluster() as cluster:
         cluster.wait_replicated()
         common = {"tikv.pd": cluster.endpoints[0], "recordcount": 1000, "threadcount": 8, "tikv.driver": "native"}
-        run_job(Job.of("load", "tikv", make_config({**common, "presplit": 6})))
+        run_job(Job.from_config("load", "tikv", make_config({**common, "presplit": 6})))
         store = cluster.stores[1].id
         assert store
         stopped_ns, is_due = 0, threading.Event()
@@ -51,7 +51,7 @@ def run_with_a_stopped_store() -> tuple[Document, int, int]:
         fault = threading.Thread(target=stop_for_a_while)
         fault.start()
         run = {"target": 300, "operationcount": 0, "maxexecutiontime": ALL_S}
-        document = run_job(Job.of("run", "tikv", make_config({**common, **run})), observer=Clock())
+        document = run_job(Job.from_config("run", "tikv", make_config({**common, **run})), observer=Clock())
         fault.join()
     return document, store, stopped_ns
 

@@ -95,7 +95,7 @@ def test_what_earlier_releases_stored_is_continued(table):
     with pytest.raises(UsageError, match="has records, but no manifest"):
         resume(table)
     store(table, "", {**manifest_properties(config), "allrecords": 240, "seed": 2**62, "version": "0.1.0"})
-    store(table, Part.of(config).name(config), [0, 100])
+    store(table, Part.from_config(config).name(config), [0, 100])
     assert resume(table) == 140
 
 

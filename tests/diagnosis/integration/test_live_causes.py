@@ -126,7 +126,7 @@ def test_each_operation_that_waits_for_a_lost_store_counts_once(fault):
         (leader,) = ycsbpy.load("workloadc", recordcount=50, **on(cluster)).windows[-1].stores
         pid = next(store.process.pid for store in cluster.stores if store.id == leader)
         reads = {"recordcount": 50, "readproportion": 1, "updateproportion": 0, "operationcount": 1200}
-        job = Job.of("run", "tikv", make_config({**on(cluster), **reads, "threadcount": 32, "target": 200}))
+        job = Job.from_config("run", "tikv", make_config({**on(cluster), **reads, "threadcount": 32, "target": 200}))
         try:
             (summary,) = run_job(job, observer=Once(lambda: os.kill(pid, fault))).phases
         finally:

@@ -100,7 +100,7 @@ def run(stores: NullCluster, workers: str, observer: Any = None, **properties: A
 
     values = {"recordcount": 1000, "operationcount": 9000, "threadcount": 12, "target": 3000}
     config = make_config({**values, "tikv.pd": stores.endpoint, **properties})
-    return run_job(Job.of("run", "tikv", config), observer=observer, executor=make_worker_executor(workers))
+    return run_job(Job.from_config("run", "tikv", config), observer=observer, executor=make_worker_executor(workers))
 
 
 @pytest.mark.release

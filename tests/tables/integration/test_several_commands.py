@@ -13,7 +13,7 @@ import ycsbpy
 from ycsbpy.databases.tikv.catalog import TikvCatalog
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.jobs.bench import run_job
-from ycsbpy.jobs.described_job import job_for
+from ycsbpy.jobs.described_job import build_job
 from ycsbpy.jobs.existing_table import query_table
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.tables import users
@@ -38,7 +38,7 @@ def notes(table):
 
 def stoppable(command, properties, stop):
     """Do a slow command until it is stopped."""
-    return run_job(job_for(command, "tikv", ycsbpy.make_config({**properties, "target": 5})), stop=stop)
+    return run_job(build_job(command, "tikv", ycsbpy.make_config({**properties, "target": 5})), stop=stop)
 
 
 @contextmanager

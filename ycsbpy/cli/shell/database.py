@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.capabilities import catalog_of
-from ycsbpy.jobs.connection import connected
+from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import JobLoop
 
 if TYPE_CHECKING:
@@ -132,7 +132,9 @@ class ShellDatabase:
         if self._open_cancelled:
             return
         closing = asyncio.Event()
-        async with connected(self._name, self._config, self._notify, on_open=self._open_databases.append) as driver:
+        async with connect_driver(
+            self._name, self._config, self._notify, on_open=self._open_databases.append
+        ) as driver:
             self._opened.set_result((driver, asyncio.get_running_loop(), closing))
             await closing.wait()
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, cast
 from ycsbpy.config import Rank, TikvSettings
 from ycsbpy.databases.tidb.pre_split import check_pre_split, check_server_can_split, pre_split
 from ycsbpy.jobs.database import Database
-from ycsbpy.jobs.opening import opened
+from ycsbpy.jobs.opening import open_driver
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence
@@ -30,12 +30,14 @@ class TidbDatabase(Database):
 
     def check_job(self, job: Job, warn: Notify) -> None:
         _explicit_cluster_settings(job)
-        if job.splits:
+        if job.pre_splits:
             check_pre_split(job)
 
     @asynccontextmanager
-    async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent) -> AsyncIterator[None]:
-        if running.job.splits:
+    async def guard_job(
+        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
+    ) -> AsyncIterator[None]:
+        if running.job.pre_splits:
             check_server_can_split(_as_mysql_driver(driver))
         if (cluster := _explicit_cluster_settings(running.job)) is not None:
             if _as_mysql_driver(driver).is_tidb:
@@ -47,16 +49,16 @@ class TidbDatabase(Database):
                 running.warn_once(f"--pd: has no effect: it needs TiDB, and the server is {running.driver['server']}")
         yield
 
-    async def check_splits(self, notify: Notify) -> None:
+    async def check_pre_split(self, notify: Notify) -> None:
         driver = self.second_driver()
-        async with opened(driver, notify):
+        async with open_driver(driver, notify):
             check_server_can_split(_as_mysql_driver(driver))
 
     async def prepare(self, running: RunningJob, driver: Driver | SyncDriver) -> None:
         if running.splits_table:
             running.notify(await pre_split(running.job, _as_mysql_driver(driver), running.warn))
 
-    def widened(self, watcher: Watcher, job: Job) -> Watcher:
+    def extend_watcher(self, watcher: Watcher, job: Job) -> Watcher:
         if self._cluster is None:
             return watcher
         from ycsbpy.databases.tidb.cluster import ClusterWatcher
@@ -64,7 +66,7 @@ class TidbDatabase(Database):
         tables = self._scenario_tables or [job.workload.table]
         return ClusterWatcher(watcher, _as_mysql_driver(self.driver()), self._cluster, tables)
 
-    def _known_cluster(self) -> TikvSettings | None:
+    def _tikv_cluster(self) -> TikvSettings | None:
         return self._cluster
 
 

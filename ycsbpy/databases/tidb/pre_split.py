@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.properties import MAX_PRE_SPLIT
 from ycsbpy.databases.mysql.design import NONCLUSTERED
 from ycsbpy.errors import ClusterError, NotSupportedError
-from ycsbpy.jobs.job_checks import intent_of
+from ycsbpy.jobs.job_checks import job_intent
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted
 from ycsbpy.workload.boundaries import (
@@ -54,7 +54,7 @@ class _Region(NamedTuple):
 
 def check_pre_split(job: Job) -> None:
     """Raise ``NotSupportedError`` for a workload whose table cannot be split."""
-    if not intent_of(job, lambda _: None, is_new=False).is_scenario:
+    if not job_intent(job, lambda _: None, is_new=False).is_scenario:
         check_load_keys(job.workload)
         return
     if not (tables := lifecycle_for(job.workload).key_ranges()):

@@ -19,7 +19,7 @@ from ycsbpy.databases.tikv.pre_split import check_pre_split, pre_split
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.registry import DriverChoice
 from ycsbpy.jobs.database import Database
-from ycsbpy.jobs.opening import opened
+from ycsbpy.jobs.opening import open_driver
 from ycsbpy.measure.progress import Observers
 from ycsbpy.observe.clock_check import clock_warnings
 from ycsbpy.ops import Phase
@@ -69,7 +69,9 @@ class TikvDatabase(Database):
         return super()._new_driver(config)
 
     def reconfigure(self, config: Config) -> bool:
-        return self._apply_settings(config, self._explicit_settings or TikvSettings.from_config(self.placed(config)))
+        return self._apply_settings(
+            config, self._explicit_settings or TikvSettings.from_config(self.with_address(config))
+        )
 
     def _apply_settings(self, config: Config, settings: TikvSettings) -> bool:
         """Apply a new configuration and TiKV settings. Return whether the driver must be recreated."""
@@ -78,28 +80,28 @@ class TikvDatabase(Database):
             self._driver = None
         return super().reconfigure(config) or has_changed
 
-    def driver_to_check(self) -> DriverBase | None:
-        if self.is_named or self.given is not None:
+    def driver_for_validation(self) -> DriverBase | None:
+        if self.has_address or self.user_driver is not None:
             return self.driver()
         if issubclass(self.choice.driver_class, TikvDriver):
             return self.choice.driver_class.from_settings(replace(self.tikv, pd=("unknown:0",)), self.config)
         return None
 
     def check_job(self, job: Job, warn: Notify) -> None:
-        if job.splits:
+        if job.pre_splits:
             check_pre_split(job.workload, self.choice.driver_class)
         if (settings := settings_of(job.workload)) and settings.largest_record > _DEFAULT_MAX_ENTRY_BYTES:
             mib = format_value(round(settings.largest_record / 2**20, 1))
             warn(f"records have up to {mib} MiB; TiKV rejects those above 8 MiB unless raft-entry-max-size is raised")
 
     @property
-    def is_named(self) -> bool:
+    def has_address(self) -> bool:
         return bool(self.tikv.pd)
 
     def address(self) -> str:
-        return f"PD at {','.join(self.tikv.pd)}" if self.is_named else "on the cluster that is found when it runs"
+        return f"PD at {','.join(self.tikv.pd)}" if self.has_address else "on the cluster that is found when it runs"
 
-    def placed(self, config: Config) -> Config:
+    def with_address(self, config: Config) -> Config:
         return config if self._discovered_pd is None else config.with_value("tikv.pd", *self._discovered_pd)
 
     def for_other_loop(self) -> Database:
@@ -110,7 +112,7 @@ class TikvDatabase(Database):
     # -- reading
 
     @asynccontextmanager
-    async def found(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
+    async def find_or_start(self, notify: Notify, *, may_start: bool = True) -> AsyncIterator[None]:
         async with find_or_start_cluster(self.config, self.tikv, notify, may_start=may_start) as cluster:
             self.cluster_info, self.is_fresh = cluster.info, cluster.fresh
             self._discovered_pd = cluster.info["pd"], cluster.info["kind"]
@@ -124,11 +126,13 @@ class TikvDatabase(Database):
         return ClusterGuard(self._cluster(), lambda problem: notify(f"warning: {problem}"), notify=notify)
 
     @asynccontextmanager
-    async def guarded(self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent) -> AsyncIterator[None]:
-        job, guard = running.job, ClusterGuard(self._cluster(), running.report, driver, running.notify)
-        if job.writes:
+    async def guard_job(
+        self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
+    ) -> AsyncIterator[None]:
+        job, guard = running.job, ClusterGuard(self._cluster(), running.report_problem, driver, running.notify)
+        if job.may_write:
             guard.check_writes(intent.table)
-        await guard.check_raw_keys(intent.table, splits=job.splits)
+        await guard.check_raw_keys(intent.table, splits=job.pre_splits)
         if intent.writes:
             sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
             await guard.check_ttl(intent.table, by_workload=sets_ttl)
@@ -140,13 +144,13 @@ class TikvDatabase(Database):
             await check_free_space(guard, self.tikv)
         yield
 
-    async def check_calls(self, notify: Notify) -> None:
+    async def check_access(self, notify: Notify) -> None:
         await self._guard(notify).check_raw_keys(self.config.text("table"))
 
     def check_writes(self, notify: Notify, table: str = "") -> None:
         self._guard(notify).check_writes(table or self.config.text("table"))
 
-    def check_beside(self, others: Iterable[Database]) -> None:
+    def check_compatible_with(self, others: Iterable[Database]) -> None:
         guard, tikv = self._guard(lambda _: None), self.tikv
         same = (other for other in others if isinstance(other, TikvDatabase) and other.identity == self.identity)
         if (
@@ -174,11 +178,11 @@ class TikvDatabase(Database):
     # -- writing
 
     @asynccontextmanager
-    async def ready_to_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
+    async def open_for_drop(self, notify: Notify) -> AsyncIterator[tuple[Driver | SyncDriver, Config]]:
         # The driver would refuse a table that has both raw and transactional data, so it is opened for another one.
         config = self.config.with_value("table", "ycsbpy.none", "drop")
         driver = TikvPythonDriver.from_settings(replace(self.tikv, replica_read="leader"), config)
-        async with opened(driver, notify):
+        async with open_driver(driver, notify):
             driver.use_reserve()
             yield driver, _split_table_at_colon(self.config)
 
@@ -188,7 +192,7 @@ class TikvDatabase(Database):
             running.notify(await pre_split(running.job.workload, driver, running.job.settings.pre_split))
 
     @asynccontextmanager
-    async def watched(self, running: RunningJob) -> AsyncIterator[None]:
+    async def record_events(self, running: RunningJob) -> AsyncIterator[None]:
         """Diagnose each measured phase and record cluster events, unless disabled.
 
         In a sharded run, only the first shard queries PD and the stores.
@@ -198,16 +202,16 @@ class TikvDatabase(Database):
             from ycsbpy.diagnosis.phases import run_diagnosed
 
             running.job = replace(job, phase_runner=partial(run_diagnosed, job.phase_runner, pd, tls))
-        async with super().watched(running):
+        async with super().record_events(running):
             if job.outputs.write_log or job.settings.start_at_ns is not None:
                 running.warnings += await asyncio.to_thread(clock_warnings, pd, tls)
             yield
 
-    def _known_cluster(self) -> TikvSettings:
+    def _tikv_cluster(self) -> TikvSettings:
         return self.tikv
 
     @contextmanager
-    def shown(self, observer: Observer) -> Iterator[Observer]:
+    def with_dashboard(self, observer: Observer) -> Iterator[Observer]:
         """Yield an observer that also feeds the playground's web page, if the cluster is this user's playground."""
         home = None if self._discovered_pd is None else playground_at(self.tikv.pd)
         if home is None:

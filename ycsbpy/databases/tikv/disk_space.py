@@ -207,8 +207,8 @@ async def _poll_disks(running: RunningJob, directory: PdDirectory, watch: DiskWa
         if danger := watch.low_space_message(disks):
             break
         await asyncio.sleep(POLL_S * max(1, len(disks) / _STORES_PER_POLL))
-    if not running.stop.reason and not running.ran:
-        running.report(make_problem(Kind.DISK_ALMOST_FULL, danger, ClusterError.exit_code))
+    if not running.stop.reason and not running.has_measured:
+        running.report_problem(make_problem(Kind.DISK_ALMOST_FULL, danger, ClusterError.exit_code))
         running.stop.request(LOW_DISK)
 
 
