@@ -35,12 +35,12 @@ from ycsbpy.jobs.conclusion import finalize_report, with_reports
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
-from ycsbpy.measure.collector import window_of
+from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import NullObserver, Progress
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import Accounting, ErrorCount, Series
-from ycsbpy.measure.window_index import index_of
+from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import StoreWindow, Window
 from ycsbpy.ops import Phase
 from ycsbpy.report.screen import Result, as_text
@@ -99,7 +99,7 @@ def _merged_window(crew: WorkerPool, order: PhaseOrder, stores: int, *, is_outag
     for member in crew._workers:
         series = _timeouts() if is_outage else _successes()
         served = {store + 1: StoreWindow(_series(2e6, 2 * RATE // stores).service.coarse()) for store in range(stores)}
-        progress = Progress(Phase.RUN, window=window_of(0, NS_PER_SECOND, series, {} if is_outage else served))
+        progress = Progress(Phase.RUN, window=make_window(0, NS_PER_SECOND, series, {} if is_outage else served))
         live.add(member, Tick(progress, WindowHistograms(pack_series(series), {}, NS_PER_SECOND, 0, is_last=True)))
     live.end()
     return live.windows[0]
@@ -137,7 +137,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
         window = failing if 0 <= second - seconds * 0.9 < OUTAGE_S else usual
         window = replace(window, start_ns=second * NS_PER_SECOND, end_ns=(second + 1) * NS_PER_SECOND)
         live.windows.append(window)
-        index_of(live.windows)
+        index_windows(live.windows)
         job.journal.progress(Progress(Phase.RUN, elapsed_ns=window.end_ns, window=window))
         if second % 1000 == 0 and job.journal._saving is not None:  # in a real run, its thread has time
             job.journal._saving.result()

@@ -40,7 +40,7 @@ from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.conclusion import finalize_report, read_baseline, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, build_job, build_resume_job
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.measure.problems import Kind, make_problem
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.report.document import other_warnings
 from ycsbpy.report.file_names import misleading_ending
@@ -434,11 +434,11 @@ def _summary(document: Document) -> Summary:
         raise Interrupted("interrupted before the first operation")
     problems = list(document.headlines)
     if document.is_embedded:
-        problems.append(make_problem(Kind.NOT_A_BENCHMARK, "the stores were embedded ones"))
-    problems += [make_problem(Kind.WARNING, text) for text in other_warnings(document)]
+        problems.append(make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones"))
+    problems += [make_problem(ProblemKind.WARNING, text) for text in other_warnings(document)]
     return replace(document.phases[-1], problems=tuple(problems))
 
 
 def _nothing_loaded() -> Summary:
-    note = make_problem(Kind.LOAD_COMPLETE, "nothing was written")
+    note = make_problem(ProblemKind.LOAD_COMPLETE, "nothing was written")
     return Summary("load", time.time_ns(), 0, 0, 0, None, Accounting(), {}, {}, problems=(note,))

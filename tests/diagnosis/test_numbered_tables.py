@@ -8,8 +8,8 @@ from planted_causes import recorded
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.drivers.sessions import StatementTally
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
-from ycsbpy.measure.diagnosis import counters_of, subject_in
-from ycsbpy.measure.statement_groups import grouped
+from ycsbpy.measure.diagnosis import counters_of, dominant_call_of
+from ycsbpy.measure.statement_groups import sum_statement_groups
 
 USUAL = StatementCounts(10, sum_ns=100, max_ns=10)
 
@@ -25,7 +25,7 @@ USUAL = StatementCounts(10, sum_ns=100, max_ns=10)
 )
 def test_a_group_is_named_after_its_tables(form):
     statements = {form.format(number): USUAL for number in ("", *range(2, 33))}
-    assert grouped(statements) == {form.format("*"): StatementCounts(320, sum_ns=3200, max_ns=10)}
+    assert sum_statement_groups(statements) == {form.format("*"): StatementCounts(320, sum_ns=3200, max_ns=10)}
 
 
 @pytest.mark.parametrize(
@@ -33,14 +33,14 @@ def test_a_group_is_named_after_its_tables(form):
 )
 def test_other_differences_remain(form, count):
     statements = {form.format(number): USUAL for number in range(count)}
-    assert grouped(statements) == statements
+    assert sum_statement_groups(statements) == statements
 
 
 @pytest.mark.parametrize(("max_ns", "apart"), [(1000, ["TABLE t5"]), (9900, [])])
 def test_a_slow_table_stays_apart_unless_it_had_one_stall(max_ns, apart):
     statements = {f"TABLE t{number}": USUAL for number in range(32)}
     statements["TABLE t5"] = replace(USUAL, sum_ns=10_000, max_ns=max_ns)
-    assert list(grouped(statements)) == ["TABLE t*", *apart]
+    assert list(sum_statement_groups(statements)) == ["TABLE t*", *apart]
 
 
 @pytest.mark.parametrize(("tables", "values", "kept"), [(32, 9, 288), (1, 300, 200), (25_100, 1, 25_000)])
@@ -60,8 +60,8 @@ def test_scans_of_all_tables_add_up():
     part = replace(whole, count=whole.count // 8, sum_ns=whole.sum_ns // 8)
     calls = replace(calls, statements={f"SELECT id FROM {table} WHERE k = $1": part for table in tables})
     names = ("full_scans", "scanned_rows")
-    growth = {f"{name}:{table}": sum(counters.by_name(name).values()) / 8 for name in names for table in tables}
+    growth = {f"{name}:{table}": sum(counters.growth_by_name(name).values()) / 8 for name in names for table in tables}
     recording = replace(summary.diagnosis, _counters=replace(counters, growth=growth))
     diagnosis = diagnose_recorded(replace(summary, calls={operation: calls}), recording)
     assert "rows of sbtest* for each call" in diagnosis.findings[0].evidence
-    assert subject_in(diagnosis).text == "SELECT id FROM sbtest* WHERE k = $1"
+    assert dominant_call_of(diagnosis).text == "SELECT id FROM sbtest* WHERE k = $1"

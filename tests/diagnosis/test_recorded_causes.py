@@ -9,9 +9,9 @@ from recordings import recorded
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.keys import KeySamples
-from ycsbpy.measure.diagnosis import IN_CLIENT, IN_STORES
+from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, IN_STORES
 from ycsbpy.measure.server_facts import Setup
-from ycsbpy.measure.store_facts import differences
+from ycsbpy.measure.store_facts import diff_stores
 from ycsbpy.measure.summary import Series
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.document import from_json, to_json
@@ -97,8 +97,8 @@ def with_answers(name, operation, kind, **ms):
     times |= {f"{kind}.count": count, f"{kind}.detailed": count, "timestamps_ns": 10**6 * count}
     summary = replace(phase(name), times={operation: times})
     (found,) = (each for each in diagnose(summary, summary.diagnosis.stores).breakdowns if each.operation == operation)
-    parts = {part: ns for part, ns in found.parts_ns.items() if part not in IN_CLIENT}
-    parts["rest"] = found.of("rest", *IN_CLIENT)
+    parts = {part: ns for part, ns in found.parts_ns.items() if part not in CLIENT_WAIT_PARTS}
+    parts["rest"] = found.of("rest", *CLIENT_WAIT_PARTS)
     return {part: round(ns / 1e6) for part, ns in parts.items() if ns > 5e5}
 
 
@@ -151,12 +151,12 @@ def test_a_page_has_no_bar_of_one_part_and_has_the_settings_at_its_end():
 def test_what_differs_between_two_clusters():
     first, *others = old = phase("light").diagnosis.stores
     config = {**first.config, "server.grpc-concurrency": "8", "server.addr": "elsewhere:1"}
-    assert differences(old, [replace(first, cores=4, config=config, labels={"zone": "a"}), *others]) == [
+    assert diff_stores(old, [replace(first, cores=4, config=config, labels={"zone": "a"}), *others]) == [
         ("cores", "2", "2 on 2, 4 on 1"),
         ("server.grpc-concurrency", "5", "5 on 2, 8 on 1"),
         ("label zone", "unset", "a on 1, unset on 2"),
     ]
-    assert differences(old, [replace(store, cores=0, config={}) for store in old]) == differences(old, []) == []
+    assert diff_stores(old, [replace(store, cores=0, config={}) for store in old]) == diff_stores(old, []) == []
 
 
 def test_a_comparison_names_what_differs():

@@ -10,7 +10,7 @@ from planted_causes import recorded
 from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup
 from ycsbpy.databases.common.watcher import CounterSample, ServerReading, ServerWatcher
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.known_fields import plain
+from ycsbpy.measure.known_fields import to_json_value
 from ycsbpy.measure.waits import Activity, Wait
 
 TELLERS = "UPDATE tpcb_tellers SET tbalance = tbalance + $1 WHERE tid = $2"
@@ -51,7 +51,7 @@ def test_no_text_is_kept_that_is_not_the_scenarios(summary):
     looks = (ActivitySample([SessionGroup(Activity.RUNNING, f"SELECT 'secret {number}'", 1)]) for number in range(3000))
     waits = result_of(summary, *looks)
     assert [(wait.statement, wait.hits) for wait in waits.waits] == [("", 3000)]
-    assert "secret" not in str(plain(waits))
+    assert "secret" not in str(to_json_value(waits))
 
 
 def test_the_time_line_of_a_long_run_stays_small(summary):
@@ -106,8 +106,8 @@ def test_only_large_tables_that_our_statements_can_have_scanned_are_named(summar
         return counters_of((await watcher.end(summary)).diagnosis)
 
     counters = asyncio.run(watch())
-    assert counters.by_name("scanned_rows") == {"tpcb_accounts": 20_000, "": 5000, "child": 10**6}
-    assert counters.by_name("command_s") == {"KEYS": 0.5}
+    assert counters.growth_by_name("scanned_rows") == {"tpcb_accounts": 20_000, "": 5000, "child": 10**6}
+    assert counters.growth_by_name("command_s") == {"KEYS": 0.5}
 
 
 @pytest.mark.parametrize(("min_pause_s", "shortest_s"), [(0, 0.05), (0.105, 0.105), (0.5, 0.5)])

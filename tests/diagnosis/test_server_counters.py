@@ -11,7 +11,7 @@ from phasekit import MS, Numbered, go, taking
 from ycsbpy.databases.common.watcher import CounterSample, ServerReading, ServerWatcher
 from ycsbpy.diagnosis.conclusion import diagnose_merged, diagnose_recorded
 from ycsbpy.measure.diagnosis import Diagnosis, counters_of
-from ycsbpy.measure.server_facts import Counters, Setup
+from ycsbpy.measure.server_facts import ServerCounters, Setup
 from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.why import shown_gap
@@ -120,7 +120,7 @@ def run_of(read_ms, write_ms, target=None):
 
 
 def diagnosed(summary, setup=None, servers=1, round_trip_s=0.0, gap="", **growth):
-    counters = Counters(summary.seconds, servers, growth, round_trip_s=round_trip_s)
+    counters = ServerCounters(summary.seconds, servers, growth, round_trip_s=round_trip_s)
     return replace(
         summary, diagnosis=diagnose_recorded(summary, Diagnosis(1.0, gap=gap, setup=setup, _counters=counters))
     )

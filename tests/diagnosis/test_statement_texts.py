@@ -11,8 +11,8 @@ from planted_causes import recorded
 from ycsbpy.diagnosis.calls import CallProfile, choose_headline_call
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
-from ycsbpy.measure.diagnosis import counters_of, subject_in
-from ycsbpy.measure.problems import Cause
+from ycsbpy.measure.diagnosis import counters_of, dominant_call_of
+from ycsbpy.measure.problems import ProblemCause
 from ycsbpy.report.document import Document
 from ycsbpy.report.page.run_report import run_report
 from ycsbpy.report.page.why_section import sessions_section, why_section
@@ -48,14 +48,14 @@ def test_on_redis_the_cause_is_named_and_not_its_victim():
     summary = diagnosed("rare_keys_command-redis")
     times = {name: counts.statements for name, counts in summary.calls.items()}
     assert times["get"]["GET"].sum_ns > times["find"]["KEYS"].sum_ns
-    assert subject_in(summary.diagnosis).operation == "find"
+    assert dominant_call_of(summary.diagnosis).operation == "find"
     assert why_lines(summary)[0][1].startswith("find takes")
 
 
 @pytest.mark.parametrize("name", ["no_index_with_a_target", "one_branch_with_a_target"])
 def test_a_missed_target_advises_no_clients_against_a_measured_cause(name):
     summary = diagnosed(f"{name}-postgresql-untimed")
-    assert _find_missed_target(summary).cause == Cause.CLUSTER
+    assert _find_missed_target(summary).cause == ProblemCause.CLUSTER
     assert _needs_diagnosis(summary)  # so there is no early warning either
 
 
@@ -91,7 +91,7 @@ def test_the_time_in_a_pooler_is_not_the_servers():
 
 def test_the_page_has_the_statement_as_text_and_the_waits_as_layers():
     summary = diagnosed(ONE_BRANCH)
-    subject = replace(subject_in(summary.diagnosis), text="SELECT '<b>'")
+    subject = replace(dominant_call_of(summary.diagnosis), text="SELECT '<b>'")
     page = why_section(replace(summary, diagnosis=replace(summary.diagnosis, _subject=subject)))
     assert "<code>SELECT &#x27;&lt;b&gt;&#x27;</code>" in page
     (panel,) = json.loads(re.search(r'json">(.*?)</script>', sessions_section(summary))[1])["panels"]

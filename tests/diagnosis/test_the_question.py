@@ -14,7 +14,7 @@ from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, Limit
 from ycsbpy.measure.diagnosis import Diagnosis
-from ycsbpy.measure.problems import Cause, Problem
+from ycsbpy.measure.problems import Problem, ProblemCause
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import TOTAL, Phase
 from ycsbpy.report.capacity_curve import search_lines
@@ -76,9 +76,13 @@ def test_a_build_that_is_slower_than_its_baseline_does_not_lack_clients():
 @pytest.mark.parametrize(
     ("cause", "reason", "last"),
     [
-        (Cause.FEW_CLIENTS, "the clients are too few: …. Try --threads 9", "see the warning about the clients above"),
         (
-            Cause.CLUSTER,
+            ProblemCause.FEW_CLIENTS,
+            "the clients are too few: …. Try --threads 9",
+            "see the warning about the clients above",
+        ),
+        (
+            ProblemCause.CLUSTER,
             "the cluster was the bottleneck",
             "the cluster was the bottleneck; this replaces the warning about the clients above",
         ),

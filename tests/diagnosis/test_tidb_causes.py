@@ -8,7 +8,7 @@ from tidb_recordings import answers, recorded, statement_counters
 
 from ycsbpy.databases.tidb.summary import parse_rows, row_deltas
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
-from ycsbpy.measure.diagnosis import counters_of, subject_in
+from ycsbpy.measure.diagnosis import counters_of, dominant_call_of
 from ycsbpy.measure.statement_words import normalize_statement
 from ycsbpy.report.details import details
 from ycsbpy.report.document import from_json, to_json
@@ -84,7 +84,7 @@ def test_the_largest_part(name, largest):
 
 def test_findings_name_their_subjects():
     assert "about 4,900 rows of item" in phase("full_scan").findings[0].evidence
-    assert subject_in(phase("hot_row_in_transaction").diagnosis).text.endswith("FOR UPDATE")
+    assert dominant_call_of(phase("hot_row_in_transaction").diagnosis).text.endswith("FOR UPDATE")
     assert phase("deadlocks").findings[0].title == "Deadlocks"
     holders = {name: counters_of(phase(name).diagnosis).waits.holders for name in CAUSES if name.endswith("root")}
     assert [name for name, found in holders.items() if max(found, key=found.get) == "foreign"] == ["foreign_lock_root"]

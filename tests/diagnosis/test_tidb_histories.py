@@ -14,7 +14,7 @@ from ycsbpy.databases.tidb.counters import read_tidb_stats
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.statement_words import name_of, normalize_statement
+from ycsbpy.measure.statement_words import normalize_statement, statement_name
 from ycsbpy.observe.events import with_ddl_jobs
 from ycsbpy.report.details import details
 from ycsbpy.report.document import from_json, to_json
@@ -28,7 +28,7 @@ def watched(statement=SCAN, digest=DIGEST, *, jobs=((), ()), refuses=False, time
     summary, raw = recorded("full_scan").phases[0], answers("full_scan")
     ((operation, calls),) = summary.calls.items()
     ((original, counts),) = calls.statements.items()
-    statements = {name_of(statement): replace(counts, count=times_sent * counts.count)}
+    statements = {statement_name(statement): replace(counts, count=times_sent * counts.count)}
     summary = replace(summary, calls={operation: replace(calls, statements=statements)})
     readings, lists_of_jobs = iter(raw["answers"]), iter(jobs)
 

@@ -24,7 +24,7 @@ from ycsbpy.jobs.bench import run_job, run_job_async
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.prepare_table import prepared_table
-from ycsbpy.measure.problems import Kind
+from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.ops import Phase
 from ycsbpy.processes import shared_limits
 from ycsbpy.runner.plan import PhasePlan
@@ -220,7 +220,7 @@ def test_a_worker_that_is_lost_between_steps_is_in_the_result(links):
 
     document = run_job(replace(job_of(), search=search), executor=make_worker_executor("2"))
     ended = document.phases[-1].accounting
-    assert (document.headlines[0].kind, ended.ok, ended.not_started) == (Kind.WORKER_LOST, 30, 30)
+    assert (document.headlines[0].kind, ended.ok, ended.not_started) == (ProblemKind.WORKER_LOST, 30, 30)
 
 
 class Wrong(Numbered):
@@ -243,8 +243,8 @@ def test_wrong_data_counts_although_its_worker_is_lost(monkeypatch):
     monkeypatch.setattr(WorkerPool, "_handle_message", hear)
     summary = run(workload=Wrong(), workers=2)
     assert summary.integrity_violations == 60
-    assert (summary.problems[0].kind, summary.problems[0].exit_code) == (Kind.WRONG_DATA, 3)
-    assert Kind.WORKER_LOST in [problem.kind for problem in summary.problems]
+    assert (summary.problems[0].kind, summary.problems[0].exit_code) == (ProblemKind.WRONG_DATA, 3)
+    assert ProblemKind.WORKER_LOST in [problem.kind for problem in summary.problems]
 
 
 def test_the_steps_of_a_search_insert_different_records(monkeypatch):

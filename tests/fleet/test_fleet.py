@@ -22,10 +22,10 @@ from ycsbpy.fleet.messages import Tick, WindowHistograms
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
-from ycsbpy.measure.collector import window_of
+from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.problems import Kind
+from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.summary import TOTAL, Accounting, Series
 from ycsbpy.ops import Phase
@@ -60,7 +60,7 @@ def tick(end_ns, ended=1, begun=1, *, last=False, phase=Phase.RUN, records=(), *
     failed = sum(part.count for name, part in parts.items() if name.endswith("FAILED"))
     accounting = Accounting(ended, ended - failed, failed=failed)
     counts = PhaseCounts(begun=begun, accounting=accounting, records_by_kind=dict(records))
-    progress = Progress(phase, ended, 100, end_ns, None, 0, window_of(end_ns - SECOND, end_ns, parts), counts, 9.0)
+    progress = Progress(phase, ended, 100, end_ns, None, 0, make_window(end_ns - SECOND, end_ns, parts), counts, 9.0)
     exact = WindowHistograms(pack_series({**parts, **series(TOTAL=[1])}), {}, end_ns, 0, last)
     return Tick(progress, exact if phase is Phase.RUN else None)
 
@@ -121,7 +121,7 @@ def test_what_a_dead_worker_may_have_sent_after_its_last_report_is_unknown(plan,
     assert (done.unknown, done.dropped, done.not_started) == (unknown, dropped, not_started)
     live.end()
     assert (summary.series[TOTAL].count, summary.throughput, len(live.windows)) == (3, 3.0, 1)
-    assert [problem.kind for problem in summary.problems] == [Kind.WORKER_LOST]
+    assert [problem.kind for problem in summary.problems] == [ProblemKind.WORKER_LOST]
 
 
 def test_a_worker_that_died_in_a_load_counts_the_records_that_it_has_written():

@@ -9,9 +9,9 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.measure.collector import Collector
-from ycsbpy.measure.problems import Kind, make_problem
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
-from ycsbpy.measure.window_index import index_of
+from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery
 from ycsbpy.report.details import details
@@ -38,7 +38,7 @@ def test_warnings_that_differ_only_in_counts_become_one():
     texts = ["3 to 10.0.0.1:4000 broke", "1,200 to 10.0.0.1:4000 broke", "3 to 10.0.0.1:4001 broke"]
     documents = {
         Shard(number, 3): replace(
-            reportkit.document(3), phases=(), problems=(make_problem(Kind.CONNECTIONS_LOST, text),)
+            reportkit.document(3), phases=(), problems=(make_problem(ProblemKind.CONNECTIONS_LOST, text),)
         )
         for number, text in enumerate(texts)
     }
@@ -48,14 +48,14 @@ def test_warnings_that_differ_only_in_counts_become_one():
 def test_a_worker_keeps_a_constant_number_of_windows():
     collector = Collector([], 0, paced=False, keeps_all_windows=False)
     for now_ns in range(1, 201):
-        collector.take(now_ns)
+        collector.close_window(now_ns)
     assert [window.end_ns for window in collector.windows] == [*range(1, 61), 199, 200]
 
 
 def test_a_result_reads_only_a_few_windows_of_an_indexed_log(monkeypatch):
     summary = reportkit.summary(120)
     summary, read, from_json = replace(summary, windows=WindowLog(summary.windows)), [], Window.from_json
-    index_of(summary.windows)
+    index_windows(summary.windows)
     monkeypatch.setattr(Window, "from_json", lambda data: read.append(data) or from_json(data))
     assert "Recovery" in as_text(Result(with_recovery(replace(summary, diagnosis=diagnose(summary)), ())))
     assert len(read) < 30

@@ -22,7 +22,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.fleet.merge import merge_documents
 from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, Series, Summary
 from ycsbpy.report.document import Document, from_json, to_json, write_document
 from ycsbpy.runner.run_problems import client_is_limit
@@ -63,11 +63,13 @@ def test_the_whole_is_that_of_one_load_generator() -> None:
 @pytest.mark.parametrize(("delayed", "text"), [(3, "0.json"), (2, "shard 0/3, 1/3: 0.json")])
 def test_one_warning_stands_for_all_shards_that_python_has_delayed(delayed, text):
     parts = {
-        name: changed(document, problems=(make_problem(Kind.DELAYED_BY_PYTHON, name),) if index < delayed else ())
+        name: changed(
+            document, problems=(make_problem(ProblemKind.DELAYED_BY_PYTHON, name),) if index < delayed else ()
+        )
         for index, (name, document) in enumerate(documents().items())
     }
     problems = merge_documents(parts).phases[0].problems
-    assert [problem.text for problem in problems if problem.kind == Kind.DELAYED_BY_PYTHON] == [text]
+    assert [problem.text for problem in problems if problem.kind == ProblemKind.DELAYED_BY_PYTHON] == [text]
 
 
 samples = st.lists(st.integers(1, 10**11), min_size=1, max_size=30)

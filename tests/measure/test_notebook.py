@@ -119,7 +119,7 @@ def test_figures_as_a_data_frame() -> None:
 
 def test_seconds_without_successful_operations_have_rows(monkeypatch: pytest.MonkeyPatch) -> None:
     """Otherwise a chart would connect the seconds before and after a stall."""
-    monkeypatch.setattr(notebook, "frame", lambda rows, _: rows)
+    monkeypatch.setattr(notebook, "to_data_frame", lambda rows, _: rows)
     run = reportkit.summary(1)
     (first,) = run.windows
     stalled = Window(SECOND, 2 * SECOND, {"READ-FAILED": first.series["READ"]})

@@ -8,8 +8,8 @@ from phasekit import MS, OK, SECOND, Numbered, go, taking
 from ycsbpy.config import Command, make_config
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.load_steps import StepSize
-from ycsbpy.measure.objectives import Objective, for_operations, parse_slos
+from ycsbpy.measure.load_steps import LoadStepSize
+from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operations
 from ycsbpy.measure.progress import NullObserver, Progress
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
 from ycsbpy.runner.live_objectives import SloMonitor
@@ -109,8 +109,8 @@ def test_an_objective_for_errors_replaces_the_allowed_errors_of_a_run_only() -> 
 def test_a_narrow_miss_is_told_from_the_limit() -> None:
     """200 of 199,999 operations fail, and 0.1 % may."""
     objective = Objective.parse("errors < 0.1%")
-    assert objective._sentence(200 / 1999.99, met=False) == "errors were 0.100001%, above the limit of 0.1%"
-    assert objective._sentence(0.1, met=False) == "errors were 0.1%, above the limit of 0.1%"
+    assert objective._format_verdict(200 / 1999.99, met=False) == "errors were 0.100001%, above the limit of 0.1%"
+    assert objective._format_verdict(0.1, met=False) == "errors were 0.1%, above the limit of 0.1%"
 
 
 def test_verdicts_say_by_how_much_an_objective_is_missed() -> None:
@@ -176,7 +176,7 @@ def test_a_window_of_a_load_counts_each_block_with_the_size_of_its_step():
     clock = VirtualClock()
     five_blocks = go(clock, PhasePlan(Phase.RUN, 5), taking(clock, MS)).series["TOTAL"]
     objectives = (Objective.parse("rate>=99%"), Objective.parse("rate>=100"))
-    steps = (StepSize("small", 1000, 10), StepSize("large", 20_000, 200))
+    steps = (LoadStepSize("small", 1000, 10), LoadStepSize("large", 20_000, 200))
     plan = PhasePlan(Phase.LOAD, 21_000, batch=200, steps=steps, slos=objectives)
     live = SloMonitor(plan, StopSignal(), lambda _: 125)
     live.window(0, SECOND, {"small": five_blocks, "TOTAL": five_blocks}, {})
@@ -212,8 +212,8 @@ def test_records_that_are_not_found_count_for_the_rate() -> None:
 
 def test_objectives_take_the_names_of_the_workload() -> None:
     objectives = [Objective.parse(text) for text in ("create.p99<5ms", "read.p99.9<5ms", "get2.errors<1%", "p99.9<1s")]
-    kinds = [each.kind for each in for_operations(objectives, ["create", "read", "get2"])]
+    kinds = [each.kind for each in resolve_slo_operations(objectives, ["create", "read", "get2"])]
     assert kinds == ["create", "read", "get2", "TOTAL"]
     for text, hint in (("REED.p99<5ms", 'did you mean "READ"'), ("SCAN.p99<5ms", "it has READ, UPDATE")):
         with pytest.raises(UsageError, match=hint):
-            for_operations([Objective.parse(text)], ["READ", "UPDATE"])
+            resolve_slo_operations([Objective.parse(text)], ["READ", "UPDATE"])

@@ -10,7 +10,7 @@ import reportkit
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.recovery import COMPLETE, PD_RECOVERED_TEXT, Recovery, recovery_of
+from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_COMPLETE_TEXT, Recovery, measure_recovery
 from ycsbpy.measure.summary import ErrorCount, Summary
 from ycsbpy.measure.windows import Window, WindowSeries
 from ycsbpy.observe.events import with_recovery
@@ -38,31 +38,31 @@ def event(at_s: float, kind: str, text: str = "") -> ClusterEvent:
 
 
 def test_without_a_fault_there_is_nothing_to_recover_from() -> None:
-    assert recovery_of(windows(100, 20, 100), START, [event(1, "leader"), event(9, "lost")]) is None
-    assert recovery_of([], START, []) is None
+    assert measure_recovery(windows(100, 20, 100), START, [event(1, "leader"), event(9, "lost")]) is None
+    assert measure_recovery([], START, []) is None
 
 
 def test_an_error_in_the_first_window_is_not_said_to_be_at_its_start() -> None:
-    recovery = recovery_of([window(0, 90, failed=1), window(1, 100)], START, [])
+    recovery = measure_recovery([window(0, 90, failed=1), window(1, 100)], START, [])
     assert recovery.text.startswith("first error in the first interval;")
 
 
 def test_short_windows_show_that_the_rate_did_not_come_back() -> None:
     whole = [window(0, 20), window(1, 20), window(2, 0, failed=20), window(3, 0, failed=20)]
     short = [Window(one.start_ns // 5, one.end_ns // 5, one.series) for one in whole]
-    recovery = recovery_of(short, START, [])
+    recovery = measure_recovery(short, START, [])
     assert (recovery.rate_before, recovery.worst_rate, recovery.back_ns) == (100, 0, None)
 
 
 def test_a_store_that_does_not_answer_for_a_while() -> None:
     rates = windows(90, 100, 110, 100, 60, 0, 0, 98, 30, 99, 101, 100, 50)
     events = [
-        event(1, "replicas", COMPLETE),
+        event(1, "replicas", REPLICAS_COMPLETE_TEXT),
         event(4.5, "lost"),
         event(6, "replicas", "1"),
-        event(11, "replicas", COMPLETE),
+        event(11, "replicas", REPLICAS_COMPLETE_TEXT),
     ]
-    recovery = recovery_of(rates, START, events)
+    recovery = measure_recovery(rates, START, events)
     assert recovery == Recovery(
         first_error_ns=round(4.5 * SECOND),
         rate_before=100,
@@ -80,13 +80,13 @@ def test_a_store_that_does_not_answer_for_a_while() -> None:
 
 def test_the_worst_second_is_that_of_all_faults() -> None:
     rates, events = windows(100, 100, 44, 100, 100, 100, 0, 100), [event(2, "lost"), event(6, "lost")]
-    assert "worst second 0 ops/s instead of 100, at 0:06" in recovery_of(rates, START, events).text
-    assert recovery_of(rates, START, events, is_steady=False).worst_rate == 44
+    assert "worst second 0 ops/s instead of 100, at 0:06" in measure_recovery(rates, START, events).text
+    assert measure_recovery(rates, START, events, is_steady=False).worst_rate == 44
 
 
 def test_failures_count_from_their_window() -> None:
     line = [*windows(100, 100), window(2, 40, 3), window(3, 20, 2, 1), window(4, 30)]
-    recovery = recovery_of(line, START, [])
+    recovery = measure_recovery(line, START, [])
     assert recovery is not None
     assert (recovery.first_error_ns, recovery.failed, recovery.unknown) == (2 * SECOND, 5, 1)
     assert (recovery.back_ns, recovery.worst_rate) == (None, 20)
@@ -96,7 +96,7 @@ def test_failures_count_from_their_window() -> None:
 @pytest.mark.parametrize("later", [100, 10])
 def test_a_fault_that_does_not_change_the_rate(later: int) -> None:
     line = [*windows(100, 100), window(2, 99, 1), *(window(second, 100) for second in range(3, 12)), window(12, later)]
-    recovery = recovery_of(line, START, [])
+    recovery = measure_recovery(line, START, [])
     assert recovery is not None
     assert recovery.back_ns == 0
 
@@ -104,12 +104,12 @@ def test_a_fault_that_does_not_change_the_rate(later: int) -> None:
 def test_replicas_that_are_still_missing() -> None:
     rates, lost = windows(100, 100, 0, 100, 100), event(2, "lost")
     for missing in (event(3, "replicas", "1 Region without all replicas"), event(-5, "replicas", "before the phase")):
-        recovery = recovery_of(rates, START, [lost, missing])
+        recovery = measure_recovery(rates, START, [lost, missing])
         assert recovery is not None
         assert recovery.text.endswith("replicas were still missing at the end")
-    later = event(60, "replicas", COMPLETE)
-    assert recovery_of(rates, START, [lost, missing, later]) == recovery
-    unknown = recovery_of(rates, START, [lost])
+    later = event(60, "replicas", REPLICAS_COMPLETE_TEXT)
+    assert measure_recovery(rates, START, [lost, missing, later]) == recovery
+    unknown = measure_recovery(rates, START, [lost])
     assert unknown is not None
     assert "replicas" not in unknown.text
 
@@ -120,7 +120,7 @@ def test_nobody_looks_for_missing_replicas_any_more() -> None:
     silent, back = event(3.5, "pd", "PD does not respond"), event(4, "pd", PD_RECOVERED_TEXT)
     back_in_an_old_report = event(4, "pd", "PD answers again")
     for events, is_missing in (([silent], False), ([silent, back], True), ([silent, back_in_an_old_report], True)):
-        recovery = recovery_of(rates, START, [*missing, *events])
+        recovery = measure_recovery(rates, START, [*missing, *events])
         assert recovery is not None
         assert recovery.replicas_missing == is_missing
 

@@ -62,7 +62,7 @@ def full(*_: object) -> Any:
 
 
 def test_no_window_is_lost_while_the_disk_is_full(monkeypatch):
-    monkeypatch.setattr("ycsbpy.measure.windows._IN_MEMORY", 50)
+    monkeypatch.setattr("ycsbpy.measure.windows._FLUSH_THRESHOLD_BYTES", 50)
     pwrite, log, added = os.pwrite, WindowLog(), []
     for write in (pwrite, lambda file, data, at: pwrite(file, data[:7], at), full, pwrite):
         monkeypatch.setattr(os, "pwrite", write)
@@ -75,12 +75,12 @@ def test_no_window_is_lost_while_the_disk_is_full(monkeypatch):
 
 def test_a_disk_that_stays_full_ends_the_time_line_and_not_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
     collector = Collector([], 0, paced=False)
-    monkeypatch.setattr("ycsbpy.measure.windows._IN_MEMORY", 1)
-    monkeypatch.setattr("ycsbpy.measure.windows._WITHOUT_DISK", 1)
+    monkeypatch.setattr("ycsbpy.measure.windows._FLUSH_THRESHOLD_BYTES", 1)
+    monkeypatch.setattr("ycsbpy.measure.windows._MAX_BUFFER_BYTES", 1)
     monkeypatch.setattr(os, "pwrite", full)
-    collector.take(SECOND)
+    collector.close_window(SECOND)
     monkeypatch.undo()
-    collector.take(2 * SECOND)
+    collector.close_window(2 * SECOND)
     assert tuple(collector.windows) == (Window(0, SECOND),)
     [problem] = collector.problems()
     assert problem.text.startswith("it ends after 1 s, because")

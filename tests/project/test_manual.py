@@ -5,7 +5,7 @@ from pathlib import Path
 
 import ycsbpy
 from ycsbpy.docgen import problems
-from ycsbpy.measure.problems import Kind
+from ycsbpy.measure.problems import ProblemKind
 
 DOCS = Path(__file__).parents[2] / "docs"
 
@@ -23,4 +23,4 @@ def test_each_problem_has_a_declared_kind():
 def test_the_reference_has_each_kind_of_problem():
     page = (DOCS / "problems.md").read_text()
     assert page == problems.page()
-    assert [kind for kind in Kind if page.count(f">`{kind}` |") != 1] == []
+    assert [kind for kind in ProblemKind if page.count(f">`{kind}` |") != 1] == []

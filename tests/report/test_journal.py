@@ -8,7 +8,7 @@ import reportkit
 from phasekit import MS, SECOND, go, taking
 
 from ycsbpy.jobs.journal import RecoveryJournal
-from ycsbpy.measure.collector import window_of
+from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.sinks import Sinks
@@ -31,7 +31,7 @@ def test_a_killed_load_counts_the_records_that_it_has_written(tmp_path, monkeypa
     journal.attach(Sinks(), plan, reportkit.document(3), print)
     journal.begin(0)
     journal.window(0, 2 * SECOND, series, {})
-    written, window = {"small": 43, "large": 600}, window_of(0, 2 * SECOND, series)
+    written, window = {"small": 43, "large": 600}, make_window(0, 2 * SECOND, series)
     counts = PhaseCounts(accounting=Accounting(10, 10), records_by_kind=written)
     journal.progress(Progress(Phase.LOAD, 10, 15, 2 * SECOND, None, 0, window, counts))
     [load] = saved.get(timeout=60).phases

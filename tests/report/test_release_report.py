@@ -11,8 +11,8 @@ import reportkit
 
 import ycsbpy
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
-from ycsbpy.measure.problems import Kind, Problem
-from ycsbpy.measure.statement_words import name_of
+from ycsbpy.measure.problems import Problem, ProblemKind
+from ycsbpy.measure.statement_words import statement_name
 from ycsbpy.measure.summary import Accounting, ClientLoad
 from ycsbpy.report.compare_documents import FailOn, compare_documents
 from ycsbpy.report.comparison_text import comparison_json, comparison_lines
@@ -236,7 +236,7 @@ def shop():
 )
 def test_a_setting_without_effect_has_no_winner(workload, name, values, has_effect, tmp_path):
     result = ycsbpy.sweep(workload, vary={name: values}, out=tmp_path, **SMALL)
-    assert (Kind.SAME_WORK in {problem.kind for problem in result.problems}) != has_effect
+    assert (ProblemKind.SAME_WORK in {problem.kind for problem in result.problems}) != has_effect
     files = [(tmp_path / file).read_text() for file in ("sweep.html", "sweep.csv")]
     for text in (*result.verdicts, str(result), *files):
         assert (f"{name} has no effect" in text) != has_effect
@@ -260,14 +260,14 @@ def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
     first, second = records(result)
     assert (result.best, first["qps"], second["rate_verdict"]) == ([], "", "different work")
     assert first["warning"] in compare_documents([old], [new]).warnings
-    assert (result.problems[0].kind, result.problems[0].text) == (Kind.UNEQUAL_RUNS, first["warning"])
+    assert (result.problems[0].kind, result.problems[0].text) == (ProblemKind.UNEQUAL_RUNS, first["warning"])
 
 
 def test_a_sweep_warns_of_tables_that_an_earlier_release_has_loaded():
     old = {CHECKSUM: IDENTITIES["oltp"].checksum}
     runs = variant(report(1, old), database=OLD), variant(report(1, old | {"index_first": "false"}), database=NEW)
     (problem,) = SweepResult(runs).problems
-    assert (problem.kind, problem.text.split()[-1]) == (Kind.UNEQUAL_RUNS, "index_first")
+    assert (problem.kind, problem.text.split()[-1]) == (ProblemKind.UNEQUAL_RUNS, "index_first")
 
 
 def two_servers(*tests):
@@ -295,7 +295,7 @@ def test_two_runs_that_agree_prove_little_if_the_other_tests_are_noisy(noise, ve
 
 @pytest.mark.parametrize(("sql", "earlier"), [("-- one\nSELECT 1", "-- one SELECT 1"), ("x" * 301, "x" * 300 + "…")])
 def test_a_statement_is_found_by_its_earlier_name(sql, earlier):
-    named = report(calls={"READ": CallCounts(statements={name_of(sql): StatementCounts(7)})})
+    named = report(calls={"READ": CallCounts(statements={statement_name(sql): StatementCounts(7)})})
     statements = from_json(to_json(named.document)).phases[0].calls["READ"].statements
     assert (statements[earlier].count, statements.get(earlier).count, statements.get("other")) == (7, 7, None)
-    assert list(statements) == [name_of(sql)]
+    assert list(statements) == [statement_name(sql)]

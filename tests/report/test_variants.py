@@ -69,7 +69,7 @@ def test_settings_that_change_together_are_one_variable() -> None:
 
 
 def test_the_rows_for_pandas_have_numbers(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("ycsbpy.measure.notebook.frame", lambda rows, _: rows)
+    monkeypatch.setattr("ycsbpy.measure.notebook.to_data_frame", lambda rows, _: rows)
     rows = result(point(100, threadcount="8"), point(150, threadcount="32")).to_pandas()
     assert [(row["threadcount"], row["rate"]) for row in rows] == [(8, 100), (32, 150)]
 

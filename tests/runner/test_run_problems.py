@@ -12,7 +12,7 @@ from phasekit import MS, OK, SECOND, Numbered, go, taking
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.measure.problems import Kind, has_problem
+from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.skipped_records import SKIPPED_RECORDS
 from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore, counts_of, summary_of
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
@@ -192,7 +192,7 @@ def test_dropped_blocks_of_a_small_step_do_not_count_as_large_ones(block_us, sha
     loaded = with_loaded_records(replace(blocks, target=1000, batch=1000, problems=()), {"READ": 10 * blocks.records})
     assert loaded.accounting.dropped
     assert loaded.target_share == pytest.approx(share, abs=0.002)
-    assert has_problem(problems_of(plan, loaded), Kind.TARGET_MISSED) is is_missed
+    assert has_problem(problems_of(plan, loaded), ProblemKind.TARGET_MISSED) is is_missed
 
 
 @pytest.mark.parametrize("count", [500, 5000], ids=["to its end", "until the time limit"])
@@ -206,7 +206,7 @@ def test_records_that_were_there_already_do_not_make_a_load_late(count, block_us
     loaded = with_loaded_records(continued, {"READ": 3 * blocks.records})
     assert loaded.throughput == pytest.approx(300 * share, rel=0.01)
     assert loaded.target_share == pytest.approx(share, abs=0.005)
-    assert has_problem(problems_of(plan, loaded), Kind.TARGET_MISSED) is is_missed
+    assert has_problem(problems_of(plan, loaded), ProblemKind.TARGET_MISSED) is is_missed
 
 
 def test_a_slower_step_of_a_load_does_not_show_that_the_cluster_has_become_slower():

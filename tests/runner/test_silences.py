@@ -9,7 +9,7 @@ from phasekit import MS, OK, SECOND, go, taking
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.count_types import LoadGenerator
 from ycsbpy.measure.diagnosis import Diagnosis
-from ycsbpy.measure.server_facts import Counters, Probe
+from ycsbpy.measure.server_facts import LivenessProbe, ServerCounters
 from ycsbpy.measure.silences import stall_warning
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
@@ -84,8 +84,10 @@ STOPPED, ALIVE, UNKNOWN = "the server stopped responding", "responded to other r
 def test_only_a_probe_within_the_silence_tells_whether_the_server_had_stopped(probes, verdict, target):
     summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, target=target, seconds=8))
     start_ns = summary.started_wall_ns
-    sent = [Probe(start_ns + round(a * SECOND), start_ns + round(b * SECOND), answered) for a, b, answered in probes]
-    diagnosed = with_diagnosis(summary, Diagnosis(1.0, _counters=Counters(probes=tuple(sent))))
+    sent = [
+        LivenessProbe(start_ns + round(a * SECOND), start_ns + round(b * SECOND), answered) for a, b, answered in probes
+    ]
+    diagnosed = with_diagnosis(summary, Diagnosis(1.0, _counters=ServerCounters(probes=tuple(sent))))
     text = str(diagnosed.problems)
     assert text.count("about 3 s after the start") == 1
     assert [each for each in (STOPPED, ALIVE) if each in text] == ([verdict] if verdict else [])
@@ -94,7 +96,7 @@ def test_only_a_probe_within_the_silence_tells_whether_the_server_had_stopped(pr
 def test_no_lock_is_suspected_if_another_server_has_taken_over():
     summary = frozen(2.9, 99)
     asked_ns = summary.started_wall_ns + 4 * SECOND
-    counters = Counters(probes=(Probe(asked_ns, asked_ns + MS, is_answered=True),), replaced=("a:1",))
+    counters = ServerCounters(probes=(LivenessProbe(asked_ns, asked_ns + MS, is_answered=True),), replaced=("a:1",))
     text = str(with_diagnosis(summary, Diagnosis(1.0, _counters=counters)).problems)
     assert ("Target missed" in text, "waited for an election" in text, "lock" in text) == (True, True, False)
 
@@ -112,8 +114,11 @@ def test_no_lock_is_suspected_if_another_server_has_taken_over():
 def test_of_several_servers_only_the_silent_ones_have_stopped(silent, verdict):
     summary = frozen(2.9, 6.1, plan=PhasePlan(Phase.RUN, None, seconds=8))
     asked_ns = summary.started_wall_ns + 4 * SECOND
-    probe = Probe(asked_ns, asked_ns + SECOND, is_answered=False, servers=3, silent=silent)
-    assert verdict in stall_warning(with_diagnosis(summary, Diagnosis(1.0, _counters=Counters(probes=(probe,))))).text
+    probe = LivenessProbe(asked_ns, asked_ns + SECOND, is_answered=False, servers=3, silent=silent)
+    assert (
+        verdict
+        in stall_warning(with_diagnosis(summary, Diagnosis(1.0, _counters=ServerCounters(probes=(probe,))))).text
+    )
 
 
 def test_pauses_slow_operations_and_refusals_are_no_silence():

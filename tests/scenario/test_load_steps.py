@@ -11,7 +11,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.measure.load_steps import StepSize, operations_for, records_in
+from ycsbpy.measure.load_steps import LoadStepSize, operations_to_records, records_to_operations
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.plan import PhasePlan
@@ -203,7 +203,7 @@ def test_a_dry_run_shows_each_step(tmp_path, command, recordcount):
 @settings(derandomize=True, max_examples=50)
 @given(st.lists(st.tuples(st.integers(1, 30), st.integers(1, 9)), min_size=2, max_size=4))
 def test_each_block_is_due_with_its_first_record(sizes):
-    steps = tuple(StepSize(f"step{place}", *size) for place, size in enumerate(sizes))
+    steps = tuple(LoadStepSize(f"step{place}", *size) for place, size in enumerate(sizes))
     blocks = [
         len(range(step.records)[at : at + step.batch_size])
         for step in steps
@@ -211,9 +211,9 @@ def test_each_block_is_due_with_its_first_record(sizes):
     ]
     plan = PhasePlan(Phase.LOAD, sum(blocks), target=1000.0, batch=9, steps=steps)
     times = due_times(plan)
-    assert plan.operations == len(blocks) == operations_for(steps, sum(blocks))
+    assert plan.operations == len(blocks) == records_to_operations(steps, sum(blocks))
     for number in range(len(blocks)):
-        assert records_in(steps, number) == sum(blocks[:number])
+        assert operations_to_records(steps, number) == sum(blocks[:number])
         assert times.due_ns(number) == sum(blocks[:number]) * 1_000_000
         assert times.due_before(times.due_ns(number) + 1) == number + 1
 

@@ -18,7 +18,7 @@ from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem, worst_first
-from ycsbpy.measure.recovery import recovery_of
+from ycsbpy.measure.recovery import measure_recovery
 from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, ErrorCount, Series, Summary
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.report.document import Document, environment
@@ -130,7 +130,7 @@ def summary(seconds: int = 120) -> Summary:
         attempts=Attempts(done.done + 40, {"not_leader": 28, "server_is_busy": 12}),
         client_load=ClientLoad(2, 0.31, 0.02),
         stores=STORES,
-        recovery=recovery_of(windows, BEGAN, EVENTS),
+        recovery=measure_recovery(windows, BEGAN, EVENTS),
         windows=tuple(windows),
     )
     verdicts = tuple(Objective.parse(text).judge(result) for text in ("READ.p99<5ms", "UPDATE.p99<50ms"))

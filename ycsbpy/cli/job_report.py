@@ -19,7 +19,7 @@ from ycsbpy.jobs.conclusion import finalize_report, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, build_job, build_resume_job
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
-from ycsbpy.measure.problems import Kind, has_problem
+from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.file_names import written_line
 from ycsbpy.report.live import live_line
 from ycsbpy.runner.stop import StopSignal
@@ -85,14 +85,21 @@ def _print_warnings_on_failure(warnings: Sequence[str], notify: Callable[[str], 
 def _script_errors_if_sole_cause(document: Document) -> list[Problem]:
     """Return the scenario's script errors, or an empty list if the command also failed for an unrelated reason."""
     script_errors = filter_script_errors(document.headlines)
-    consequences = (Kind.LOAD_INCOMPLETE, Kind.GAVE_UP, Kind.SHARD_MISSING, Kind.NOT_COMPARED)
+    consequences = (
+        ProblemKind.LOAD_INCOMPLETE,
+        ProblemKind.GAVE_UP,
+        ProblemKind.SHARD_MISSING,
+        ProblemKind.NOT_COMPARED,
+    )
     others = (one for one in document.headlines if one.exit_code and one.kind not in consequences)
     return script_errors if all(problem in script_errors for problem in others) else []
 
 
 def _announce_written_files(job: Job, document: Document, notify: Callable[[str], None]) -> None:
     """Print the names of the written reports, unless a reported problem says that they were saved elsewhere."""
-    are_elsewhere = any(problem.kind in (Kind.FILE_NOT_WRITTEN, Kind.BASELINE_KEPT) for problem in document.headlines)
+    are_elsewhere = any(
+        problem.kind in (ProblemKind.FILE_NOT_WRITTEN, ProblemKind.BASELINE_KEPT) for problem in document.headlines
+    )
     if not are_elsewhere and (line := written_line([job.html_file, job.json_file, job.junit_file])):
         notify(line)
 
@@ -185,7 +192,7 @@ def run_and_report(
         raise ScriptError(script_errors, job.config.files)
     reasons = [error.strerror for error in output_errors if error.errno not in _CLOSED_OUTPUT_ERRNOS]
     problems = [file_write_problem(f"standard output: {reason}") for reason in reasons]
-    has_unprinted_problem = is_long and has_problem(document.problems, Kind.FILE_NOT_WRITTEN)
+    has_unprinted_problem = is_long and has_problem(document.problems, ProblemKind.FILE_NOT_WRITTEN)
     if printer.shows_problems and not (problems or has_unprinted_problem):
         raise click.exceptions.Exit(document.exit_code)
     document = replace(document, problems=(*document.problems, *problems))

@@ -16,7 +16,7 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import Latency
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import (
-    Kind,
+    ProblemKind,
 )
 from ycsbpy.report.capacity_curve import search_lines
 from ycsbpy.report.details import details, document_details
@@ -106,7 +106,7 @@ class ResultPrinter(ABC):
 
     def problem(self, problem: Problem) -> None:
         """Print a problem as soon as it occurs."""
-        if problem.kind in (Kind.TOO_FEW_CLIENTS, Kind.FEW_CLIENTS):
+        if problem.kind in (ProblemKind.TOO_FEW_CLIENTS, ProblemKind.FEW_CLIENTS):
             if self._few_clients_warning is not None:  # the warm-up and each worker report this separately
                 return
             self._few_clients_warning = problem
@@ -128,7 +128,7 @@ class ResultPrinter(ABC):
         if self._few_clients_warning is None or not self._is_on_screen(self._few_clients_warning):
             return problem
         for phase in document.phases:
-            if problem.kind == Kind.TARGET_MISSED and problem in phase.problems:
+            if problem.kind == ProblemKind.TARGET_MISSED and problem in phase.problems:
                 return after_early_warning(problem, phase)
         return problem
 

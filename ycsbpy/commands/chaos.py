@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.bench import run_job_async
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.problems import Kind, make_problem
-from ycsbpy.measure.recovery import COMPLETE
+from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.measure.recovery import REPLICAS_COMPLETE_TEXT
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.processes.connections import cut_connections
@@ -136,7 +136,7 @@ def with_check_results(checks: Iterable[Callable[[], str]], document: Document) 
         except YcsbpyError as error:
             # The run itself wrote the checked files, so an unusable file is not a usage error.
             code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
-            problems.append(make_problem(Kind.NOT_PROVEN, str(error), code))
+            problems.append(make_problem(ProblemKind.NOT_PROVEN, str(error), code))
         else:
             proofs.append(f"after {faults}, {proof}")
             document = _mark_replicas_recovered(document) if proof == REPLICATED_MESSAGE else document
@@ -148,7 +148,7 @@ def _mark_replicas_recovered(document: Document) -> Document:
     *earlier, phase = document.phases
     if phase.recovery is None or not phase.recovery.replicas_missing:
         return document
-    event = ClusterEvent(time.time_ns(), "replicas", COMPLETE)
+    event = ClusterEvent(time.time_ns(), "replicas", REPLICAS_COMPLETE_TEXT)
     after_ns = event.wall_ns - phase.started_wall_ns - phase.recovery.first_error_ns
     phase = replace(phase, recovery=replace(phase.recovery, replicas_missing=False, replicas_ns=after_ns))
     return replace(document, phases=(*earlier, phase), events=(*document.events, event))

@@ -25,9 +25,9 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.histogram import percentiles
-from ycsbpy.measure.objectives import Late
+from ycsbpy.measure.objectives import SloMissCount
 from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL, counts_of, summary_of
@@ -83,7 +83,7 @@ _OVERRIDDEN_PROPERTIES = {
     "slo.abort": "it has to try rates that miss the SLOs",
 }
 """The run properties that a capacity search overrides, each with a reason or the flag to use instead."""
-_NO_RATE_TESTED_PROBLEM = make_problem(Kind.INTERRUPTED, "no rate was tested to its end", Interrupted.exit_code)
+_NO_RATE_TESTED_PROBLEM = make_problem(ProblemKind.INTERRUPTED, "no rate was tested to its end", Interrupted.exit_code)
 
 
 def capacity_job(
@@ -180,14 +180,16 @@ class _StepMeasurements:
     """
 
     rate: float
-    violations: list[Late]
+    violations: list[SloMissCount]
     seconds: int = 0
     series: Mapping[str, Series] = field(default_factory=dict)
     inner_series: Mapping[str, Series] = field(default_factory=dict)
     settling_counts: PhaseCounts = field(default_factory=PhaseCounts)
 
-    def add(self, late: Sequence[Late], seconds: int, series: Mapping[str, Series]) -> None:
-        self.violations = [Late(a.late + b.late, a.total + b.total) for a, b in zip(self.violations, late, strict=True)]
+    def add(self, late: Sequence[SloMissCount], seconds: int, series: Mapping[str, Series]) -> None:
+        self.violations = [
+            SloMissCount(a.late + b.late, a.total + b.total) for a, b in zip(self.violations, late, strict=True)
+        ]
         self.seconds += seconds
         self.series = added((self.series, series))
 
@@ -203,7 +205,7 @@ class _StepMeasurements:
         rank = float(slo.figure[1:])
         return self.percentiles(slo.kind, [rank])[rank]
 
-    def missed_slos(self, slos: Sequence[Objective]) -> dict[Objective, Late]:
+    def missed_slos(self, slos: Sequence[Objective]) -> dict[Objective, SloMissCount]:
         """Return the SLOs that this step missed, with their violation counts."""
         pairs = zip(slos, self.violations, strict=True)
         return {slo: late for slo, late in pairs if late.late > (slo.allowed or 0) * late.total}
@@ -226,7 +228,7 @@ class _StepMeasurements:
         return reasons[0] if reasons else ""
 
 
-def _count_slo_violations(slos: Sequence[Objective], series: Mapping[str, Series]) -> list[Late]:
+def _count_slo_violations(slos: Sequence[Objective], series: Mapping[str, Series]) -> list[SloMissCount]:
     """Count the operations that violate each SLO.
 
     Failed operations also count against latency SLOs, unless an error SLO covers them.
@@ -239,7 +241,7 @@ class _StepCounter(NullObserver):
     """Feeds a step's per-second counts to the capacity search, and stops the step once there is enough data."""
 
     def __init__(self, step: Step, search: CapacitySearch, slos: Sequence[Objective]) -> None:
-        self.measurements = _StepMeasurements(step.rate, [Late(0, 0)] * len(slos))
+        self.measurements = _StepMeasurements(step.rate, [SloMissCount(0, 0)] * len(slos))
         self.stop = StopSignal()
         self._begin_ns = step.settle * NS_PER_SECOND
         self._search, self._slos = search, slos
@@ -505,7 +507,7 @@ class RateSearch:
         for step, _ in sorted(self._completed_steps, key=lambda done: done[0].rate):
             is_same = bool(joined) and step.rate <= joined[-1].rate * _SAME_RATE_RATIO
             if not is_same or self._meets_slos(step) != self._meets_slos(joined[-1]):
-                joined.append(_StepMeasurements(step.rate, [Late(0, 0)] * len(self._slos)))
+                joined.append(_StepMeasurements(step.rate, [SloMissCount(0, 0)] * len(self._slos)))
             if step is nearest:
                 joined[-1] = step
             elif joined[-1] is not nearest:
@@ -565,7 +567,7 @@ def _has_fatal_problem(summary: Summary) -> bool:
 
 def _no_success_problem(summary: Summary) -> Problem:
     text = f"none succeeded in {_PROBE_SECONDS} s{describe_top_error(summary.errors, summary.calls)}"
-    return make_problem(Kind.OPERATIONS_FAILED, text, RunError.exit_code)
+    return make_problem(ProblemKind.OPERATIONS_FAILED, text, RunError.exit_code)
 
 
 def _no_result_problem(limit: Limit, last: Summary) -> Problem:
@@ -582,7 +584,7 @@ def _client_limit_problem(step: Summary) -> Problem:
     advice = f"give it {cpu_advice(step)}"
     if not client_is_limit(step):
         advice = f"all {step.clients:,} clients were busy and no slower than at low load: use more (--threads)"
-    return make_problem(Kind.THIS_CLIENT_IS_THE_LIMIT, f"{text}; {advice}")
+    return make_problem(ProblemKind.THIS_CLIENT_IS_THE_LIMIT, f"{text}; {advice}")
 
 
 def _result_problems(capacity: Capacity, estimate: SearchResult, minutes: float, last: Summary) -> Iterator[Problem]:
@@ -591,14 +593,14 @@ def _result_problems(capacity: Capacity, estimate: SearchResult, minutes: float,
     if capacity.limit is Limit.INTERRUPT:
         found = "the result is the best rate found before the interruption"
         yield make_problem(
-            Kind.INTERRUPTED, found if capacity.rate else "no rate was low enough yet", Interrupted.exit_code
+            ProblemKind.INTERRUPTED, found if capacity.rate else "no rate was low enough yet", Interrupted.exit_code
         )
     elif capacity.limit is Limit.TOO_STRICT:
         lowest = capacity.points[0]
         text = f"{capacity.objective} is missed at {lowest.rate:,.0f} operations per second already"
         p99 = duration(lowest.percentiles_ns[99.0])
         yield make_problem(
-            Kind.OBJECTIVE_MISSED,
+            ProblemKind.OBJECTIVE_MISSED,
             f"{text}: {lowest.late:.0%} of them are late or failed, and p99 is {p99}",
             ObjectiveMissed.exit_code,
         )
@@ -607,12 +609,12 @@ def _result_problems(capacity: Capacity, estimate: SearchResult, minutes: float,
     elif capacity.limit is Limit.CLUSTER:
         if estimate.ending is Ending.NOT_HELD:
             text = "the last target rate that was tested at length missed the SLOs"
-            yield make_problem(Kind.NOT_HELD, f"{text}; {longer} gives more time")
+            yield make_problem(ProblemKind.NOT_HELD, f"{text}; {longer} gives more time")
         if estimate.stalls:
             stalls = counted(estimate.stalls, "second")
             text = f"{stalls} with stalls decided the result, so another search can differ a lot"
-            yield make_problem(Kind.RARE_STALLS, f"{text}; {longer} averages over more of them")
+            yield make_problem(ProblemKind.RARE_STALLS, f"{text}; {longer} averages over more of them")
         elif estimate.ending is not Ending.NOT_HELD and estimate.high / estimate.low > _WIDE_INTERVAL_RATIO:
             yield make_problem(
-                Kind.WIDE_INTERVAL, f"the time was too short to narrow it down; {longer} gives more time"
+                ProblemKind.WIDE_INTERVAL, f"the time was too short to narrow it down; {longer} gives more time"
             )

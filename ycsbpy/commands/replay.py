@@ -17,8 +17,8 @@ from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import (
-    Cause,
-    Kind,
+    ProblemCause,
+    ProblemKind,
     make_problem,
     worst_first,
 )
@@ -252,26 +252,28 @@ async def _run_replay(
     waits = min(workload.key_order.waits, ended.done)
     if waits > _KEY_WAIT_WARNING_FRACTION * ended.done:
         waited = f"{waits:,} of {ended.done:,} operations waited for an earlier one on their key"
-        missed = next((problem for problem in problems if problem.kind == Kind.TARGET_MISSED), None)
+        missed = next((problem for problem in problems if problem.kind == ProblemKind.TARGET_MISSED), None)
         has_cause = client_is_limit(summary) or total_stall_ns(summary)
         if missed is not None and not has_cause:  # the generic reason mistakes waiting clients for slow ones
-            problems[problems.index(missed)] = target_missed(summary, Cause.POPULAR_KEYS, waited)
+            problems[problems.index(missed)] = target_missed(summary, ProblemCause.POPULAR_KEYS, waited)
         elif waits >= _MIN_KEY_WAITS_TO_WARN:
             problems.append(
-                make_problem(Kind.POPULAR_KEYS, f"{waited}, so fewer were in flight than there are clients")
+                make_problem(ProblemKind.POPULAR_KEYS, f"{waited}, so fewer were in flight than there are clients")
             )
     reached = plan.shard.global_numbers(0, ended.done + ended.dropped)
     last = reached[-1] if reached else 0
     if stream.error and last >= stream.before_error:
         text = f"{stream.error}; the replay went back to the first line there"
-        problems.append(make_problem(Kind.TRACE_DAMAGED, text, UsageError.exit_code))
+        problems.append(make_problem(ProblemKind.TRACE_DAMAGED, text, UsageError.exit_code))
     elif stream.error:  # the engine reads ahead
-        problems.append(make_problem(Kind.TRACE_DAMAGED, f"{stream.error}; the run ended before that line"))
+        problems.append(make_problem(ProblemKind.TRACE_DAMAGED, f"{stream.error}; the run ended before that line"))
     if truncated_at is not None and last >= truncated_at:
         text = f"only the first {truncated_at:,} operations were read, and the run used more"
-        problems.append(make_problem(Kind.TRACE_REPEATED, f"{text}; set operationcount instead of --duration"))
+        problems.append(make_problem(ProblemKind.TRACE_REPEATED, f"{text}; set operationcount instead of --duration"))
     if ended.not_found:
         problems.append(
-            make_problem(Kind.RECORDS_NOT_FOUND, f"{ended.not_found:,} of {ended.done:,} operations; {why_missing}")
+            make_problem(
+                ProblemKind.RECORDS_NOT_FOUND, f"{ended.not_found:,} of {ended.done:,} operations; {why_missing}"
+            )
         )
     return replace(summary, problems=worst_first(problems))

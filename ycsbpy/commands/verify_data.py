@@ -14,7 +14,7 @@ from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.jobs.existing_table import fetch_expected_records, fetch_table_config
 from ycsbpy.jobs.job import Job, Notify
 from ycsbpy.jobs.strict_checks import RecordMismatch, strict_result, workload_from_write_logs
-from ycsbpy.measure.problems import Kind
+from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.distinct_files import named
 from ycsbpy.tables.extent import Undeleted
 from ycsbpy.tables.loaded_records import check_finished
@@ -180,7 +180,7 @@ def _verification_error(check: Callable[[Document, int], object], document: Docu
     try:
         check(document, count)
     except YcsbpyError as error:
-        explaining = (Kind.LOAD_UNFINISHED, Kind.OTHER_KEYS)
+        explaining = (ProblemKind.LOAD_UNFINISHED, ProblemKind.OTHER_KEYS)
         reasons = [problem.text for problem in document.problems if problem.kind in explaining]
         return (
             DataIntegrityError(f"{reasons[0]}; {error}") if reasons and isinstance(error, DataIntegrityError) else error

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS, StatementCounts, timed_calls
-from ycsbpy.measure.diagnosis import Subject
+from ycsbpy.measure.diagnosis import DominantCall
 from ycsbpy.measure.series_names import kind_of
-from ycsbpy.measure.statement_groups import grouped, groups_of
+from ycsbpy.measure.statement_groups import group_statements, sum_statement_groups
 from ycsbpy.measure.waits import Activity
 from ycsbpy.ops import TOTAL
 
@@ -117,7 +117,7 @@ def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile
     if counts is None:
         yield CallProfile(operation, "", StatementCounts(count, sum_ns=all_ns), all_ns, count, all_ns, fastest_ns)
         return
-    named, groups = grouped(timed_calls(counts)), groups_of(timed_calls(counts))
+    named, groups = sum_statement_groups(timed_calls(counts)), group_statements(timed_calls(counts))
     if OTHER_STATEMENTS in named:  # merge rare statements, which are listed only because they came first
         for text in [text for text, each in named.items() if each.count < count / 20 and text != OTHER_STATEMENTS]:
             named[OTHER_STATEMENTS] += named.pop(text)
@@ -134,7 +134,7 @@ def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile
 
 def choose_headline_call(
     calls: Sequence[CallProfile], cause: Cause | None, operations: Collection[str]
-) -> Subject | None:
+) -> DominantCall | None:
     """Choose the statement that heads a diagnosis: the blamed one, or else the most expensive in ``operations``."""
     if cause is not None and cause.call is not None:
         call, server_share = cause.call, cause.server_share
@@ -146,4 +146,4 @@ def choose_headline_call(
     if call.text in ("", OTHER_STATEMENTS):
         return None
     share, per_operation = round(call.time_fraction, 4), round(call.per_operation, 2)
-    return Subject(call.operation, call.text, call.counts.places, share, per_operation, round(server_share, 4))
+    return DominantCall(call.operation, call.text, call.counts.places, share, per_operation, round(server_share, 4))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.measure.diagnosis import PARTS, Breakdown
-from ycsbpy.measure.problems import Kind, has_problem
+from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.runner.run_problems import client_is_limit
 
@@ -57,7 +57,9 @@ def scenario_thread_fraction(summary: Summary) -> float:
     )
     is_awaited = share > 1.1 and load.cpu + load.waiting > 0.5  # code that keeps the thread cannot overlap
     return (
-        min(1.0, share) if has_problem(summary.problems, Kind.DELAYED_BY_PYTHON) and is_long and not is_awaited else 0.0
+        min(1.0, share)
+        if has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON) and is_long and not is_awaited
+        else 0.0
     )
 
 

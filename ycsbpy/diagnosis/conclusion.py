@@ -16,9 +16,9 @@ from ycsbpy.diagnosis.rules import find_tikv_causes
 from ycsbpy.diagnosis.server_figures import ServerMetrics
 from ycsbpy.diagnosis.server_rules import find_server_causes, server_event_findings
 from ycsbpy.diagnosis.server_time import attribute_server_time
-from ycsbpy.measure.diagnosis import IN_CLIENT, MIN_DIAGNOSED_DURATION_S, Diagnosis, counters_of
+from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, MIN_DIAGNOSED_DURATION_S, Diagnosis, counters_of
 from ycsbpy.measure.server_facts import Setup
-from ycsbpy.measure.store_facts import later_by
+from ycsbpy.measure.store_facts import shift_timestamps
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
     from ycsbpy.diagnosis.calls import Cause
-    from ycsbpy.measure.diagnosis import Breakdown, Finding, KeyMap, Subject
+    from ycsbpy.measure.diagnosis import Breakdown, DominantCall, Finding, KeyMap
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
 
@@ -111,7 +111,7 @@ def diagnose_recorded(summary: Summary, recorded: Diagnosis, *, is_whole: bool =
     )
 
 
-def _headline_call(run: PhaseMetrics, causes: Sequence[Cause]) -> Subject | None:
+def _headline_call(run: PhaseMetrics, causes: Sequence[Cause]) -> DominantCall | None:
     """Choose the statement that heads the diagnosis.
 
     Returns ``None`` if the time is spent in the client or network, which delay all statements alike.
@@ -119,7 +119,7 @@ def _headline_call(run: PhaseMetrics, causes: Sequence[Cause]) -> Subject | None
     blame = next((cause for cause in causes if cause.call), None)
     explained = [cause.operation for cause in causes[:1] if cause.operation] or run.focus_operations
     operation = max(run.breakdowns, key=lambda each: (each.operation in explained, each.count * each.mean_ns))
-    is_outside = operation.of(*IN_CLIENT, "network", "scenario") >= operation.service_ns / 2
+    is_outside = operation.of(*CLIENT_WAIT_PARTS, "network", "scenario") >= operation.service_ns / 2
     if blame is None and is_outside and not any(cause.finding.rule == "conflicts" for cause in causes):
         return None
     return choose_headline_call(run.calls, blame, explained or [operation.operation])
@@ -145,7 +145,7 @@ def diagnose_merged(
     if keys is not None:
         factor = merged.accounting.done / max(1, first.accounting.done)
         keys = replace(keys, rates=tuple(tuple(round(rate * factor, 1) for rate in column) for column in keys.rates))
-    later = [later_by(store, late_s) for store in stores]
+    later = [shift_timestamps(store, late_s) for store in stores]
     diagnosis = diagnose(merged, later, keys, problem="" if stores else first.diagnosis.gap)
     return replace(diagnosis, setup=first.diagnosis.setup)
 

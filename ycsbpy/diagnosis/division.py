@@ -16,7 +16,7 @@ from ycsbpy.diagnosis.causes import SLOW_ROUND_TRIP_NS
 from ycsbpy.diagnosis.client_waits import with_client_waits, with_parts
 from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.measure.call_counts import BEGINNINGS
-from ycsbpy.measure.waits import PART_OF
+from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY
 from ycsbpy.runner.contention import conflict_fraction
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ def _split_call_time(whole: Breakdown, server: ServerMetrics, rest: str) -> Brea
     parts: defaultdict[str, float] = defaultdict(float)
     for call in calls:
         for activity, ns in server.activity_times[call].items():
-            parts[PART_OF[activity]] += ns / whole.count
+            parts[LATENCY_PART_BY_ACTIVITY[activity]] += ns / whole.count
     if server.counters.is_tidb:
         _split_store_time(parts, server.run.stores)
     left_ns = max(0.0, whole.of("rest") - sum(parts.values()))

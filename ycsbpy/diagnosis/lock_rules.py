@@ -9,7 +9,7 @@ from ycsbpy.diagnosis.calls import Cause
 from ycsbpy.diagnosis.causes import CONTENTION_ADVICE, NOTABLE_FRACTION, format_possible_causes, format_time_fraction
 from ycsbpy.diagnosis.server_figures import MIN_EVENTS
 from ycsbpy.measure.diagnosis import Finding
-from ycsbpy.measure.waits import LOCKS, PART_OF, Activity
+from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY, LOCK_ACTIVITIES, Activity
 from ycsbpy.runner.contention import failed_by_conflicts, lost_attempts
 from ycsbpy.wording import counted, duration
 
@@ -133,7 +133,9 @@ def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:
 
 
 def _main_lock_kind(server: ServerMetrics, operation: Breakdown) -> Activity:
-    return max(LOCKS, key=lambda kind: sum(server.spent_ns(call, kind) for call in server.calls_of(operation)))
+    return max(
+        LOCK_ACTIVITIES, key=lambda kind: sum(server.spent_ns(call, kind) for call in server.calls_of(operation))
+    )
 
 
 def _locking_call(server: ServerMetrics, kind: Activity) -> CallProfile | None:
@@ -158,11 +160,11 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
         evidence += ", which no statement of this run takes" * _is_held_by_others(server, operation)
         return evidence, _UNKNOWN_HOLDER_ADVICE[kind]
     evidence += ", held by other clients of this run"
-    if PART_OF.get(holder) in ("log", "replicas", "store_writes"):
+    if LATENCY_PART_BY_ACTIVITY.get(holder) in ("log", "replicas", "store_writes"):
         evidence += " while they commit"
     counts = run.summary.calls.get(operation.operation)
     rows = server.counters.of("changed_rows") / run.operations + (counts.keys_found / operation.count if counts else 0)
-    scanned = sum(server.counters.by_name("scanned_rows").values()) / run.operations
+    scanned = sum(server.counters.growth_by_name("scanned_rows").values()) / run.operations
     if kind is Activity.ROW_LOCK and max(rows, scanned / MIN_EVENTS) > _MAX_NORMAL_ROWS:
         return evidence, "Let a transaction read and lock fewer rows"
     if kind is Activity.TABLE_LOCK:
@@ -175,7 +177,11 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
 def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -> str:
     """Return evidence that the scenario computes or sleeps while holding locks, or an empty string."""
     summary = server.run.summary
-    if not summary.calls or _is_held_by_others(server, operation) or server.lock_holder_activity in PART_OF:
+    if (
+        not summary.calls
+        or _is_held_by_others(server, operation)
+        or server.lock_holder_activity in LATENCY_PART_BY_ACTIVITY
+    ):
         return ""
     name, counts = max(summary.calls.items(), key=lambda item: item[1].own_in_transactions_ns)
     holder = next((each for each in server.run.breakdowns if each.operation == name), operation)

@@ -9,11 +9,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.server_facts import LowHitRate
-from ycsbpy.measure.statement_groups import groups_of
+from ycsbpy.measure.statement_groups import group_statements
 from ycsbpy.measure.statement_words import normalize_statement
 
 if TYPE_CHECKING:
-    from ycsbpy.measure.server_facts import Counters
+    from ycsbpy.measure.server_facts import ServerCounters
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["low_hit_rates"]
@@ -24,15 +24,15 @@ _EXPECTED_MISSES_PER_PLAN = 2
 statistics."""
 
 
-def low_hit_rates(summary: Summary, counters: Counters) -> tuple[LowHitRate, ...]:
+def low_hit_rates(summary: Summary, counters: ServerCounters) -> tuple[LowHitRate, ...]:
     """Return the statements with many avoidable misses in TiDB's plan cache, sorted by descending misses."""
     if summary.phase == "load" or not counters.is_tidb:
         return ()
     statements = {text: each for counts in summary.calls.values() for text, each in counts.statements.items()}
-    groups = groups_of(statements, keep_slow=False)
+    groups = group_statements(statements, keep_slow=False)
     names = {frozenset(map(normalize_statement, texts)): name for name, texts in groups.items()}
     if not names:  # the statements of a built-in workload are known only by their verbs
-        names = {frozenset([verb]): verb.upper() for verb in counters.by_name("executions")}
+        names = {frozenset([verb]): verb.upper() for verb in counters.growth_by_name("executions")}
     found = []
     for subjects, name in names.items():
         executions, misses, uncacheable, plans = (

@@ -26,8 +26,8 @@ from ycsbpy.diagnosis.causes import (
 from ycsbpy.diagnosis.client_waits import busiest_thread_load, is_builtin_scenario, scenario_thread_fraction
 from ycsbpy.diagnosis.figures import pool_size
 from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES, SLOW_SYNC_S, THREAD_POOLS
-from ycsbpy.measure.diagnosis import FEW_CLIENTS, IN_CLIENT, SLOW_NETWORK, Finding
-from ycsbpy.measure.problems import BUSY_MACHINE, Kind, has_problem
+from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, FEW_CLIENTS, SLOW_NETWORK, Finding
+from ycsbpy.measure.problems import BUSY_MACHINE, ProblemKind, has_problem
 from ycsbpy.measure.silences import has_outage
 from ycsbpy.runner.client_estimate import too_few_clients
 from ycsbpy.runner.contention import conflicts_met, failed_by_conflicts, lost_attempts
@@ -133,7 +133,7 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
     missed = {verdict.objective.figure for verdict in summary.objectives if not verdict.met}
     if not summary.target and missed and "rate" not in missed:  # more clients make no operation faster
         return None
-    is_behind = waited.ns >= run.service_ns or has_problem(summary.problems, Kind.TARGET_MISSED)
+    is_behind = waited.ns >= run.service_ns or has_problem(summary.problems, ProblemKind.TARGET_MISSED)
     if (summary.target and not is_behind) or any(host.used >= SATURATION_THRESHOLD * host.cores for host in run.hosts):
         return None
     has_capacity = True if run.hosts else None
@@ -163,9 +163,9 @@ def detect_client_cpu(run: PhaseMetrics) -> Finding | None:
         advice += "" if summary.load_generators else " (--workers)"
     elif load.waiting >= load.cpu:
         title, advice = "Client lacks a core", "Stop other programs, or give the client a machine of its own"
-    elif has_problem(summary.problems, Kind.DELAYED_BY_PYTHON):
+    elif has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON):
         evidence = f"its Python code keeps {'clients' if summary.engine == 'native' else 'responses'} waiting"
-    return Finding("client_cpu", title, evidence, advice, run.time_in(*IN_CLIENT).ns)
+    return Finding("client_cpu", title, evidence, advice, run.time_in(*CLIENT_WAIT_PARTS).ns)
 
 
 def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:

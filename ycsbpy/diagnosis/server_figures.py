@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.calls import CallProfile
     from ycsbpy.diagnosis.figures import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
-    from ycsbpy.measure.server_facts import Counters, Setup
+    from ycsbpy.measure.server_facts import ServerCounters, Setup
 
     ActivityTimesByCall = dict[CallProfile, dict[str, float]]
 
@@ -51,7 +51,7 @@ class ServerMetrics:
     """
 
     run: PhaseMetrics
-    counters: Counters
+    counters: ServerCounters
     setup: Setup
     activity_times: ActivityTimesByCall = field(default_factory=dict)
 
@@ -113,7 +113,7 @@ class ServerMetrics:
     @cached_property
     def commands(self) -> dict[str, tuple[float, float]]:
         """The count and total seconds of each Redis command. Excludes ``EXEC``, which includes the queued commands."""
-        counts, seconds = self.counters.by_name("commands"), self.counters.by_name("command_s")
+        counts, seconds = self.counters.growth_by_name("commands"), self.counters.growth_by_name("command_s")
         return {name: (counts[name], seconds[name]) for name in seconds if counts.get(name) and name != "EXEC"}
 
     # ---- samples

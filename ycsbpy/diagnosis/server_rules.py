@@ -14,10 +14,17 @@ from ycsbpy.diagnosis.calls import Cause
 from ycsbpy.diagnosis.causes import NOTABLE_FRACTION, other_traffic_finding
 from ycsbpy.diagnosis.client_waits import busiest_thread_load
 from ycsbpy.diagnosis.rules import detect_client_cpu, detect_too_few_clients
-from ycsbpy.measure.diagnosis import EVICTIONS, IN_CLIENT, RESTART, SLOW_NETWORK, UNDIVIDED, Finding
-from ycsbpy.measure.problems import BUSY_MACHINE, Kind, has_problem
+from ycsbpy.measure.diagnosis import (
+    CLIENT_WAIT_PARTS,
+    EVICTIONS_RULE,
+    RESTART_RULE,
+    SLOW_NETWORK,
+    UNATTRIBUTED_PARTS,
+    Finding,
+)
+from ycsbpy.measure.problems import BUSY_MACHINE, ProblemKind, has_problem
 from ycsbpy.measure.silences import has_outage
-from ycsbpy.measure.waits import PART_OF
+from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
@@ -25,7 +32,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.diagnosis.server_figures import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
-    from ycsbpy.measure.server_facts import Counters
+    from ycsbpy.measure.server_facts import ServerCounters
 
     Rule = Callable[[ServerMetrics, Breakdown], Cause | None]
 
@@ -60,7 +67,7 @@ _WORK_RULES = (
     _detect_large_results,
 )
 _RULES: dict[tuple[str, ...], tuple[Rule, ...]] = {
-    IN_CLIENT: (work_rules.detect_slow_command, *_CALL_RULES, _detect_client_cpu),
+    CLIENT_WAIT_PARTS: (work_rules.detect_slow_command, *_CALL_RULES, _detect_client_cpu),
     ("network",): (_detect_many_round_trips, _detect_slow_network),
     ("running",): (*_WORK_RULES, work_rules.detect_slow_statement, _detect_many_round_trips),
     _LOCK_PARTS: (lock_rules.detect_conflicts,),
@@ -80,7 +87,7 @@ _RULES: dict[tuple[str, ...], tuple[Rule, ...]] = {
     ("timestamps",): (tidb_rules.detect_slow_timestamps,),
     ("retries",): (tidb_rules.detect_cluster_bottleneck, tidb_rules.report_backoff),
     ("quota",): (tidb_rules.report_throttling,),
-    UNDIVIDED: (wait_rules.detect_exhausted_pooler, *_WORK_RULES, _detect_many_round_trips),
+    UNATTRIBUTED_PARTS: (wait_rules.detect_exhausted_pooler, *_WORK_RULES, _detect_many_round_trips),
     ("scenario",): (),
 }
 """The rules for each group of latency components. The first rule that returns a finding wins."""
@@ -105,7 +112,7 @@ class _ComponentTime(NamedTuple):
         )
 
 
-def server_event_findings(counters: Counters) -> tuple[Finding, ...]:
+def server_event_findings(counters: ServerCounters) -> tuple[Finding, ...]:
     """Return findings for restarts, evictions and schema changes. These are reported even for a short phase."""
     found = []
     if counters.restarted:
@@ -114,11 +121,13 @@ def server_event_findings(counters: Counters) -> tuple[Finding, ...]:
         if counters.is_tidb:
             evidence = f"a node of TiDB at {evidence}"
             advice = "That has ended its sessions, but the records are in the stores; see its log, and repeat the run"
-        found.append(Finding(RESTART, "Server restarted", evidence, advice))
+        found.append(Finding(RESTART_RULE, "Server restarted", evidence, advice))
     if evicted := round(counters.of("evictions")):
         evidence = f"the server evicted {counted(evicted, 'key')} to stay below its memory limit"
         found.append(
-            Finding(EVICTIONS, "Keys evicted", evidence, "Unless eviction is intended, give the server more memory")
+            Finding(
+                EVICTIONS_RULE, "Keys evicted", evidence, "Unless eviction is intended, give the server more memory"
+            )
         )
     if counters.ddl_jobs:
         job, *others = sorted(counters.ddl_jobs, key=lambda job: job.from_wall_ns - job.until_wall_ns)
@@ -148,7 +157,7 @@ def find_server_causes(server: ServerMetrics) -> list[Cause]:
         causes += filter(None, [lock_rules.detect_frequent_aborts(server)])
     if traffic := detect_other_traffic(server):
         causes.append(Cause(traffic))
-    if not causes and components and components[0].parts == UNDIVIDED:
+    if not causes and components and components[0].parts == UNATTRIBUTED_PARTS:
         causes += filter(None, [_apply_rules(components[0], [work_rules.detect_unexplained_time], server)])
     if not causes or causes[0].finding.rule == SLOW_NETWORK:
         last = None if causes else detect_client_cpu(run) or detect_busy_machine(server)
@@ -174,7 +183,7 @@ def _explain_largest(components: Sequence[_ComponentTime], server: ServerMetrics
         cause = _apply_rules(component, _RULES[component.parts], server)
         if cause is not None and cause.finding.rule != "client_cpu":
             found = [*_cause_of_locks(component, server), cause] if component.parts == _LOCK_PARTS else [cause]
-            is_largest_part = component.operation.of(*component.parts) >= component.operation.of(*IN_CLIENT)
+            is_largest_part = component.operation.of(*component.parts) >= component.operation.of(*CLIENT_WAIT_PARTS)
             return [*found, *causes] if is_largest_part else [*causes, *found]
         causes = causes or [*filter(None, [cause])]
     return causes
@@ -194,13 +203,13 @@ def _cause_of_locks(locks: _ComponentTime, server: ServerMetrics) -> list[Cause]
     if not lock_rules.may_be_caused_by_slow_calls(server, locks.operation):
         return []
     components = [component for component in _component_times(server.run.breakdowns) if component.parts != _LOCK_PARTS]
-    if holder in PART_OF:
-        part = "tidb" if server.counters.is_tidb else PART_OF[holder]
+    if holder in LATENCY_PART_BY_ACTIVITY:
+        part = "tidb" if server.counters.is_tidb else LATENCY_PART_BY_ACTIVITY[holder]
         components = [component for component in components if part in component.parts]
     else:
         components = [component for component in components if component.operation is locks.operation]
     largest = components[0]
-    if largest.parts in (IN_CLIENT, UNDIVIDED):  # on a busy machine, these hide the work of a server
+    if largest.parts in (CLIENT_WAIT_PARTS, UNATTRIBUTED_PARTS):  # on a busy machine, these hide the work of a server
         cause = _apply_rules(largest, [work_rules.detect_wasteful_scans], server)
     else:
         cause = _apply_rules(largest._replace(ns=largest.ns + locks.ns), _RULES[largest.parts], server)
@@ -210,7 +219,7 @@ def _cause_of_locks(locks: _ComponentTime, server: ServerMetrics) -> list[Cause]
 def detect_other_traffic(server: ServerMetrics) -> Finding | None:
     """Detect that the server receives many requests from other clients."""
     counters, run = server.counters, server.run
-    in_server_ns = run.time_in("running", "queues", *UNDIVIDED, *tidb_rules.CLUSTER_LATENCY_PARTS).ns
+    in_server_ns = run.time_in("running", "queues", *UNATTRIBUTED_PARTS, *tidb_rules.CLUSTER_LATENCY_PARTS).ns
     for counter in ("requests", "writes") if run.covers_all_shards and counters.seconds else ():
         others, received = (
             server.count_from_other_clients(counter) / counters.seconds,
@@ -224,12 +233,12 @@ def detect_other_traffic(server: ServerMetrics) -> Finding | None:
 def detect_busy_machine(server: ServerMetrics) -> Finding | None:
     """Detect that the server and client share a saturated machine, so that more clients would not help."""
     run = server.run
-    meets_target = run.summary.target and not has_problem(run.summary.problems, Kind.TARGET_MISSED)
+    meets_target = run.summary.target and not has_problem(run.summary.problems, ProblemKind.TARGET_MISSED)
     if meets_target or not server.counters.servers or has_outage(run.summary):
         return None
     # A server thread that the client preempts is sampled as sending its result, which is among the other waits.
     needs_cores_ns = run.time_in(
-        *IN_CLIENT, "running", "queues", "other_waits", *UNDIVIDED, *tidb_rules.CLUSTER_LATENCY_PARTS
+        *CLIENT_WAIT_PARTS, "running", "queues", "other_waits", *UNATTRIBUTED_PARTS, *tidb_rules.CLUSTER_LATENCY_PARTS
     ).ns
     if not server.is_machine_saturated or run.in_flight <= 2 or needs_cores_ns < run.service_ns / 2:
         return None

@@ -15,7 +15,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.server_figures import MIN_EVENTS, TOLERANCE
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS
 from ycsbpy.measure.statement_words import normalize_statement
-from ycsbpy.measure.waits import PART_OF, Activity
+from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY, Activity
 from ycsbpy.ops import READING_KINDS
 
 if TYPE_CHECKING:
@@ -35,7 +35,11 @@ _WRITE_ONLY_CALLS = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.
 _READ_ONLY_CALLS = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
 _RECORD_COMMAND_PATTERN = re.compile(r"H?M?[GS]ET(ALL)?|DEL|UNLINK")
 _TIMERS = {
-    **{f"{activity}_s": activity for activity in Activity if activity in PART_OF and activity is not Activity.SYNC},
+    **{
+        f"{activity}_s": activity
+        for activity in Activity
+        if activity in LATENCY_PART_BY_ACTIVITY and activity is not Activity.SYNC
+    },
     "lock_s": Activity.ROW_LOCK,
     "miss_s": Activity.DISK_READ,
 }
@@ -66,9 +70,9 @@ def _add_statements(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
     ``begin`` match many calls, and so come last.
     """
     counters = server.counters
-    executions = counters.by_name("executions")
+    executions = counters.growth_by_name("executions")
     for fingerprint in sorted(executions, key=lambda fingerprint: {"select": 1, "begin": 2}.get(fingerprint, 0)):
-        times_s = {activity: counters.of(f"{activity}_s:{fingerprint}") for activity in PART_OF}
+        times_s = {activity: counters.of(f"{activity}_s:{fingerprint}") for activity in LATENCY_PART_BY_ACTIVITY}
         calls = calls_matching(server.run.calls, fingerprint)
         left = {call: max(0.0, call.ns - sum(spent[call].values())) for call in calls}
         benchmark_fraction = min(
@@ -106,12 +110,12 @@ def _max_executions(server: ServerMetrics, call: CallProfile, fingerprint: str) 
 def _add_samples(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Add the sampled time of each activity, except for what the per-statement timings already cover."""
     sampled: ActivityTimesByCall = {call: defaultdict(float) for call in spent}
-    waits = [wait for wait in server.waits.waits if wait.activity in PART_OF]
+    waits = [wait for wait in server.waits.waits if wait.activity in LATENCY_PART_BY_ACTIVITY]
     hits: Counter[str] = Counter()
     for wait in waits:
-        hits[PART_OF[wait.activity]] += wait.hits
+        hits[LATENCY_PART_BY_ACTIVITY[wait.activity]] += wait.hits
     for wait in waits:
-        if hits[PART_OF[wait.activity]] >= _MIN_SAMPLE_HITS:
+        if hits[LATENCY_PART_BY_ACTIVITY[wait.activity]] >= _MIN_SAMPLE_HITS:
             calls = _candidate_calls(server.run.calls, wait.activity, wait.statement)
             for call, ns in _apportion(wait.seconds * NS_PER_SECOND, {call: call.ns for call in calls}).items():
                 sampled[call][wait.activity] += ns

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.server_facts import Setup
-from ycsbpy.measure.store_facts import overview
+from ycsbpy.measure.store_facts import summarize_stores
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -29,7 +29,7 @@ def setup_of_stores(stores: Sequence[Store], wanted_replicas: int) -> Setup | No
     """Summarise the stores' durability and main settings. ``wanted_replicas`` is PD's configured voters per Region."""
     if not stores:
         return None
-    info, replicas = overview(stores), min(wanted_replicas, len(stores))
+    info, replicas = summarize_stores(stores), min(wanted_replicas, len(stores))
     syncs = None
     if any(store.config for store in stores):
         syncs = all(store.config.get(_SYNC_LOG_SETTING) != "false" for store in stores)

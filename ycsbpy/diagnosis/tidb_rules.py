@@ -18,7 +18,7 @@ from ycsbpy.diagnosis.causes import NOTABLE_FRACTION, format_possible_causes, fo
 from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES
 from ycsbpy.diagnosis.server_figures import MIN_EVENTS
 from ycsbpy.diagnosis.work_rules import is_slow, rows_per_call
-from ycsbpy.measure.diagnosis import BEHIND_TIDB, IN_STORES, SLOW_STORES, Finding
+from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES, TIDB_STORE_WAIT_PARTS, Finding
 from ycsbpy.measure.store_facts import host_of
 from ycsbpy.measure.waits import Activity
 from ycsbpy.wording import counted, duration
@@ -40,7 +40,7 @@ __all__ = [
     "report_throttling",
 ]
 
-CLUSTER_LATENCY_PARTS = ("tidb", *BEHIND_TIDB, *IN_STORES)
+CLUSTER_LATENCY_PARTS = ("tidb", *TIDB_STORE_WAIT_PARTS, *IN_STORES)
 """The latency components in TiDB and TiKV. They are diagnosed together, because TiDB does not time all store calls."""
 
 _COMPARED_REQUEST_TYPES = (*READ_REQUEST_TYPES, "kv_prewrite", "kv_commit")
@@ -74,7 +74,7 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Cause
     reads need a timestamp.
     """
     counters, time = server.counters, _latency_component(server, operation, "timestamps")
-    waited_s = counters.of("all_timestamps_s") or sum(counters.by_name("timestamp_s").values())
+    waited_s = counters.of("all_timestamps_s") or sum(counters.growth_by_name("timestamp_s").values())
     each_ns = waited_s * NS_PER_SECOND / (counters.of("all_timestamps") or counters.of("timestamps") or math.inf)
     fastest_ns = min(call.fastest_operation_ns for call in server.calls_of(operation))
     may_be_hidden = fastest_ns >= each_ns / 2 and min(each_ns, operation.of("tidb")) >= operation.service_ns / 2
@@ -154,7 +154,7 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
     """Detect small commits that take long in the stores."""
     counters, time = server.counters, _latency_component(server, operation, "store_writes")
     commits = counters.of("commits")
-    each_ns = sum(counters.by_name("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
+    each_ns = sum(counters.growth_by_name("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
     is_small = counters.of("written_keys") <= _SMALL_COMMIT_KEYS * commits
     if time.fraction < NOTABLE_FRACTION or not is_small or each_ns < _SLOW_COMMIT_NS * _threshold_factor(server):
         return None
@@ -183,8 +183,8 @@ def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Cause
 def _detect_saturated_node(server: ServerMetrics) -> Finding | None:
     """Detect a TiDB node that saturates its CPU cores."""
     counters = server.counters
-    used = {node: cpu_s / counters.seconds for node, cpu_s in counters.by_name("node_cpu_s").items()}
-    cores = counters.by_name("node_cores")
+    used = {node: cpu_s / counters.seconds for node, cpu_s in counters.growth_by_name("node_cpu_s").items()}
+    cores = counters.growth_by_name("node_cores")
     full = [node for node in used if used[node] >= rules.SATURATION_THRESHOLD * cores.get(node, math.inf)]
     if not full:
         return None

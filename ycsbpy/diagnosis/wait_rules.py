@@ -19,7 +19,7 @@ from ycsbpy.diagnosis.causes import (
 )
 from ycsbpy.diagnosis.server_time import timed_sync_ns
 from ycsbpy.measure.diagnosis import Finding
-from ycsbpy.measure.waits import LOCKS, NAMES, Activity
+from ycsbpy.measure.waits import ACTIVITY_LABELS, LOCK_ACTIVITIES, Activity
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
@@ -126,7 +126,7 @@ def detect_latch_contention(server: ServerMetrics, operation: Breakdown) -> Caus
     time = _latency_component(server, operation, "queues")
     if not server.waits.samples or time.fraction < _MAJORITY_FRACTION or server.is_machine_saturated:
         return None
-    evidence = f"{format_time_fraction(time)} is spent waiting for {NAMES[Activity.LATCH]}"
+    evidence = f"{format_time_fraction(time)} is spent waiting for {ACTIVITY_LABELS[Activity.LATCH]}"
     return Cause(Finding("inner_locks", "Crowded server", evidence, "Use fewer clients"))
 
 
@@ -139,7 +139,7 @@ def detect_exhausted_pooler(server: ServerMetrics, _: Breakdown) -> Cause | None
     queued = min(run.summary.clients, round(run.in_flight)) - sessions
     evidence = f"about {queued:,} of {run.summary.clients:,} clients wait for its {counted(sessions, 'session')}"
     advice = "Give it more sessions (default_pool_size) if the server has room, or use fewer clients"
-    if waits.seconds_in(*LOCKS) >= NOTABLE_FRACTION * sessions * run.summary.seconds:
+    if waits.seconds_in(*LOCK_ACTIVITIES) >= NOTABLE_FRACTION * sessions * run.summary.seconds:
         evidence += ", which wait for locks"
         advice = "More sessions would only wait too; run without the pooler to see the locks"
     return Cause(Finding("full_pooler", "Full pooler", evidence, advice))

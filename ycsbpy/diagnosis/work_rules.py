@@ -17,10 +17,10 @@ from ycsbpy.diagnosis.figures import stalled_ns
 from ycsbpy.diagnosis.server_figures import MIN_EVENTS
 from ycsbpy.diagnosis.server_time import call_of_command, calls_matching, is_driver_command
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
-from ycsbpy.measure.diagnosis import UNDIVIDED, UNEXPLAINED_TIME, Finding
+from ycsbpy.measure.diagnosis import UNATTRIBUTED_PARTS, UNEXPLAINED_TIME, Finding
 from ycsbpy.measure.silences import has_outage, total_stall_ns
-from ycsbpy.measure.statement_groups import numbered_like
-from ycsbpy.measure.statement_words import CUT, normalize_statement
+from ycsbpy.measure.statement_groups import wildcard_table_name
+from ycsbpy.measure.statement_words import TRUNCATION_SUFFIX, normalize_statement
 from ycsbpy.measure.waits import Activity
 from ycsbpy.ops import READING_KINDS
 from ycsbpy.wording import duration
@@ -107,9 +107,12 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Cause 
 def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
     """Return a counter's value for each table. Numbered tables are summed if the statements name them as a group."""
     sums: dict[str, float] = {}
-    for table, value in server.counters.by_name(counter).items():
+    for table, value in server.counters.growth_by_name(counter).items():
         names = (
-            name for name in (table, numbered_like(table)) for call in server.run.calls if _mentions_table(call, name)
+            name
+            for name in (table, wildcard_table_name(table))
+            for call in server.run.calls
+            if _mentions_table(call, name)
         )
         name = next(names, table) if table else ""
         sums[name] = sums.get(name, 0.0) + value
@@ -121,7 +124,7 @@ def rows_per_call(server: ServerMetrics, call: CallProfile, counter: str) -> flo
     counters, calls = server.counters, server.run.calls
     ours = {
         fingerprint: rows
-        for fingerprint, rows in counters.by_name(counter).items()
+        for fingerprint, rows in counters.growth_by_name(counter).items()
         if call in calls_matching(calls, fingerprint)
     }
     if len(call.texts) > 1:
@@ -156,7 +159,7 @@ def _unblocked_ns(server: ServerMetrics, *calls: CallProfile) -> float:
 def _mentions_table(call: CallProfile, table: str) -> bool:
     """Return whether a statement mentions a table. A truncated statement matches any table."""
     is_named = re.search(rf"\b{re.escape(table)}(?![\w*])", call.text, re.IGNORECASE) is not None
-    return bool(table) and (is_named or call.text.endswith(CUT))
+    return bool(table) and (is_named or call.text.endswith(TRUNCATION_SUFFIX))
 
 
 def _explains_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> bool:
@@ -367,7 +370,7 @@ def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Caus
     """Detect slow calls that no measurement explains."""
     summary, calls = server.run.summary, server.calls_of(operation)
     call = max(calls, key=lambda call: call.ns - server.spent_ns(call, *Activity))
-    ns = min(call.ns, operation.of(*UNDIVIDED) * operation.count)
+    ns = min(call.ns, operation.of(*UNATTRIBUTED_PARTS) * operation.count)
     if total_stall_ns(summary) or has_outage(summary):  # already shown in the report's headline
         return None
     if stalls := _describe_stalls(server, operation):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from ycsbpy.measure.problems import Kind
+from ycsbpy.measure.problems import ProblemKind
 
 __all__ = ["page"]
 
@@ -68,7 +68,7 @@ def page() -> str:
     exit_codes, links = _by_kind(_EXIT_CODES), _by_kind(_PAGES)
     failures = ["## Problems that fail a command", "", "| Problem and `kind` | When | Exit code |", "| --- " * 3 + "|"]
     warnings = ["## Warnings", "", "| Warning and `kind` | When |", "| --- " * 2 + "|"]
-    for kind in sorted(Kind, key=lambda kind: kind.heading):
+    for kind in sorted(ProblemKind, key=lambda kind: kind.heading):
         title = f"[{kind.heading}]({links[kind]})" if kind in links else kind.heading
         meaning = re.sub(r"--[a-z-]+|allowmisses|before_run|ycsbpy report", r"`\g<0>`", kind.meaning)
         if kind in exit_codes:
@@ -78,5 +78,5 @@ def page() -> str:
     return "\n".join([_HEAD, *failures, "", *warnings, ""])
 
 
-def _by_kind(table: dict[str, str]) -> dict[Kind, str]:
-    return {Kind[name.upper()]: text for text, names in table.items() for name in names.split()}
+def _by_kind(table: dict[str, str]) -> dict[ProblemKind, str]:
+    return {ProblemKind[name.upper()]: text for text, names in table.items() for name in names.split()}

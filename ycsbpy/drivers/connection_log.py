@@ -9,8 +9,8 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.problems import (
-    Kind,
     Problem,
+    ProblemKind,
     make_problem,
 )
 
@@ -88,29 +88,31 @@ class ConnectionLog:
         if count := self._lost.total():
             places, again = ", ".join(sorted(self._lost)), self._reopened.total()
             made = {0: "none was", 1: "1 was"}.get(again, f"{again:,} were")
-            yield make_problem(Kind.CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} reopened")
+            yield make_problem(
+                ProblemKind.CONNECTIONS_LOST, f"{count:,} to {places} broke or timed out, and {made} reopened"
+            )
         for server, rounds in self._reconnect_rounds.items():
             times = "once" if rounds == 1 else f"{rounds:,} times"
             text = f'{times}, in case the address leads to another server now; {server} returned "{self._failover_messages[server]}"'
             if self.no_reconnect_reason:
                 text += f"; but {self.no_reconnect_reason}"
-            yield make_problem(Kind.CONNECTIONS_RENEWED, text)
+            yield make_problem(ProblemKind.CONNECTIONS_RENEWED, text)
         for server, reason in self._excluded_servers.items():
-            yield make_problem(Kind.SERVER_LEFT_OUT, f"{server}: {reason}; the other servers got its load")
+            yield make_problem(ProblemKind.SERVER_LEFT_OUT, f"{server}: {reason}; the other servers got its load")
         for (server, advice), count in self._evicted_statements.items():
             text = f"{count:,} evicted on {server}, and preparing is part of the latency; {advice}"
-            yield make_problem(Kind.STATEMENTS_NOT_KEPT, text)
+            yield make_problem(ProblemKind.STATEMENTS_NOT_KEPT, text)
         if self.cache_warning is not None:
             yield self.cache_warning
         if self.pooler_with_settings:
             yield make_problem(
-                Kind.SETTINGS_NOT_KEPT,
+                ProblemKind.SETTINGS_NOT_KEPT,
                 f"{self.pooler_with_settings} is a pooler; in transaction mode, what on_connect sets reaches only some "
                 "calls, and other applications too; write SET LOCAL in each transaction, or use session mode",
             )
         if self.setting_before_run:
             yield make_problem(
-                Kind.SETTINGS_NOT_KEPT,
+                ProblemKind.SETTINGS_NOT_KEPT,
                 f'"{self.setting_before_run}" is for the connection of before_run, and the clients have others; '
                 "send it in on_connect if the operations need it",
             )

@@ -17,7 +17,7 @@ from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.drivers.places import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.statement_groups import group_key
-from ycsbpy.measure.statement_words import name_of
+from ycsbpy.measure.statement_words import statement_name
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -80,7 +80,7 @@ class StatementTally(dict[str, StatementCounter]):
         self._groups: set[str] = set()
 
     def counts_of(self, text: str) -> StatementCounter:
-        name = safe_data(name_of(text))
+        name = safe_data(statement_name(text))
         if name not in self:
             if OTHER_STATEMENTS not in self:  # skip the cost of grouping once the limit is reached
                 self._groups.add(group_key(name))

@@ -22,7 +22,7 @@ from ycsbpy.experiment.tables import SweepTables
 from ycsbpy.fleet.workers import check_scheduler, make_worker_executor
 from ycsbpy.jobs.database import make_database
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
-from ycsbpy.measure.problems import Cause, Kind, make_problem
+from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
 from ycsbpy.report.capacity_curve import describe_capacity
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import write_somewhere
@@ -141,9 +141,9 @@ class _SweepRunner:
 
     def _record_failure(self, run: SweepRun, error: YcsbpyError) -> None:
         exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
-        failure = make_problem(Kind.FAILED, str(error), exit_code)
+        failure = make_problem(ProblemKind.FAILED, str(error), exit_code)
         if isinstance(error, ScriptError):
-            failure = make_problem(Kind.FAILED, error.problems[0].text, exit_code, cause=Cause.MISTAKE)
+            failure = make_problem(ProblemKind.FAILED, error.problems[0].text, exit_code, cause=ProblemCause.MISTAKE)
             self._viable_groups.discard(_script_error_group(run.case))
         self._folder.state.failures[run.file] = failure
         self._folder.save()

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.counts import SeriesSum, with_total
 from ycsbpy.fleet.merge import problem_group_key
-from ycsbpy.measure.adding_up import add_fields
-from ycsbpy.measure.collector import window_of
-from ycsbpy.measure.load_steps import RecentRecords, mean_batch_sizes
+from ycsbpy.measure.adding_up import merge_fields
+from ycsbpy.measure.collector import make_window
+from ycsbpy.measure.load_steps import RecordDeltaCounter, mean_batch_sizes
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.measure.summary import Interval
-from ycsbpy.measure.window_index import index_of
+from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import Window, WindowLog, added
 from ycsbpy.runner.live_objectives import SloMonitor
 
@@ -54,7 +54,7 @@ class CombinedProgress:
         self._stores: list[dict[int, StoreWindow]] = []
         self._published_until_ns = 0
         self._interval = Interval(0, 0, {}, {})
-        self._window_records, self._interval_records = RecentRecords(), RecentRecords()
+        self._window_records, self._interval_records = RecordDeltaCounter(), RecordDeltaCounter()
 
     def problem(self, problem: Problem) -> None:
         """Report a worker's problem, unless a similar problem was already reported."""
@@ -85,7 +85,7 @@ class CombinedProgress:
             windows = [part.window for part in parts if part.window is not None]
             series, stores = added(one.series for one in windows), added(one.stores for one in windows)
             window = Window(windows[-1].start_ns, windows[-1].end_ns, series, stores) if windows else None
-            self._request.observer.progress(replace(reduce(add_fields, parts), window=window))
+            self._request.observer.progress(replace(reduce(merge_fields, parts), window=window))
 
     def begin(self, started_wall_ns: int) -> None:
         """Notify the sinks that the measured phase is starting."""
@@ -116,16 +116,16 @@ class CombinedProgress:
         start_ns, self._published_until_ns = self._published_until_ns, end_ns
         series, inner, stores = self._window.series(), self._window_inner.series(), added(self._stores)
         self._window, self._window_inner, self._stores = SeriesSum(), SeriesSum(), []
-        progress = reduce(add_fields, filter(None, (worker.metrics.progress for worker in self._workers)))
+        progress = reduce(merge_fields, filter(None, (worker.metrics.progress for worker in self._workers)))
         records_by_kind = progress.counts.records_by_kind
-        progress = replace(progress, records_in_window=self._window_records.take(records_by_kind))
+        progress = replace(progress, records_in_window=self._window_records.take_delta(records_by_kind))
         self._target = progress.target
         with_sum = with_total(series)
         for sink in (*self._request.sinks.windows, self.slos):
             sink.window(start_ns, end_ns, with_sum, inner)
-        window, verdicts = window_of(start_ns, end_ns, series, stores), self.slos.verdicts
+        window, verdicts = make_window(start_ns, end_ns, series, stores), self.slos.verdicts
         self.windows.append(window)
-        index_of(self.windows)
+        index_windows(self.windows)
         self._request.observer.progress(
             replace(progress, elapsed_ns=end_ns, window=window, objectives=verdicts, batch=self._request.plan.batch)
         )
@@ -146,6 +146,6 @@ class CombinedProgress:
             target=mean_target(plan.target_points, last.start_ns, end_ns),
         )
         if interval.seconds >= plan.interval * 0.95:
-            sizes = mean_batch_sizes(self._interval_records.take(records_by_kind), interval.window)
+            sizes = mean_batch_sizes(self._interval_records.take_delta(records_by_kind), interval.window)
             self._request.observer.interval(replace(interval, block_sizes=sizes, records_by_kind=records_by_kind))
             self._interval = replace(interval, start_ns=end_ns, window={}, window_inner={})

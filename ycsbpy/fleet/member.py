@@ -10,7 +10,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
 from ycsbpy.fleet.counts import SeriesSum, with_total
 from ycsbpy.measure.phase_counts import PhaseCounts
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import LoadGenerator
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.wording import counted
@@ -125,7 +125,7 @@ class WorkerState:
 
     def lost_worker_problem(self, details: str = "") -> Problem:
         text = f"{self.link.name}: {self.error or self.lost_reason}{details}"
-        return make_problem(Kind.WORKER_LOST, text, RunError.exit_code)
+        return make_problem(ProblemKind.WORKER_LOST, text, RunError.exit_code)
 
     def lost_worker_summary(
         self, plan: PhasePlan, *, started_wall_ns: int, started_s: float, others_ns: int
@@ -149,7 +149,7 @@ class WorkerState:
             counts = replace(counts, begun=max(counts.begun, _max_started_operations(plan, counts, lost_ns)))
         reported, counts = (
             counts.accounting,
-            counts.cut_off(planned=plan.operations, due=_count_due_operations(plan, others_ns)),
+            counts.finalize_aborted(planned=plan.operations, due=_count_due_operations(plan, others_ns)),
         )
         details = ""
         if unknown := counts.accounting.unknown - reported.unknown:

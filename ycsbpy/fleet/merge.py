@@ -19,9 +19,9 @@ from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_merged
 from ycsbpy.errors import RunError, UsageError
-from ycsbpy.measure.collector import missing_windows
+from ycsbpy.measure.collector import missing_window_problems
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.problems import Kind, Problem, has_problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, has_problem, make_problem
 from ycsbpy.measure.summary import LoadGenerator, counts_of, summary_of
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery
@@ -130,19 +130,22 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     seen = [*_merge_problems({shard: _shard_only_problems(part.problems) for shard, part in parts.items()})]
     if timeline:
         merged = replace(merged, windows=timeline)
-        seen += missing_windows(timeline)
+        seen += missing_window_problems(timeline)
     if max(begun) - min(begun) > MAX_START_SKEW_NS:
         # Otherwise the rate would look higher than it was at any time.
         merged = replace(merged, elapsed_ns=ended_ns - min(begun))
-        if not has_problem(seen, Kind.STARTED_LATE):  # that problem already covers this case
+        if not has_problem(seen, ProblemKind.STARTED_LATE):  # that problem already covers this case
             apart = (max(begun) - min(begun)) / NS_PER_SECOND
-            seen.append(make_problem(Kind.NOT_TOGETHER, f"the shards began up to {apart:,.1f} s apart; use --start-at"))
+            seen.append(
+                make_problem(ProblemKind.NOT_TOGETHER, f"the shards began up to {apart:,.1f} s apart; use --start-at")
+            )
     early = [str(shard) for shard, part in parts.items() if worst and part.stopped_by == worst]
     if 0 < len(early) < len(parts):
-        seen.append(make_problem(Kind.ENDED_EARLY, f"shard {', '.join(early)}; the load was lower from then on"))
+        seen.append(make_problem(ProblemKind.ENDED_EARLY, f"shard {', '.join(early)}; the load was lower from then on"))
     without = [shard for shard in documents if shard not in parts]
     seen += [
-        make_problem(Kind.SHARD_MISSING, f"shard {shard} has measured nothing", RunError.exit_code) for shard in without
+        make_problem(ProblemKind.SHARD_MISSING, f"shard {shard} has measured nothing", RunError.exit_code)
+        for shard in without
     ]
     document = next(iter(documents.values()))
     if points := next((part.targets for part in parts.values() if part.targets), ()):
@@ -153,12 +156,12 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     is_wanted = document.everything.get("diagnosis") == "true" and any(
         "pd" in one.cluster for one in documents.values()
     )
-    is_whole = not without and not has_problem(seen, Kind.WORKER_LOST)
+    is_whole = not without and not has_problem(seen, ProblemKind.WORKER_LOST)
     merged = replace(merged, diagnosis=diagnose_merged(merged, parts.values(), is_wanted=is_wanted, is_whole=is_whole))
     plan = _rebuild_plan(document, merged)
     merged = replace(merged, problems=tuple(seen))  # otherwise each shard's delay would be reported again
     # Keep the shard's message: only it has the time after which the shard gave up.
-    gave_up = {one.kind: one for part in parts.values() for one in part.problems if one.kind == Kind.GAVE_UP}
+    gave_up = {one.kind: one for part in parts.values() for one in part.problems if one.kind == ProblemKind.GAVE_UP}
     return replace(merged, problems=tuple(gave_up.get(one.kind, one) for one in problems_of(plan, merged, seen)))
 
 
@@ -205,7 +208,7 @@ def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:
     assert isinstance(give_up, float)
     # The report does not state whether all records must exist. But if too many are missing in total, at least one shard
     # has reported that problem.
-    finds_all = has_problem(merged.problems, Kind.RECORDS_NOT_FOUND)
+    finds_all = has_problem(merged.problems, ProblemKind.RECORDS_NOT_FOUND)
     misses = value("allowmisses") if "allowmisses" in document.everything else AllowedErrors(percent=1)
     assert isinstance(misses, AllowedErrors)
     return PhasePlan(
@@ -226,7 +229,7 @@ def _shard_only_problems(problems: Sequence[Problem]) -> list[Problem]:
 
 def problem_group_key(problem: Problem) -> str:
     """Return a key for grouping problems that differ only in their numbers."""
-    return problem.kind if problem.kind == Kind.DELAYED_BY_PYTHON else _NUMBER_PATTERN.sub("", str(problem))
+    return problem.kind if problem.kind == ProblemKind.DELAYED_BY_PYTHON else _NUMBER_PATTERN.sub("", str(problem))
 
 
 def _merge_problems(problems: Mapping[Shard, Iterable[Problem]]) -> Iterable[Problem]:
@@ -239,7 +242,7 @@ def _merge_problems(problems: Mapping[Shard, Iterable[Problem]]) -> Iterable[Pro
             groups.setdefault(problem if shard in groups.get(key, ()) else key, {})[shard] = problem
     for group in groups.values():
         (shard, problem), *others = group.items()
-        if len(set(group.values())) > 1 and problem.kind != Kind.DELAYED_BY_PYTHON:
+        if len(set(group.values())) > 1 and problem.kind != ProblemKind.DELAYED_BY_PYTHON:
             yield replace(
                 problem, text=f"shard {shard}: {problem.text}; similar in {counted(len(others), 'other shard')}"
             )

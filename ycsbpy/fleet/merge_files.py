@@ -13,7 +13,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.merge import merge_documents
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.problems import Kind, has_problem, make_problem, worst_first
+from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem, worst_first
 from ycsbpy.measure.summary import Summary
 from ycsbpy.report.document import read_document
 
@@ -26,14 +26,14 @@ __all__ = ["merge_files"]
 
 _DAY_NS = 86_400 * NS_PER_SECOND
 _NO_TIMELINE_PROBLEM = make_problem(
-    Kind.NO_TIME_LINE, "the seconds of schema 1 have no histograms, so they cannot be merged"
+    ProblemKind.NO_TIME_LINE, "the seconds of schema 1 have no histograms, so they cannot be merged"
 )
 
 
 def merge_files(paths: Iterable[str]) -> Document:
     """Merge the reports of all load generators of a run. Raises ``UsageError``."""
     documents = {path: read_document(path) for path in paths}
-    if all(has_problem(document.problems, Kind.OLD_REPORT) for document in documents.values()):
+    if all(has_problem(document.problems, ProblemKind.OLD_REPORT) for document in documents.values()):
         merged = _merge_legacy_reports(documents)
     else:
         begun = [phase.started_wall_ns for document in documents.values() for phase in document.phases]

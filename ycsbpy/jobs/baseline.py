@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ObjectiveMissed, UsageError
-from ycsbpy.measure.problems import Kind, make_problem
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_documents, condition_problems
 from ycsbpy.report.compared_runs import conditions_of, name_for_failed, old_runs
 from ycsbpy.report.comparison_text import comparison_lines
@@ -59,7 +59,7 @@ class Baseline:
         except UsageError as error:
             # A condition that cannot be evaluated counts as violated.
             exit_code = ObjectiveMissed.exit_code if self.conditions else 0
-            problems, lines = [make_problem(Kind.NOT_COMPARED, str(error), exit_code)], []
+            problems, lines = [make_problem(ProblemKind.NOT_COMPARED, str(error), exit_code)], []
         else:
             problems, lines = condition_problems(comparison, self.conditions), comparison_lines(comparison)
             document = self._without_client_advice(document, comparison)
@@ -75,7 +75,7 @@ class Baseline:
             return document, json_file
         beside = name_for_failed(json_file)
         kept = make_problem(
-            Kind.BASELINE_KEPT, f"this run has failed, so it is saved as {beside} instead of {json_file}"
+            ProblemKind.BASELINE_KEPT, f"this run has failed, so it is saved as {beside} instead of {json_file}"
         )
         return replace(document, problems=(*document.problems, kept)), beside
 

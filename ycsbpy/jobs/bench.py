@@ -24,7 +24,7 @@ from ycsbpy.jobs.prepare_table import prepared_table
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.jobs.server_checks import JobResources, check_server, connect, find_or_start_database
 from ycsbpy.jobs.watchers import with_metrics, with_watcher
-from ycsbpy.measure.progress import NullObserver, Observer, Observers
+from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
 from ycsbpy.processes.memory_limit import memory_errors_in_one_line
 from ycsbpy.report.recording import Recording, recording
 from ycsbpy.runner.common_start import CommonStart, start_text
@@ -77,7 +77,7 @@ async def run_job_async(
     Signals are not handled: use ``stop`` or cancel the task. A parent process passes ``workers``, which may then run
     the phases. A worker passes ``start`` to run its shard in step with the others.
     """
-    observers = Observers(observer or NullObserver(), job.journal)
+    observers = ObserverGroup(observer or NullObserver(), job.journal)
     running = RunningJob(
         job, observers, notify, stop or StopSignal(), start or _scheduled_start(job), is_worker=start is not None
     )

@@ -16,7 +16,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
-from ycsbpy.measure.problems import Kind, has_problem, make_problem
+from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
@@ -56,7 +56,9 @@ async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
     if job.settings.shard.index != 0:
         return
     if not have_all_ended or running.stop.reason:
-        running.problems.append(make_problem(Kind.NOT_PROVEN, f"the {job.command} was stopped, so no check has run"))
+        running.problems.append(
+            make_problem(ProblemKind.NOT_PROVEN, f"the {job.command} was stopped, so no check has run")
+        )
         return
     try:
         with force_leader_reads():
@@ -64,10 +66,10 @@ async def run_workload_checks(running: RunningJob, driver: DriverBase) -> None:
         if proof is None:
             raise Interrupted("the checks were interrupted")
     except DataIntegrityError as error:
-        running.problems.append(make_problem(Kind.CHECK_FAILED, str(error), error.exit_code))
+        running.problems.append(make_problem(ProblemKind.CHECK_FAILED, str(error), error.exit_code))
     except YcsbpyError as error:
         exit_code = RunError.exit_code if isinstance(error, UsageError) else error.exit_code
-        running.problems.append(make_problem(Kind.NOT_PROVEN, str(error), exit_code))
+        running.problems.append(make_problem(ProblemKind.NOT_PROVEN, str(error), exit_code))
     else:
         running.passed_checks.append(proof)
 
@@ -76,7 +78,7 @@ def with_hint_for_checks(job: Job, document: Document) -> Document:
     """Add a hint to a run's report if the workload has checks that were not run."""
     is_plain_run = job.command == "run" and not job.needs_existing_data and document.capacity is None
     has_verdict = (
-        document.proofs or has_problem(document.problems, Kind.NOT_PROVEN) or job.config.boolean(_CHECK_PROPERTY)
+        document.proofs or has_problem(document.problems, ProblemKind.NOT_PROVEN) or job.config.boolean(_CHECK_PROPERTY)
     )
     if not (is_plain_run and job.workload.checks_table and document.phases) or has_verdict:
         return document

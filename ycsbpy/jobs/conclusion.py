@@ -12,7 +12,7 @@ from ycsbpy.jobs.existing_table import uses_metadata
 from ycsbpy.jobs.job_files import input_files, measurement_files
 from ycsbpy.jobs.journal import RecoveryJournal
 from ycsbpy.jobs.running_job import file_write_problem
-from ycsbpy.measure.problems import Kind, has_problem
+from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.distinct_files import check_distinct, report_files
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import SavedElsewhereError, check_writable, write_somewhere
@@ -107,7 +107,7 @@ def with_resume_advice(job: Job, document: Document) -> Document:
     is_gone = document.cluster.get("kind") == "embedded"  # it was started for this load
     if job.command != "load" or is_complete or is_gone or not job.config_describes_records:
         return document
-    is_lost = has_problem(document.problems, Kind.TABLE_LOST)
+    is_lost = has_problem(document.problems, ProblemKind.TABLE_LOST)
     if is_lost or not uses_metadata(job.database, job.config, job.driver):
         return document
     advice = _SCENARIO_RESUME_ADVICE if lifecycle_for(job.workload).needs_proof else _RESUME_ADVICE

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.access import WRITE_CONFLICT
-from ycsbpy.measure.problems import Kind, make_problem, worst_first
+from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 from ycsbpy.report.document import revised
 
 if TYPE_CHECKING:
@@ -35,6 +35,8 @@ def with_conflicts_allowed(job: Job, document: Document) -> Document:
     advice = (
         "on TiKV, txn.retries sets how often such transactions are retried; --allow-errors 0 makes them fail the run"
     )
-    warning = make_problem(Kind.WRITE_CONFLICTS, f"{conflicts:,} of {ended.done:,} operations failed; {advice}")
-    problems = worst_first((warning, *(problem for problem in run.problems if problem.kind != Kind.OPERATIONS_FAILED)))
+    warning = make_problem(ProblemKind.WRITE_CONFLICTS, f"{conflicts:,} of {ended.done:,} operations failed; {advice}")
+    problems = worst_first(
+        (warning, *(problem for problem in run.problems if problem.kind != ProblemKind.OPERATIONS_FAILED))
+    )
     return revised(document, phases=(*earlier, replace(run, problems=problems)))

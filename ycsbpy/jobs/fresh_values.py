@@ -9,7 +9,7 @@ import secrets
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.workload.base import Workload
 
@@ -45,5 +45,5 @@ def noop_update_warning(job: Job, driver: DriverBase) -> Problem | None:
     else:
         return None
     return make_problem(
-        Kind.EQUAL_VALUES, f"{why}; this database skips such writes, so updates look faster than they are"
+        ProblemKind.EQUAL_VALUES, f"{why}; this database skips such writes, so updates look faster than they are"
     )

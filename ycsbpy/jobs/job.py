@@ -16,7 +16,7 @@ from ycsbpy.config.settings import Command, RunSettings, WorkloadSettings
 from ycsbpy.errors import UsageError
 from ycsbpy.history.recorder import check_history_settings
 from ycsbpy.jobs.journal import RecoveryJournal
-from ycsbpy.measure.objectives import Objective, for_operations, parse_slos
+from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operations
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner, Search, run_here
@@ -146,7 +146,7 @@ class Job:
                 lacks = "load step; run it without a load"
             raise UsageError(f"this workload has no {lacks}")
         if command == "run":  # a load may share its file with a run
-            slos = for_operations(slos, names)
+            slos = resolve_slo_operations(slos, names)
         outputs = OutputSettings.from_config(config)
         workload_warnings = (*workload.warnings, *table_warnings(workload, config))
         warnings = dict.fromkeys((*config.warnings, *settings.warnings, *workload_warnings, *outputs.warnings))

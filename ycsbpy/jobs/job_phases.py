@@ -21,8 +21,8 @@ from ycsbpy.jobs.plans import phase_plans, with_load_steps
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.jobs.strict_checks import save_write_log
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
-from ycsbpy.measure.problems import Kind, has_problem, make_problem
-from ycsbpy.measure.progress import Observers
+from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
+from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.phases import run_phase
@@ -86,7 +86,7 @@ async def run_phases(
             observer = (
                 running.observer
                 if checkpointer is None
-                else Observers(running.observer, checkpointer, idempotency_guard)
+                else ObserverGroup(running.observer, checkpointer, idempotency_guard)
             )
             sinks = job.journal.attach(files.sinks, measured, running.build_report(), running.notify)
             async with steps_in_order(running, workload):
@@ -109,9 +109,9 @@ async def _end_load(running: RunningJob, summary: Summary, idempotency_guard: Id
         idempotency_guard.check(summary)
         if summary.accounting.ok == summary.accounting.planned:
             await running.stop.unless_requested(checkpointer.ensure_stored(running.notify, running.warn))
-    elif has_problem(summary.problems, Kind.CONNECTIONS_LOST):
+    elif has_problem(summary.problems, ProblemKind.CONNECTIONS_LOST):
         text = "connections broke, so acknowledged records may be gone, and this workload cannot look them up"
-        running.problems.append(make_problem(Kind.LOAD_NOT_CHECKED, text))
+        running.problems.append(make_problem(ProblemKind.LOAD_NOT_CHECKED, text))
 
 
 async def _preload(

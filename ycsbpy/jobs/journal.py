@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
-from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_stream
@@ -150,10 +150,10 @@ def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     if (times := plan.recorded or due_times(plan)) is not None:
         due = plan.shard.local_count(times.due_before(max(0, counts.elapsed_ns - _START_GRACE_NS)))
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
-    phase = plan.summary(counts.cut_off(planned=plan.operations, due=due))
+    phase = plan.summary(counts.finalize_aborted(planned=plan.operations, due=due))
     text = f"killed after {seconds(phase.seconds)} or more; later operations are missing"
     if plan.slos:
         text += ", and SLOs are not evaluated"
-    incomplete = make_problem(Kind.INCOMPLETE, text, RunError.exit_code)
+    incomplete = make_problem(ProblemKind.INCOMPLETE, text, RunError.exit_code)
     problems = worst_first((incomplete, *problems_of(plan, phase, phase.problems)))
     return replace(phase, stopped_by="kill", problems=problems, windows=())

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.outages import load_backoff
 from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError, YcsbpyError
-from ycsbpy.measure.problems import Kind, make_problem
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
 from ycsbpy.tables.load_in_steps import StepCheckpointer
 from ycsbpy.tables.outage import retry_after_outage
@@ -99,7 +99,7 @@ async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table 
     has_log = checkpointer is not None and checkpointer.has_log
 
     def failure(error: YcsbpyError) -> Problem:
-        return make_problem(Kind.LOAD_INCOMPLETE, f"{error}; {_RESUME_ADVICE}", error.exit_code)
+        return make_problem(ProblemKind.LOAD_INCOMPLETE, f"{error}; {_RESUME_ADVICE}", error.exit_code)
 
     async def attempt() -> Problem | None:
         """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
@@ -137,4 +137,4 @@ async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table 
 
 def _incomplete_load_problem(running: RunningJob, text: str) -> Problem:
     exit_code = Interrupted.exit_code if running.stop.reason == INTERRUPT else RunError.exit_code
-    return make_problem(Kind.LOAD_INCOMPLETE, text, exit_code)
+    return make_problem(ProblemKind.LOAD_INCOMPLETE, text, exit_code)

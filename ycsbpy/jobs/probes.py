@@ -13,7 +13,7 @@ from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.jobs.opening import open_driver
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.server_facts import Probe
+from ycsbpy.measure.server_facts import LivenessProbe
 from ycsbpy.measure.window_index import has_responses
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ class LivenessProber(NullObserver):
         self._watcher = watcher
         self._new_driver = new_driver
         self._context = copy_context()
-        self._probes: list[Probe] = []
+        self._probes: list[LivenessProbe] = []
         self._tasks: list[asyncio.Task[None]] = []
         self._next_probe_ns = 0
 
@@ -54,7 +54,7 @@ class LivenessProber(NullObserver):
             self._next_probe_ns = progress.elapsed_ns + _PROBE_INTERVAL_NS
             self._tasks.append(asyncio.create_task(self._probe(), context=self._context.copy()))
 
-    async def finish(self) -> tuple[Probe, ...]:
+    async def finish(self) -> tuple[LivenessProbe, ...]:
         """Cancel the pending probes, and return the results of all probes."""
         await _cancel(self._tasks)
         return tuple(self._probes)
@@ -79,7 +79,9 @@ class LivenessProber(NullObserver):
         finally:
             if has_response or self._new_driver is not None:
                 known_silent = () if has_response else tuple(silent)
-                self._probes.append(Probe(sent_wall_ns, time.time_ns(), has_response, max(servers, 1), known_silent))
+                self._probes.append(
+                    LivenessProbe(sent_wall_ns, time.time_ns(), has_response, max(servers, 1), known_silent)
+                )
             await _cancel(requests)
 
 

@@ -10,7 +10,7 @@ from ycsbpy.errors import (
     Interrupted,
     RunError,
 )
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.observe.events import with_ddl_jobs, with_recovery
 from ycsbpy.report.document import revised
 from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
@@ -31,7 +31,7 @@ __all__ = ["RunningJob", "file_write_problem"]
 
 def file_write_problem(reason: str) -> Problem:
     """Return the problem for an output file that could not be written. ``reason`` includes the file name."""
-    return make_problem(Kind.FILE_NOT_WRITTEN, reason, RunError.exit_code)
+    return make_problem(ProblemKind.FILE_NOT_WRITTEN, reason, RunError.exit_code)
 
 
 @dataclass(slots=True)
@@ -100,7 +100,7 @@ class RunningJob:
             and not self.has_measured
             and not any(phase.stopped_by for phase in self.phases)
         ):
-            problems.append(make_problem(Kind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
+            problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
         phases = [with_recovery(phase, self.events) for phase in self.phases]
         driver = dict(self.driver)
         if "server" in driver and any(phase.engine == "native" for phase in phases):

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.jobs.probes import LivenessProber
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.progress import NullObserver, Observer, Observers
+from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
 from ycsbpy.runner.run_problems import with_diagnosis
 from ycsbpy.workload.base import Workload
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.measure.diagnosis import Diagnosis
-    from ycsbpy.measure.server_facts import Probe
+    from ycsbpy.measure.server_facts import LivenessProbe
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseOrder
 
@@ -45,7 +45,7 @@ async def with_metrics(observer: Observer, job: Job, notify: Notify) -> AsyncIte
     metrics = Metrics(job.slos)
     async with serving(metrics, host, port) as address:
         notify(f"metrics: {address}")
-        yield Observers(observer, metrics)
+        yield ObserverGroup(observer, metrics)
 
 
 def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
@@ -58,7 +58,7 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
         watcher = database.extend_watcher(new_watcher(driver), job)
         prober = LivenessProber(watcher, database.second_driver if database.user_driver is None else None)
         if job.config.boolean("diagnosis"):
-            order = order.with_observer(Observers(prober, watcher) if isinstance(watcher, NullObserver) else prober)
+            order = order.with_observer(ObserverGroup(prober, watcher) if isinstance(watcher, NullObserver) else prober)
         try:
             summary = await _start_watcher_and_run(watcher, job, order)
         finally:
@@ -92,7 +92,7 @@ async def _start_watcher_and_run(watcher: Watcher, job: Job, order: PhaseOrder) 
         await asyncio.wait([later])
 
 
-def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tuple[Probe, ...]) -> Summary:
+def _with_diagnosis(summary: Summary, recorded: Diagnosis, job: Job, probes: tuple[LivenessProbe, ...]) -> Summary:
     from ycsbpy.diagnosis.conclusion import diagnose_recorded
 
     counters = counters_of(recorded)

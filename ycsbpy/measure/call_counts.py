@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import Any
 
-from ycsbpy.measure.problems import Kind, Problem, make_problem
-from ycsbpy.measure.statement_words import name_in_0_6
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
+from ycsbpy.measure.statement_words import legacy_statement_name
 from ycsbpy.measure.windows import added
 
 __all__ = [
@@ -27,7 +27,7 @@ OTHER_STATEMENTS = "(all others)"
 """The catch-all name for further statements, once an operation has too many distinct ones."""
 
 BEGINNINGS = ("BEGIN", "START TRANSACTION", "SET TRANSACTION")
-_MISSING_ROWS = "missing rows"
+_MISSING_ROWS_EVENT = "missing rows"
 """The name of the event that a scenario counts when a statement finds no row but should have."""
 _MAX_MISSING_FRACTION = 0.01
 _REDIS_COMMAND = re.compile(r"[A-Z_.]+( [A-Z_…-]+)?")
@@ -52,16 +52,16 @@ class StatementCounts:
         return StatementCounts(count, failed, sum_ns, max(self.max_ns, other.max_ns), places)
 
 
-class _Statements(dict[str, StatementCounts]):
+class _StatementsWithLegacyNames(dict[str, StatementCounts]):
     """Statement counts that can also be looked up by the statement names of releases before 0.7.0."""
 
     def __missing__(self, name: str) -> StatementCounts:
         if name not in self:
             raise KeyError(name)
-        return sum((each for text, each in self.items() if name_in_0_6(text) == name), StatementCounts())
+        return sum((each for text, each in self.items() if legacy_statement_name(text) == name), StatementCounts())
 
     def __contains__(self, name: object) -> bool:
-        return super().__contains__(name) or any(name == name_in_0_6(text) for text in self)
+        return super().__contains__(name) or any(name == legacy_statement_name(text) for text in self)
 
     def get(self, name: str, default: Any = None) -> Any:
         return self[name] if name in self else default  # noqa: SIM401  this is get
@@ -103,8 +103,8 @@ class CallCounts:
     expected: Mapping[str, int] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        if any(name != name_in_0_6(name) for name in self.statements):
-            object.__setattr__(self, "statements", _Statements(self.statements))
+        if any(name != legacy_statement_name(name) for name in self.statements):
+            object.__setattr__(self, "statements", _StatementsWithLegacyNames(self.statements))
 
     @property
     def finds_nothing(self) -> bool:
@@ -144,7 +144,7 @@ def timed_calls(counts: CallCounts) -> dict[str, StatementCounts]:
 
 def missing_share(calls: Mapping[str, CallCounts]) -> float:
     """Return the fraction of a phase's statements that the scenario counted as ``missing rows``."""
-    missing = sum(counts.events.get(_MISSING_ROWS, 0) for counts in calls.values())
+    missing = sum(counts.events.get(_MISSING_ROWS_EVENT, 0) for counts in calls.values())
     return missing / max(1, missing, sum(counts.calls for counts in calls.values()))
 
 
@@ -153,7 +153,7 @@ def rows_not_found(calls: Mapping[str, CallCounts]) -> Problem | None:
     if (share := missing_share(calls)) <= _MAX_MISSING_FRACTION:
         return None
     return make_problem(
-        Kind.ROWS_NOT_FOUND,
+        ProblemKind.ROWS_NOT_FOUND,
         f"{share:.0%} of the statements found no row, so the server did less work; the IDs have gaps, or this run or "
         "an earlier one deleted rows",
     )

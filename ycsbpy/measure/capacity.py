@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.measure.known_fields import made_of
+from ycsbpy.measure.known_fields import dataclass_from_json
 from ycsbpy.measure.objectives import Objective
 
 if TYPE_CHECKING:
@@ -91,11 +91,11 @@ class Capacity:
     def from_json(cls, data: Mapping[str, Any]) -> Capacity:
         """Parse the output of ``to_json``. Raises ``TypeError``, ``KeyError`` or ``ValueError`` for invalid data."""
         points = tuple(
-            made_of(
+            dataclass_from_json(
                 CapacityPoint,
                 {**point, "percentiles_ns": {float(r): ns for r, ns in point["percentiles_ns"].items()}},
             )
             for point in data["points"]
         )
         changed = {"limit": Limit(data["limit"]), "objectives": tuple(data["objectives"]), "points": points}
-        return made_of(cls, {**data, **changed})
+        return dataclass_from_json(cls, {**data, **changed})

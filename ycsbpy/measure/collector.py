@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.recording import LatencyCounts, Recorder
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import (
     TOTAL,
     Accounting,
@@ -19,7 +19,7 @@ from ycsbpy.measure.summary import (
     Series,
     series_name,
 )
-from ycsbpy.measure.window_index import index_of
+from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import Window, WindowLog, WindowSeries
 from ycsbpy.ops import KIND_NAMES, OpKind, Outcome
 
@@ -30,9 +30,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.windows import StoreWindow
 
-__all__ = ["Collector", "ErrorLog", "missing_windows", "new_recorder", "window_of"]
+__all__ = ["Collector", "ErrorLog", "make_window", "missing_window_problems", "new_recorder"]
 
-_FIRST_WINDOWS = 60
+_INITIAL_WINDOWS_KEPT = 60
 
 CountsKey = tuple[int, int, bool]
 """The kind of operation, its outcome, and whether the latencies are response times instead of service times."""
@@ -58,7 +58,7 @@ class ErrorLog:
         if key not in self._examples:
             self._examples[key] = detail
 
-    def put(
+    def set_count(
         self, kind: int, outcome: int, error: str, count: int, example: str, *, is_script_error: bool = False
     ) -> None:
         """Set the count of an error that the native engine counts."""
@@ -108,11 +108,11 @@ class Collector:
         self._totals: Counts = {}
         self._window: Counts = {}
         self._window_start = 0
-        self._last_take = 0
+        self._last_window_end_ns = 0
         self.windows: WindowLog | list[Window] = WindowLog() if keeps_all_windows else []
         """All windows so far. Without ``keeps_all_windows``, only the earliest and the latest ones."""
 
-    def take(
+    def close_window(
         self, now_ns: int, dropped: Iterable[tuple[int, int]] = (), stores: Mapping[int, StoreWindow] | None = None
     ) -> Window:
         """Drain the recorders into a new window that ends now.
@@ -129,22 +129,22 @@ class Collector:
         _merge(fresh, waited)
         _merge(self._totals, fresh)
         _merge(self._window, fresh)
-        fresh_inner = self._take_inner(waited)
+        fresh_inner = self._drain_inner_recorder(waited)
         end = now_ns - self._origin
         if self._sinks:
-            series, inner = self._series(fresh), self._by_name(fresh_inner)
+            series, inner = self._series_with_total(fresh), self._series_by_name(fresh_inner)
             for sink in self._sinks:
-                sink.window(self._last_take, end, series, inner)
-        window = window_of(self._last_take, end, self._by_name(fresh), stores)
-        self._last_take = end
+                sink.window(self._last_window_end_ns, end, series, inner)
+        window = make_window(self._last_window_end_ns, end, self._series_by_name(fresh), stores)
+        self._last_window_end_ns = end
         self.windows.append(window)
         if isinstance(self.windows, list):
-            del self.windows[_FIRST_WINDOWS:-2]
+            del self.windows[_INITIAL_WINDOWS_KEPT:-2]
         else:
-            index_of(self.windows)
+            index_windows(self.windows)
         return window
 
-    def _take_inner(self, waited: Counts) -> Counts:
+    def _drain_inner_recorder(self, waited: Counts) -> Counts:
         """Drain the read-modify-write recorder. A dropped operation counts as a waiting read and a waiting update."""
         fresh: Counts = {}
         if self._inner is None:
@@ -158,31 +158,31 @@ class Collector:
         _merge(self._inner_window, fresh)
         return fresh
 
-    def cut_interval(self) -> Interval:
-        """Return the counts since the previous call, as an interval that ends at the last ``take``."""
+    def close_interval(self) -> Interval:
+        """Return the counts since the previous call, as an interval that ends at the last ``close_window``."""
         window, self._window = self._window, {}
         inner_window, self._inner_window = self._inner_window, {}
-        start, self._window_start = self._window_start, self._last_take
+        start, self._window_start = self._window_start, self._last_window_end_ns
         return Interval(
             start,
-            self._last_take,
-            self._series(window),
-            self._series(_copy_counts(self._totals)),  # the totals continue to change
-            self._by_name(_copy_counts(self._inner_totals)),
-            self._by_name(inner_window),
+            self._last_window_end_ns,
+            self._series_with_total(window),
+            self._series_with_total(_copy_counts(self._totals)),  # the totals continue to change
+            self._series_by_name(_copy_counts(self._inner_totals)),
+            self._series_by_name(inner_window),
         )
 
     def series(self) -> dict[str, Series]:
         """Return the totals of the phase, by name of series."""
-        return self._series(self._totals)
+        return self._series_with_total(self._totals)
 
     def inner(self) -> dict[str, Series]:
         """Return the totals of the reads and updates inside of read-modify-writes, by name of series."""
-        return self._by_name(self._inner_totals)
+        return self._series_by_name(self._inner_totals)
 
     def problems(self) -> tuple[Problem, ...]:
         """Return a warning if the time series is incomplete."""
-        return missing_windows(self.windows) if isinstance(self.windows, WindowLog) else ()
+        return missing_window_problems(self.windows) if isinstance(self.windows, WindowLog) else ()
 
     def accounting(self) -> dict[str, Accounting]:
         """Count the operations of each kind that have ended. ``planned`` equals their number."""
@@ -197,8 +197,8 @@ class Collector:
             for kind, by in sorted(ended.items())
         }
 
-    def _series(self, counts: Counts) -> dict[str, Series]:
-        series = self._by_name(counts)
+    def _series_with_total(self, counts: Counts) -> dict[str, Series]:
+        series = self._series_by_name(counts)
         total = LatencyCounts()
         total_response = LatencyCounts() if self._paced else None
         for (_, outcome, response), latencies in counts.items():
@@ -210,7 +210,7 @@ class Collector:
             series[TOTAL] = Series(total, total_response)
         return series
 
-    def _by_name(self, counts: Mapping[CountsKey, LatencyCounts]) -> dict[str, Series]:
+    def _series_by_name(self, counts: Mapping[CountsKey, LatencyCounts]) -> dict[str, Series]:
         series: dict[str, Series] = {}
         for kind, outcome in sorted({(kind, outcome) for kind, outcome, _ in counts}):
             service = counts.get((kind, outcome, False)) or LatencyCounts()  # empty if all due operations were dropped
@@ -219,13 +219,13 @@ class Collector:
         return series
 
 
-def missing_windows(log: WindowLog) -> tuple[Problem, ...]:
+def missing_window_problems(log: WindowLog) -> tuple[Problem, ...]:
     """Return a warning if the time series is incomplete because its temporary file could not be written."""
     if not log.problem:
         return ()
     at_s = log[-1].end_ns / NS_PER_SECOND if log else 0
     text = f"it ends after {at_s:.0f} s, because the temporary folder cannot be written: {log.problem}"
-    return (make_problem(Kind.TIME_LINE_INCOMPLETE, text),)
+    return (make_problem(ProblemKind.TIME_LINE_INCOMPLETE, text),)
 
 
 def _copy_counts(counts: Counts) -> Counts:
@@ -267,7 +267,7 @@ def _waits_by_kind(waits: Iterable[tuple[int, int]], counted: Iterable[Counts]) 
     return {(kind, int(Outcome.OK), True): counts for kind, counts in shares.items() if counts.total}
 
 
-def window_of(
+def make_window(
     start_ns: int, end_ns: int, series: Mapping[str, Series], stores: Mapping[int, StoreWindow] | None = None
 ) -> Window:
     """Create a time window by reducing full-resolution histograms to coarse ones."""

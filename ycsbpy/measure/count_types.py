@@ -60,7 +60,7 @@ class Attempts:
         return Attempts(self.requests + other.requests, dict(sorted(failed.items())))
 
 
-CLIENT_BOUND = 0.9
+CLIENT_BOUND_UTILIZATION = 0.9
 """The utilisation of a client thread from which the client counts as the bottleneck."""
 HIGH_CPU_WAIT_FRACTION = 0.2
 """The fraction of time spent waiting for a core from which the client's machine counts as busy."""
@@ -90,14 +90,14 @@ class ClientLoad:
     @property
     def is_limit(self) -> bool:
         """Whether the client or its machine limited the run: the busiest thread had no time left."""
-        return self.cpu + self.waiting >= CLIENT_BOUND
+        return self.cpu + self.waiting >= CLIENT_BOUND_UTILIZATION
 
     def merged(self, other: ClientLoad) -> ClientLoad:
         busier = max(self, other, key=lambda load: load.cpu + load.waiting)
         return ClientLoad(self.threads + other.threads, busier.cpu, busier.waiting)
 
 
-def load_text(load: ClientLoad) -> str:
+def format_client_load(load: ClientLoad) -> str:
     """Format the client's utilisation: ``36% busy``, or ``38% busy, waits for a core 54% of the time``."""
     if load.waiting < HIGH_CPU_WAIT_FRACTION:
         return f"{load.cpu + load.waiting:.0%} busy"
@@ -119,7 +119,7 @@ class LoadGenerator:
         """A one-line summary of this load generator's throughput and CPU usage."""
         where = f" on {self.host}" if self.host else ""
         limit = ", which limited its throughput" if self.load is not None and self.load.is_limit else ""
-        busy = f", busiest thread {load_text(self.load)}{limit}" if self.load is not None else ""
+        busy = f", busiest thread {format_client_load(self.load)}{limit}" if self.load is not None else ""
         return f"{self.shard}{where}: {self.throughput:,.0f} operations per second with {self.cpu:.2f} CPUs{busy}"
 
 

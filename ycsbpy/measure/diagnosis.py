@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.measure.known_fields import checked, plain
-from ycsbpy.measure.server_facts import Counters, Setup
+from ycsbpy.measure.known_fields import from_json_value, to_json_value
+from ycsbpy.measure.server_facts import ServerCounters, Setup
 from ycsbpy.measure.store_facts import Store, stores_from_json, stores_to_json
 
 if TYPE_CHECKING:
@@ -17,7 +17,7 @@ __all__ = ["FEW_CLIENTS", "IN_STORES", "PARTS", "Breakdown", "Diagnosis", "Findi
 FEW_CLIENTS = "few_clients"
 """The name of the diagnosis rule that recommends more clients."""
 
-RESTART, EVICTIONS = "restart", "evictions"
+RESTART_RULE, EVICTIONS_RULE = "restart", "evictions"
 """The diagnosis rules whose findings are also reported as problems."""
 
 SLOW_NETWORK, UNEXPLAINED_TIME, SLOW_STORES = "slow_network", "unexplained_time", "slow_stores"
@@ -48,15 +48,18 @@ IN_STORES = {
 }
 """The stages of a request inside a TiKV store, with their display names."""
 
-BEHIND_TIDB = {"store_reads": "waiting for reads in the stores", "store_writes": "waiting for commits in the stores"}
+TIDB_STORE_WAIT_PARTS = {
+    "store_reads": "waiting for reads in the stores",
+    "store_writes": "waiting for commits in the stores",
+}
 """The parts of the latency in which TiDB waits for TiKV, where TiKV's metrics give no finer breakdown."""
 
-IN_CLIENT = ("python", "engine", "core")
+CLIENT_WAIT_PARTS = ("python", "engine", "core")
 """The parts of the latency in which a response waits for a client thread."""
 
-WAITING_IN_SERVER = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "quota", "other_waits")
+SERVER_WAIT_PARTS = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "quota", "other_waits")
 
-UNDIVIDED = ("unexplained", "server")
+UNATTRIBUTED_PARTS = ("unexplained", "server")
 """The names of unattributed latency: ``unexplained`` if the server reports its working time, otherwise ``server``."""
 
 PARTS = {
@@ -70,7 +73,7 @@ PARTS = {
     "locks": "locks and conflicts",
     "retries": "other retries",
     **IN_STORES,
-    **BEHIND_TIDB,
+    **TIDB_STORE_WAIT_PARTS,
     "tidb": "in TiDB or its calls to the stores",
     "running": "running in the server",
     "lock_waits": "waiting for locks",
@@ -88,7 +91,7 @@ PARTS = {
 }
 """All parts of a latency breakdown, with their display names."""
 
-_ONCE_SERVER = (*IN_CLIENT, "network", "running", *WAITING_IN_SERVER, *UNDIVIDED)
+_LEGACY_SERVER_PARTS = (*CLIENT_WAIT_PARTS, "network", "running", *SERVER_WAIT_PARTS, *UNATTRIBUTED_PARTS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,10 +117,10 @@ class Breakdown:
     def of(self, *parts: str) -> float:
         """Return the sum of the named parts. For compatibility, ``of("server")`` alone is all time in database
         calls."""
-        if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *BEHIND_TIDB)):
-            parts = (*_ONCE_SERVER, "timestamps", "retries", *IN_STORES, *BEHIND_TIDB, "tidb")
+        if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_STORE_WAIT_PARTS)):
+            parts = (*_LEGACY_SERVER_PARTS, "timestamps", "retries", *IN_STORES, *TIDB_STORE_WAIT_PARTS, "tidb")
         elif parts == ("server",) and self.parts_ns.keys().isdisjoint(("rest", *IN_STORES)):
-            parts = _ONCE_SERVER
+            parts = _LEGACY_SERVER_PARTS
         return sum(self.parts_ns.get(part, 0.0) for part in parts)
 
 
@@ -141,7 +144,7 @@ class Finding:
 
 
 @dataclass(frozen=True, slots=True)
-class Subject:
+class DominantCall:
     """The statement, command or key-value call that a diagnosis singles out as taking the most time.
 
     ``operation`` makes the call ``per_operation`` times, from the source locations in ``places``. ``share`` is the
@@ -195,26 +198,26 @@ class Diagnosis:
     """The breakdowns of the operations that missed a latency SLO. If there are any, the findings concern them."""
     setup: Setup | None = None
     """The database's write durability, and its main settings that affect performance."""
-    _counters: Counters | None = field(default=None, repr=False)
+    _counters: ServerCounters | None = field(default=None, repr=False)
     """The growth of the servers' counters. For TiKV, see ``stores`` instead."""
-    _subject: Subject | None = field(default=None, repr=False)
+    _subject: DominantCall | None = field(default=None, repr=False)
     _operation: str = field(default="", repr=False)
     """The kind of operation that the first finding explains; empty if the finding concerns all operations."""
 
     def to_json(self) -> dict[str, Any]:
         return {
             "rate": self.rate,
-            "findings": [_with_lists(asdict(finding)) for finding in self.findings],
+            "findings": [_tuples_to_lists(asdict(finding)) for finding in self.findings],
             "ruled_out": self.ruled_out,
             "gap": self.gap,
             "is_short": self.is_short,
             "breakdowns": [asdict(each) | {"mean_ns": each.mean_ns} for each in self.breakdowns],
             "missed": [asdict(each) | {"mean_ns": each.mean_ns} for each in self.missed],
             **stores_to_json(self.stores),
-            "keys": None if self.keys is None else _with_lists(asdict(self.keys)),
-            "setup": plain(self.setup),
-            "counters": plain(self._counters),
-            "statement": plain(self._subject),
+            "keys": None if self.keys is None else _tuples_to_lists(asdict(self.keys)),
+            "setup": to_json_value(self.setup),
+            "counters": to_json_value(self._counters),
+            "statement": to_json_value(self._subject),
             "operation": self._operation,
         }
 
@@ -223,27 +226,27 @@ class Diagnosis:
         """Parse the output of ``to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for invalid data."""
         return cls(
             rate=float(data["rate"]),
-            findings=tuple(map(_finding, data["findings"])),
-            breakdowns=tuple(map(_breakdown, data["breakdowns"])),
+            findings=tuple(map(_parse_finding, data["findings"])),
+            breakdowns=tuple(map(_parse_breakdown, data["breakdowns"])),
             stores=stores_from_json(data),
-            keys=None if data["keys"] is None else _key_map(data["keys"]),
+            keys=None if data["keys"] is None else _parse_key_map(data["keys"]),
             ruled_out=str(data["ruled_out"]),
             gap=str(data["gap"]),
             is_short=bool(data["is_short"]),
-            missed=tuple(map(_breakdown, data.get("missed", ()))),
-            setup=checked(Setup | None, data.get("setup"), "setup"),
-            _counters=checked(Counters | None, data.get("counters"), "counters"),
-            _subject=checked(Subject | None, data.get("statement"), "statement"),
-            _operation=checked(str, data.get("operation", ""), "operation"),
+            missed=tuple(map(_parse_breakdown, data.get("missed", ()))),
+            setup=from_json_value(Setup | None, data.get("setup"), "setup"),
+            _counters=from_json_value(ServerCounters | None, data.get("counters"), "counters"),
+            _subject=from_json_value(DominantCall | None, data.get("statement"), "statement"),
+            _operation=from_json_value(str, data.get("operation", ""), "operation"),
         )
 
 
-def counters_of(diagnosis: Diagnosis) -> Counters | None:
+def counters_of(diagnosis: Diagnosis) -> ServerCounters | None:
     """Return a diagnosis's server counters, which are not part of the public API."""
     return diagnosis._counters  # noqa: SLF001
 
 
-def subject_in(diagnosis: Diagnosis) -> Subject | None:
+def dominant_call_of(diagnosis: Diagnosis) -> DominantCall | None:
     """Return the call that a diagnosis singles out as taking the most time. It is not part of the public API."""
     return diagnosis._subject  # noqa: SLF001
 
@@ -253,23 +256,23 @@ def explained_operation(diagnosis: Diagnosis) -> str:
     return diagnosis._subject.operation if diagnosis._subject else diagnosis._operation  # noqa: SLF001
 
 
-def _with_lists(value: Any) -> Any:
+def _tuples_to_lists(value: Any) -> Any:
     if isinstance(value, dict):
-        return {name: _with_lists(each) for name, each in value.items()}
-    return [*map(_with_lists, value)] if isinstance(value, tuple) else value
+        return {name: _tuples_to_lists(each) for name, each in value.items()}
+    return [*map(_tuples_to_lists, value)] if isinstance(value, tuple) else value
 
 
-def _finding(data: Mapping[str, Any]) -> Finding:
+def _parse_finding(data: Mapping[str, Any]) -> Finding:
     rule, title, evidence, advice = (str(data[name]) for name in ("rule", "title", "evidence", "advice"))
     return Finding(rule, title, evidence, advice, float(data["explains_ns"]), tuple(map(int, data["stores"])))
 
 
-def _breakdown(data: Mapping[str, Any]) -> Breakdown:
+def _parse_breakdown(data: Mapping[str, Any]) -> Breakdown:
     parts = {str(name): max(0.0, float(ns)) for name, ns in dict(data["parts_ns"]).items()}
     return Breakdown(str(data["operation"]), int(data["count"]), parts)
 
 
-def _key_map(data: Mapping[str, Any]) -> KeyMap:
+def _parse_key_map(data: Mapping[str, Any]) -> KeyMap:
     keys = KeyMap(
         samples=int(data["samples"]),
         first_keys=tuple(map(str, data["first_keys"])),

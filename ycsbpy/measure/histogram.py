@@ -29,8 +29,8 @@ __all__ = ["decode", "encode", "encode_microseconds", "percentiles", "to_hdr"]
 def to_hdr(counts: LatencyCounts) -> HdrHistogram:
     """Convert the counts to an ``HdrHistogram`` of nanoseconds (1 ns to 1 h, 3 digits)."""
     histogram = HdrHistogram(LOWEST_NS, HIGHEST_NS, SIGNIFICANT_DIGITS)
-    if not _has_our_layout(histogram):
-        for index, count in _filled_counters(counts):
+    if not _supports_bulk_copy(histogram):
+        for index, count in _nonempty_buckets(counts):
             histogram.record_value(histogram.get_value_from_index(index), count)
         return histogram
     ctypes.memmove(histogram.counts, bytes(memoryview(counts)), COUNTS_LEN * 8)
@@ -41,7 +41,7 @@ def to_hdr(counts: LatencyCounts) -> HdrHistogram:
     return histogram
 
 
-def _has_our_layout(histogram: HdrHistogram) -> bool:
+def _supports_bulk_copy(histogram: HdrHistogram) -> bool:
     """Whether ``hdrh``'s undocumented attributes allow a bulk copy of the counters, which is faster than its
     methods."""
     counters = getattr(histogram, "counts", None)
@@ -49,7 +49,7 @@ def _has_our_layout(histogram: HdrHistogram) -> bool:
     return has_members and isinstance(counters, ctypes.Array) and ctypes.sizeof(counters) == COUNTS_LEN * 8
 
 
-def _filled_counters(counts: LatencyCounts) -> Iterator[tuple[int, int]]:
+def _nonempty_buckets(counts: LatencyCounts) -> Iterator[tuple[int, int]]:
     """Yield the index and count of each non-empty bucket. ``hdrh``'s iterator would visit the empty ones in Python."""
     counters = memoryview(bytes(memoryview(counts))).cast("Q")
     return ((index, counters[index]) for index in compress(range(COUNTS_LEN), counters))
@@ -62,19 +62,19 @@ def percentiles(counts: LatencyCounts, wanted: Iterable[float]) -> dict[float, i
 
 def encode(counts: LatencyCounts) -> str:
     """Encode counts in HdrHistogram's compressed V2 format as base64, which the Java, Go, C and Python tools read."""
-    return _encoded(to_hdr(counts))
+    return _to_base64(to_hdr(counts))
 
 
 def encode_microseconds(counts: LatencyCounts) -> str:
     """Encode counts as a base64 HdrHistogram of whole microseconds, rounded down as in YCSB."""
     source, histogram = to_hdr(counts), HdrHistogram(1, HIGHEST_NS // 1000, SIGNIFICANT_DIGITS)
-    for index, count in _filled_counters(counts):
+    for index, count in _nonempty_buckets(counts):
         middle_ns = (source.get_value_from_index(index) + source.get_value_from_index(index + 1)) // 2
         histogram.record_value(min(middle_ns, counts.max_ns, HIGHEST_NS) // 1000, count)
-    return _encoded(histogram)
+    return _to_base64(histogram)
 
 
-def _encoded(histogram: HdrHistogram) -> str:
+def _to_base64(histogram: HdrHistogram) -> str:
     encoded = histogram.encode()
     return encoded.decode("ascii") if isinstance(encoded, bytes) else str(encoded)
 
@@ -100,7 +100,7 @@ def decode(
         raise ValueError(f"an HdrHistogram of another layout: {layout}")
     counts = LatencyCounts()
     if total := histogram.get_total_count():
-        if _has_our_layout(histogram):
+        if _supports_bulk_copy(histogram):
             counters = histogram.counts
         else:
             counters = array("Q", map(histogram.get_count_at_index, range(COUNTS_LEN)))
@@ -113,9 +113,9 @@ def decode(
     return counts
 
 
-def _reduced(counts: LatencyCounts) -> tuple[partial[LatencyCounts], tuple[()]]:
+def _reduce_for_pickle(counts: LatencyCounts) -> tuple[partial[LatencyCounts], tuple[()]]:
     exact = {"sum_ns": counts.sum_ns, "min_ns": counts.min_ns, "max_ns": counts.max_ns}
     return partial(decode, encode(counts), **exact), ()
 
 
-copyreg.pickle(LatencyCounts, _reduced)  # so that summaries can be pickled and copied
+copyreg.pickle(LatencyCounts, _reduce_for_pickle)  # so that summaries can be pickled and copied

@@ -17,9 +17,16 @@ from typing import Any, Literal, TypeVar, Union, get_args, get_origin, get_type_
 
 from ycsbpy.config.masking import replace_control_chars
 
-__all__ = ["InvalidFieldError", "checked", "declare", "made_of", "plain", "plain_fields"]
+__all__ = [
+    "InvalidFieldError",
+    "dataclass_from_json",
+    "dataclass_to_json",
+    "from_json_value",
+    "register_field_types",
+    "to_json_value",
+]
 
-Made = TypeVar("Made")
+_DataclassT = TypeVar("_DataclassT")
 
 _MAX_NUMBER = 1e24
 """The limit for numbers in a report. It exceeds the sum of all latencies of any run, in nanoseconds."""
@@ -31,7 +38,7 @@ _TYPE_DESCRIPTIONS = {
     list: "a list",
     dict: "an object",
 }
-_declared: dict[str, Any] = {"Mapping": Mapping, "Sequence": Sequence}
+_registered_types: dict[str, Any] = {"Mapping": Mapping, "Sequence": Sequence}
 
 
 class InvalidFieldError(ValueError):
@@ -42,46 +49,48 @@ class InvalidFieldError(ValueError):
         self.reason, self.path = reason, path
 
 
-def declare(*classes: type) -> None:
+def register_field_types(*classes: type) -> None:
     """Register field types that are imported only under ``TYPE_CHECKING``, so that annotations can be resolved."""
-    _declared.update({cls.__name__: cls for cls in classes})
+    _registered_types.update({cls.__name__: cls for cls in classes})
 
 
-def plain(value: Any) -> Any:
+def to_json_value(value: Any) -> Any:
     """Convert a value to dictionaries, lists, strings and numbers. JSON has no infinite numbers: they become null."""
     if hasattr(value, "to_json"):
         return value.to_json()
     if is_dataclass(value):
-        return plain_fields(value)
+        return dataclass_to_json(value)
     if isinstance(value, Mapping):
-        return {f"{key:g}" if isinstance(key, float) else str(key): plain(item) for key, item in value.items()}
+        return {f"{key:g}" if isinstance(key, float) else str(key): to_json_value(item) for key, item in value.items()}
     if isinstance(value, Sequence) and not isinstance(value, str):
-        return [plain(item) for item in value]
+        return [to_json_value(item) for item in value]
     if isinstance(value, Enum):
         return value.value
     return None if isinstance(value, float) and not math.isfinite(value) else value
 
 
-def plain_fields(value: Any, **ready: Any) -> dict[str, Any]:
+def dataclass_to_json(value: Any, **overrides: Any) -> dict[str, Any]:
     """Convert a dataclass to a JSON object. Keyword arguments supply fields that are already converted."""
-    return {one.name: None if one.name in ready else plain(getattr(value, one.name)) for one in fields(value)} | ready
+    return {
+        one.name: None if one.name in overrides else to_json_value(getattr(value, one.name)) for one in fields(value)
+    } | overrides
 
 
-def made_of(cls: type[Made], data: Mapping[str, Any], /, **ready: Any) -> Made:
+def dataclass_from_json(cls: type[_DataclassT], data: Mapping[str, Any], /, **overrides: Any) -> _DataclassT:
     """Build a dataclass from a JSON object. Keyword arguments override fields. Raises ``InvalidFieldError``."""
-    _expect(data, dict)
+    _require_type(data, dict)
     for name, kind, is_needed in _fields_of(cls):  # type: ignore[arg-type]
-        if name in data and name not in ready:
-            ready[name] = checked(kind, data[name], name)
-        elif is_needed and name not in ready:
+        if name in data and name not in overrides:
+            overrides[name] = from_json_value(kind, data[name], name)
+        elif is_needed and name not in overrides:
             raise InvalidFieldError("is missing", name)
-    return cls(**ready)
+    return cls(**overrides)
 
 
-def checked(kind: Any, value: Any, *path: object) -> Any:
+def from_json_value(kind: Any, value: Any, *path: object) -> Any:
     """Validate a JSON value and convert it with ``kind``, a type or function. Raises ``InvalidFieldError``."""
     try:
-        return _converted(kind, value) if get_origin(kind) is None else _generic(kind, value)
+        return _convert_simple_type(kind, value) if get_origin(kind) is None else _convert_generic_type(kind, value)
     except InvalidFieldError as error:
         raise InvalidFieldError(error.reason, *path, *error.path) from None
     except KeyError as error:
@@ -92,59 +101,62 @@ def checked(kind: Any, value: Any, *path: object) -> Any:
 
 @cache
 def _fields_of(cls: Any) -> list[tuple[str, Any, bool]]:
-    kinds = get_type_hints(cls, localns={**_declared, **vars(sys.modules[cls.__module__])})
+    kinds = get_type_hints(cls, localns={**_registered_types, **vars(sys.modules[cls.__module__])})
     return [
         (one.name, kinds[one.name], one.default is one.default_factory is MISSING) for one in fields(cls) if one.init
     ]
 
 
-def _converted(kind: Any, value: Any) -> Any:
+def _convert_simple_type(kind: Any, value: Any) -> Any:
     if kind in (int, float):
-        return _number(kind, value)
+        return _convert_number(kind, value)
     if kind in _TYPE_DESCRIPTIONS:
-        _expect(value, kind)
+        _require_type(value, kind)
         return replace_control_chars(value) if kind is str else value
     if kind in (Any, object):
         exact = {dict: dict[str, Any], list: list[Any], str: str, float: float}.get(type(value))
-        return value if exact is None else checked(exact, value)
+        return value if exact is None else from_json_value(exact, value)
     if type(value) is kind:
         return value
     if hasattr(kind, "from_json"):
         return kind.from_json(value)
-    return made_of(kind, value) if hasattr(kind, "__dataclass_fields__") else kind(value)
+    return dataclass_from_json(kind, value) if hasattr(kind, "__dataclass_fields__") else kind(value)
 
 
-def _generic(kind: Any, value: Any) -> Any:
+def _convert_generic_type(kind: Any, value: Any) -> Any:
     origin, parts = get_origin(kind), get_args(kind)
     if origin in (UnionType, Union):
         return (
             None
             if value is None and NoneType in parts
-            else checked(type(value) if type(value) in parts else parts[0], value)
+            else from_json_value(type(value) if type(value) in parts else parts[0], value)
         )
     if origin is Literal:
         return parts[parts.index(value)]
     if origin in (Mapping, dict):
-        _expect(value, dict)
-        return {checked(parts[0], parts[0](key)): checked(parts[1], item, key) for key, item in value.items()}
+        _require_type(value, dict)
+        return {
+            from_json_value(parts[0], parts[0](key)): from_json_value(parts[1], item, key)
+            for key, item in value.items()
+        }
     if not isinstance(value, tuple):
-        _expect(value, list)
+        _require_type(value, list)
     kinds = parts if origin is tuple and parts[-1] is not ... else parts[:1] * len(value)
-    items = [checked(*pair, index) for index, pair in enumerate(zip(kinds, value, strict=True))]
+    items = [from_json_value(*pair, index) for index, pair in enumerate(zip(kinds, value, strict=True))]
     return items if origin is list else tuple(items)
 
 
-def _number(kind: type, value: Any) -> Any:
+def _convert_number(kind: type, value: Any) -> Any:
     if type(value) not in (int, float):
-        _expect(value, kind)
+        _require_type(value, kind)
     if not abs(value) < _MAX_NUMBER:
         raise InvalidFieldError("is infinite or too large")
     if kind is int and value != int(value):  # jq writes large whole numbers as 1.7e+18
-        _expect(value, kind)
+        _require_type(value, kind)
     return kind(value)
 
 
-def _expect(value: Any, kind: type) -> None:
+def _require_type(value: Any, kind: type) -> None:
     if not isinstance(value, kind) or (kind is not bool and isinstance(value, bool)):
         raise InvalidFieldError(
             f"is {_TYPE_DESCRIPTIONS.get(type(value), 'null')}, but must be {_TYPE_DESCRIPTIONS[kind]}"

@@ -7,12 +7,19 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.measure.objectives import Timed
+    from ycsbpy.measure.objectives import LatencySeries
 
-__all__ = ["RecentRecords", "StepSize", "mean_batch", "mean_batch_sizes", "operations_for", "records_in"]
+__all__ = [
+    "LoadStepSize",
+    "RecordDeltaCounter",
+    "mean_batch_sizes",
+    "mean_planned_batch_size",
+    "operations_to_records",
+    "records_to_operations",
+]
 
 
-class StepSize(NamedTuple):
+class LoadStepSize(NamedTuple):
     """The number of records that a load step writes, and its batch size."""
 
     name: str
@@ -24,7 +31,7 @@ class StepSize(NamedTuple):
         return -(-self.records // self.batch_size)
 
 
-def records_in(steps: Sequence[StepSize], operations: int) -> int:
+def operations_to_records(steps: Sequence[LoadStepSize], operations: int) -> int:
     """Return the number of records that the first ``operations`` operations of a load write."""
     records = 0
     for step in steps:
@@ -33,7 +40,7 @@ def records_in(steps: Sequence[StepSize], operations: int) -> int:
     return records
 
 
-def operations_for(steps: Sequence[StepSize], records: int) -> int:
+def records_to_operations(steps: Sequence[LoadStepSize], records: int) -> int:
     """Return the number of operations needed to write the first ``records`` records of a load."""
     operations = 0
     for step in steps:
@@ -42,13 +49,13 @@ def operations_for(steps: Sequence[StepSize], records: int) -> int:
     return operations
 
 
-def mean_batch_sizes(records_by_kind: Mapping[str, int], series: Mapping[str, Timed]) -> dict[str, float]:
+def mean_batch_sizes(records_by_kind: Mapping[str, int], series: Mapping[str, LatencySeries]) -> dict[str, float]:
     """Return each step's mean number of records per successful batch. Both arguments must cover the same period."""
     batches = {name: part.service.total for name, part in series.items()}
     return {name: records / (batches.get(name) or 1) for name, records in records_by_kind.items()}
 
 
-class RecentRecords:
+class RecordDeltaCounter:
     """Counts the records loaded in each window or interval.
 
     The planned batch size is not enough for this: a step's last batch is short, and a resumed load skips existing
@@ -58,13 +65,13 @@ class RecentRecords:
     def __init__(self) -> None:
         self._earlier: Mapping[str, int] = {}
 
-    def take(self, records_by_kind: Mapping[str, int]) -> dict[str, int]:
+    def take_delta(self, records_by_kind: Mapping[str, int]) -> dict[str, int]:
         """Return each step's records since the previous call, given the totals since the load began."""
         earlier, self._earlier = self._earlier, records_by_kind
         return {name: records - earlier.get(name, 0) for name, records in records_by_kind.items()}
 
 
-def mean_batch(series: Mapping[str, Timed], steps: Sequence[StepSize], batch: int) -> float:
+def mean_planned_batch_size(series: Mapping[str, LatencySeries], steps: Sequence[LoadStepSize], batch: int) -> float:
     """Return the mean planned size of the successful batches in ``series``, or ``batch`` if there are none."""
     sizes = {step.name: step.batch_size for step in steps}
     batches = {name: series[name].service.total for name in sizes if name in series}

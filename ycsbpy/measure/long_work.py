@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Sequence
 
-__all__ = ["run_concurrently", "telling_time"]
+__all__ = ["report_elapsed_time", "run_concurrently"]
 
 _MAX_REPORT_INTERVAL_S = 60.0
 _PROGRESS_INTERVAL_S = 5.0
@@ -19,14 +19,14 @@ _MAX_CONCURRENT_CALLS = 16
 
 
 @contextmanager
-def telling_time(notify: Callable[[str], None], beginning: str, first_pause_s: float) -> Iterator[None]:
+def report_elapsed_time(notify: Callable[[str], None], prefix: str, first_pause_s: float) -> Iterator[None]:
     """Report the elapsed time at doubling intervals while the ``with`` block is waiting."""
     loop, began_s = asyncio.get_running_loop(), time.monotonic()
     timer: asyncio.TimerHandle
 
     def report(last_pause_s: float) -> None:
         nonlocal timer
-        notify(f"{beginning} {time.monotonic() - began_s:.0f} s so far …")
+        notify(f"{prefix} {time.monotonic() - began_s:.0f} s so far …")
         pause_s = min(2 * last_pause_s, _MAX_REPORT_INTERVAL_S)
         timer = loop.call_later(pause_s, report, pause_s)
 

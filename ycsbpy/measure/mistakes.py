@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
-from ycsbpy.measure.problems import Cause, Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemCause, ProblemKind, make_problem
 from ycsbpy.ops import Result
 
 if TYPE_CHECKING:
@@ -29,18 +29,18 @@ __all__ = [
     "RARE_OPERATION_FRACTION",
     "ScriptError",
     "ScriptErrorResult",
-    "always_failing",
+    "always_failing_operations",
     "filter_script_errors",
-    "rejected_statements",
+    "format_rejected_statements",
     "script_error_problems",
 ]
 
 RARE_OPERATION_FRACTION = 0.1
 """A run continues despite script errors if the failing operations are less than this fraction of all operations."""
-_BEFORE_STATEMENT = "; the statement: "
+_STATEMENT_SEPARATOR = "; the statement: "
 _MAX_LINE_CHARS = 300
 _MAX_STATEMENTS_SHOWN = 3
-_DUPLICATE_NUMBER = re.compile(r"Duplicate entry '\d+' for key")
+_DUPLICATE_NUMERIC_KEY = re.compile(r"Duplicate entry '\d+' for key")
 
 
 class ScriptErrorResult(Result):
@@ -60,10 +60,12 @@ class ScriptError(RunError):
 
     def __init__(self, problems: Iterable[Problem], files: Sequence[str] = ()) -> None:
         self.problems = tuple(problems)
-        super().__init__("\n".join(_with_source(problem.text, files) for problem in self.problems))
+        super().__init__("\n".join(_format_with_source_line(problem.text, files) for problem in self.problems))
 
 
-def always_failing(by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount], *, is_load: bool) -> list[str]:
+def always_failing_operations(
+    by_kind: Mapping[str, Accounting], errors: Sequence[ErrorCount], *, is_load: bool
+) -> list[str]:
     """Return the operations or load steps that have never succeeded, mostly because of script errors.
 
     In a run, the list is empty if these operations are rare.
@@ -84,20 +86,20 @@ def script_error_problems(summary: Summary, names: Iterable[str]) -> list[Proble
         error = next((one for one in summary.errors if one.kind == name and one.is_mistake), None)
         if error is not None and error.example not in problems:
             statement = next(iter(_failed_statements(summary.calls, error)), "")
-            text = error.example + _advice([error], is_load=summary.phase == "load")
+            text = error.example + _auto_increment_hint([error], is_load=summary.phase == "load")
             if statement:
-                text += _BEFORE_STATEMENT + statement
-            kind = Kind.OPERATIONS_FAILED if summary.accounting.failed else Kind.OUTCOME_UNKNOWN
-            problems[error.example] = make_problem(kind, text, RunError.exit_code, cause=Cause.MISTAKE)
+                text += _STATEMENT_SEPARATOR + statement
+            kind = ProblemKind.OPERATIONS_FAILED if summary.accounting.failed else ProblemKind.OUTCOME_UNKNOWN
+            problems[error.example] = make_problem(kind, text, RunError.exit_code, cause=ProblemCause.MISTAKE)
     return list(problems.values())
 
 
 def filter_script_errors(problems: Iterable[Problem]) -> list[Problem]:
     """Return the problems that were caused by script errors."""
-    return [problem for problem in problems if problem.cause == Cause.MISTAKE]
+    return [problem for problem in problems if problem.cause == ProblemCause.MISTAKE]
 
 
-def rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCounts], *, is_load: bool) -> str:
+def format_rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCounts], *, is_load: bool) -> str:
     """Return a suffix for a problem's text that lists the statements which the server rejected; empty if none.
 
     An error's line number is not enough, because one line can send many statements.
@@ -109,15 +111,15 @@ def rejected_statements(errors: Iterable[ErrorCount], calls: Mapping[str, CallCo
     )
     if len(statements) > _MAX_STATEMENTS_SHOWN:
         text += f"; and {len(statements) - _MAX_STATEMENTS_SHOWN:,} more"
-    return text + _advice(script_errors, is_load=is_load)
+    return text + _auto_increment_hint(script_errors, is_load=is_load)
 
 
-def _advice(errors: Iterable[ErrorCount], *, is_load: bool) -> str:
+def _auto_increment_hint(errors: Iterable[ErrorCount], *, is_load: bool) -> str:
     """Return a hint if a load hit a duplicate numeric key.
 
     MySQL, MariaDB and TiDB generate an id for record 0, which then collides with the id of another record.
     """
-    if is_load and any(_DUPLICATE_NUMBER.search(error.example) for error in errors):
+    if is_load and any(_DUPLICATE_NUMERIC_KEY.search(error.example) for error in errors):
         return "; if the key is AUTO_INCREMENT, insert draw.number + 1, because the server replaces the id 0"
     return ""
 
@@ -132,9 +134,9 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
     return sorted(at_location or failed, key=lambda text: -failed[text].failed)
 
 
-def _with_source(text: str, files: Sequence[str]) -> str:
+def _format_with_source_line(text: str, files: Sequence[str]) -> str:
     """Format a script error with its source line, or with the failed statement if that line does not contain it."""
-    message, _, statement = text.partition(_BEFORE_STATEMENT)
+    message, _, statement = text.partition(_STATEMENT_SEPARATOR)
     file, _, line = message.partition(": ")[0].rpartition(":")
     source = ""
     if line.isdecimal():

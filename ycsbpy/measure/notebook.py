@@ -12,13 +12,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
     from typing import Any
 
-__all__ = ["frame", "plot"]
+__all__ = ["plot", "to_data_frame"]
 
 html: Callable[[Any], str]
 """Renders a ``Summary`` as HTML. The renderer is in a higher layer, so ``ycsbpy/__init__.py`` sets this hook."""
 
 
-def frame(rows: Sequence[Mapping[str, object]], index: str | None) -> Any:
+def to_data_frame(rows: Sequence[Mapping[str, object]], index: str | None) -> Any:
     """Return a ``pandas.DataFrame`` of the rows."""
     table = _import_optional("pandas", "to_pandas").DataFrame(rows)
     return table.set_index(index) if index and rows else table

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.config.values import format_value, printable
 from ycsbpy.errors import ObjectiveMissed, UsageError, did_you_mean
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.series_names import is_successful, kind_of
 from ycsbpy.ops import KIND_NAMES, TOTAL
 from ycsbpy.wording import duration
@@ -23,29 +23,29 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
 
 __all__ = [
-    "Counted",
-    "Late",
+    "LatencyHistogram",
+    "LatencySeries",
     "Objective",
     "PeriodMetrics",
     "SloMetrics",
-    "Timed",
+    "SloMissCount",
     "Verdict",
     "count_responses",
-    "for_operations",
     "parse_slos",
+    "resolve_slo_operations",
 ]
 
-_PATTERN = re.compile(
+_SLO_PATTERN = re.compile(
     r"(?:(?P<kind>[^\W\d][\w-]*)\.)?(?P<figure>[pP](?P<rank>[0-9]+(?:\.[0-9]+)?)|[A-Za-z]+)"
     r"\s*(?P<sign><=|>=|<|>|≤|≥)\s*(?P<value>[0-9]+(?:\.[0-9]+)?|\.[0-9]+)\s*(?P<unit>[^\s0-9.]*)"
 )
-_NS = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10**9}
+_NS_PER_UNIT = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10**9}
 _UNITS = (("s", 10**9), ("ms", 10**6), ("us", 10**3), ("ns", 1))
 _METRIC_ALIASES = {"mean": "mean", "avg": "mean", "median": "p50", "max": "max", "errors": "errors", "rate": "rate"}
 _EXAMPLES = "READ.p99<5ms, errors<0.1% or rate>=99%"
 
 
-class Counted(Protocol):
+class LatencyHistogram(Protocol):
     """A histogram of latencies."""
 
     @property
@@ -62,21 +62,21 @@ class Counted(Protocol):
     def value_at_percentile(self, percentile: float, /) -> int: ...
 
 
-class Timed(Protocol):
+class LatencySeries(Protocol):
     """The latencies of one kind of operation with one outcome."""
 
     @property
-    def service(self) -> Counted: ...
+    def service(self) -> LatencyHistogram: ...
 
     @property
-    def response(self) -> Counted | None: ...
+    def response(self) -> LatencyHistogram | None: ...
 
 
 class SloMetrics(Protocol):
     """The metrics against which an SLO is evaluated. ``Summary`` implements this protocol."""
 
     @property
-    def series(self) -> Mapping[str, Timed]: ...
+    def series(self) -> Mapping[str, LatencySeries]: ...
 
     @property
     def throughput(self) -> float: ...
@@ -89,12 +89,12 @@ class SloMetrics(Protocol):
 class PeriodMetrics(NamedTuple):
     """The metrics of a time span within a phase, for evaluating SLOs."""
 
-    series: Mapping[str, Timed]
+    series: Mapping[str, LatencySeries]
     throughput: float
     target_share: float | None
 
 
-class Late(NamedTuple):
+class SloMissCount(NamedTuple):
     """The number of operations that missed an SLO, and the total number."""
 
     late: int
@@ -121,12 +121,12 @@ class Objective:
     def parse(cls, text: str) -> Objective:
         """Parse an SLO. Raises ``ValueError`` with a message that shows the correct syntax."""
         written = printable(text.strip(), 60)
-        match = _PATTERN.fullmatch(text.strip())
+        match = _SLO_PATTERN.fullmatch(text.strip())
         figure = match["figure"].lower() if match else ""
         if match is None or not (match["rank"] or figure in _METRIC_ALIASES):
             raise ValueError(f'"{written}" is not an SLO; write for example {_EXAMPLES}')
-        kind = _kind(match["kind"])
-        figure = _METRIC_ALIASES.get(figure) or _percentile(match["rank"])
+        kind = _normalize_operation_name(match["kind"])
+        figure = _METRIC_ALIASES.get(figure) or _parse_percentile(match["rank"])
         name = figure if kind == TOTAL else f"{kind}.{figure}"
         value, unit, is_upper = match["value"], match["unit"].lower(), match["sign"] in ("<", "<=", "≤")
         inclusive = match["sign"] not in ("<", ">")
@@ -140,10 +140,10 @@ class Objective:
             if not is_upper or float(value) > 100 or (unit != "%" and float(value)):
                 raise ValueError(f"{written}: errors have an upper limit in percent; write {name}<0.1%")
             return cls(figure, float(value), kind, inclusive or not float(value))
-        if not is_upper or unit not in _NS:
-            example = f"{name}<{value}{unit if unit in _NS else 'ms'}"
+        if not is_upper or unit not in _NS_PER_UNIT:
+            example = f"{name}<{value}{unit if unit in _NS_PER_UNIT else 'ms'}"
             raise ValueError(f"{written}: a latency has an upper limit with a unit; write {example}")
-        return cls(figure, round(float(value) * _NS[unit]), kind, inclusive)
+        return cls(figure, round(float(value) * _NS_PER_UNIT[unit]), kind, inclusive)
 
     def __str__(self) -> str:
         sign = (">" if self.figure == "rate" else "<") + "=" * self.inclusive
@@ -166,7 +166,7 @@ class Objective:
             return 0.0
         return round(1 - float(self.figure[1:]) / 100, 12) if self.figure.startswith("p") else None
 
-    def late(self, series: Mapping[str, Timed], *, with_failed: bool = True) -> Late:
+    def late(self, series: Mapping[str, LatencySeries], *, with_failed: bool = True) -> SloMissCount:
         """Count the operations that miss the SLO, for example in one window.
 
         Failed operations and unknown outcomes count as misses; for a latency SLO, only if ``with_failed`` is set.
@@ -174,20 +174,20 @@ class Objective:
         """
         if self.allowed is None:
             raise ValueError(f"{self}: cannot be evaluated from counts of operations")
-        failed, done = self._failed(series)
+        failed, done = self._count_failures(series)
         if self.figure == "errors":
-            return Late(failed, done)
+            return SloMissCount(failed, done)
         late = total = failed if with_failed else 0
-        for name, part in self._parts(series):
+        for name, part in self._matching_series(series):
             if is_successful(name):
                 latencies = _latencies(part)
                 total += latencies.total
                 late += latencies.total - latencies.at_or_below(int(self.limit))
-        return Late(late, total)
+        return SloMissCount(late, total)
 
     def judge(self, figures: SloMetrics) -> Verdict:
         """Evaluate the SLO against the metrics of a phase, or of a part of it."""
-        value = self._value(figures)
+        value = self._metric_value(figures)
         if value is None:
             missing = "there was no target rate"
             if self.figure != "rate":
@@ -195,21 +195,21 @@ class Objective:
             return Verdict(self, None, met=False, text=f"{self} cannot be judged, because {missing}")
         met = value > self.limit if self.figure == "rate" else value < self.limit
         met = met or (self.inclusive and value == self.limit)
-        return Verdict(self, value, met=met, text=self._sentence(value, met=met))
+        return Verdict(self, value, met=met, text=self._format_verdict(value, met=met))
 
-    def _value(self, metrics: SloMetrics) -> float | None:
+    def _metric_value(self, metrics: SloMetrics) -> float | None:
         if self.of_target:
             return None if metrics.target_share is None else 100 * metrics.target_share
         if self.figure == "rate":
             found = metrics.series[TOTAL].service.total if TOTAL in metrics.series else 0
             return metrics.throughput * (count_responses(metrics.series) / found if found else 1)
         if self.figure == "errors":
-            failed, done = self._failed(metrics.series)
+            failed, done = self._count_failures(metrics.series)
             return 100 * failed / done if done else None
-        part = metrics.series.get(_spelt(self.kind, metrics.series))
+        part = metrics.series.get(_match_ignoring_case(self.kind, metrics.series))
         return None if part is None else self._latency(_latencies(part))
 
-    def _latency(self, latencies: Counted) -> float | None:
+    def _latency(self, latencies: LatencyHistogram) -> float | None:
         if not latencies.total:
             return None
         if self.figure == "mean":
@@ -217,16 +217,16 @@ class Objective:
         rank = 100.0 if self.figure == "max" else float(self.figure[1:])
         return min(latencies.value_at_percentile(rank), latencies.max_ns)
 
-    def _parts(self, series: Mapping[str, Timed]) -> Iterator[tuple[str, Timed]]:
+    def _matching_series(self, series: Mapping[str, LatencySeries]) -> Iterator[tuple[str, LatencySeries]]:
         """Yield the series of the operations that the SLO covers, for all outcomes."""
-        kind = _spelt(self.kind, (kind_of(name) for name in series))
+        kind = _match_ignoring_case(self.kind, (kind_of(name) for name in series))
         for name, part in series.items():
             if name != TOTAL and kind in (TOTAL, kind_of(name)):
                 yield name, part
 
-    def _failed(self, series: Mapping[str, Timed]) -> tuple[int, int]:
+    def _count_failures(self, series: Mapping[str, LatencySeries]) -> tuple[int, int]:
         """Return the number of failed or unknown operations, and the number of all completed operations."""
-        counts = {name: part.service.total for name, part in self._parts(series)}
+        counts = {name: part.service.total for name, part in self._matching_series(series)}
         return sum(n for name, n in counts.items() if name.endswith(("-FAILED", "-UNKNOWN"))), sum(counts.values())
 
     def _limit_text(self) -> str:
@@ -237,13 +237,13 @@ class Objective:
         unit, size = next((entry for entry in _UNITS if self.limit >= entry[1]), _UNITS[-1])
         return f"{format_value(self.limit / size)}{unit}"
 
-    def _sentence(self, value: float, *, met: bool) -> str:
+    def _format_verdict(self, value: float, *, met: bool) -> str:
         """Format the verdict, as in ``READ.p99 was 7.1 ms, 42% above the limit of 5ms``."""
         limit = f"the limit of {self._limit_text()}"
         if self.figure == "errors":
-            text = f"{self.name} were {self._percent(value)}"
+            text = f"{self.name} were {self._format_percent(value)}"
         elif self.of_target:
-            text = f"throughput was {self._percent(value)} of the target"
+            text = f"throughput was {self._format_percent(value)} of the target"
         elif self.figure == "rate":
             text = f"throughput was {value:,.0f} ops/s"
         else:
@@ -258,7 +258,7 @@ class Objective:
         percent = max(0.1, 100 * abs(ratio - 1))
         return f"{text}, {percent:.{0 if percent >= 10 else 1}f}% {'below' if ratio < 1 else 'above'} {limit}"
 
-    def _percent(self, value: float) -> str:
+    def _format_percent(self, value: float) -> str:
         """Format a percentage with three digits, or with more if it would otherwise look equal to the limit."""
         texts = (f"{value:.{digits}g}" for digits in range(3, 17))
         return f"{next(text for text in texts if value == self.limit or float(text) != self.limit)}%"
@@ -280,7 +280,7 @@ class Verdict:
     @property
     def problem(self) -> Problem | None:
         """The problem to report for a missed SLO, which sets the exit code; ``None`` if the SLO is met."""
-        return None if self.met else make_problem(Kind.OBJECTIVE_MISSED, self.text, ObjectiveMissed.exit_code)
+        return None if self.met else make_problem(ProblemKind.OBJECTIVE_MISSED, self.text, ObjectiveMissed.exit_code)
 
 
 def parse_slos(config: Config) -> tuple[Objective, ...]:
@@ -298,45 +298,47 @@ def parse_slos(config: Config) -> tuple[Objective, ...]:
     return tuple(dict.fromkeys(slos))
 
 
-def for_operations(slos: Sequence[Objective], names: Sequence[str] | None) -> tuple[Objective, ...]:
+def resolve_slo_operations(slos: Sequence[Objective], names: Sequence[str] | None) -> tuple[Objective, ...]:
     """Match the SLOs' operation names to the workload's, ignoring case.
 
     Raises ``UsageError`` for an operation that is not in ``names``. With ``names=None``, any operation is accepted.
     """
     if names is None:
         return tuple(slos)
-    spelt = tuple(replace(objective, kind=_spelt(objective.kind, (TOTAL, *names))) for objective in slos)
-    for objective in spelt:
+    resolved = tuple(
+        replace(objective, kind=_match_ignoring_case(objective.kind, (TOTAL, *names))) for objective in slos
+    )
+    for objective in resolved:
         if objective.kind not in (TOTAL, *names):
             hint = did_you_mean(objective.kind, names) or f"; it has {', '.join(names) or 'none'}"
             raise UsageError(f'{objective}: this workload has no operation "{printable(objective.kind, 40)}"{hint}')
-    return spelt
+    return resolved
 
 
-def count_responses(series: Mapping[str, Timed]) -> int:
+def count_responses(series: Mapping[str, LatencySeries]) -> int:
     """Count the operations that count towards a rate SLO: successful ones and those that found no record."""
     return sum(part.service.total for name, part in series.items() if name == TOTAL or name.endswith("-NOT_FOUND"))
 
 
-def _spelt(kind: str, names: Iterable[str]) -> str:
+def _match_ignoring_case(kind: str, names: Iterable[str]) -> str:
     """Return the name that matches ``kind`` when case is ignored, or ``kind`` itself if none does."""
     alike = [name for name in names if name.upper() == kind.upper()]
     return kind if kind in alike or not alike else alike[0]
 
 
-def _latencies(part: Timed) -> Counted:
+def _latencies(part: LatencySeries) -> LatencyHistogram:
     """Return the response times if there are any, and otherwise the service times."""
     return part.service if part.response is None else part.response
 
 
-def _kind(text: str | None) -> str:
+def _normalize_operation_name(text: str | None) -> str:
     """Normalise an operation's name: built-in operations and ``TOTAL`` become upper case, custom names keep their
     case."""
     name = (text or TOTAL).replace("-", "_")
     return name.upper() if name.upper() in (TOTAL, *KIND_NAMES) else name
 
 
-def _percentile(rank: str) -> str:
+def _parse_percentile(rank: str) -> str:
     if not 0 < float(rank) <= 100:
         digits = rank.replace(".", "")
         example = f"p{digits[:2]}.{digits[2:]}" if len(digits) > 2 and float(rank) > 100 else "p99"

@@ -12,7 +12,7 @@ from ycsbpy.wording import clock, counted, duration
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["Column", "Glance", "HeadlineMetric", "columns_of", "headline_metrics", "over_time"]
+__all__ = ["Glance", "HeadlineMetric", "ResultColumn", "downsample_max", "headline_metrics", "result_columns"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +75,7 @@ class Glance:
     def text(self, gap: str = ", ", *, aligned: bool = False) -> str:
         """Format the metrics, as in ``1,900 ops/s, p50 4.8 ms, p99 65 ms, 0 errors``."""
         return gap.join(
-            f"{one.before}{one.value:>{one.width if aligned else 0}}{one.after}" for one in headline_metrics(self)
+            f"{one.prefix}{one.value:>{one.width if aligned else 0}}{one.suffix}" for one in headline_metrics(self)
         )
 
     def line(self, at_s: float) -> str:
@@ -89,9 +89,9 @@ class HeadlineMetric(NamedTuple):
     ``tone`` selects the style: ``bad``, ``warn``, ``plain`` or ``main``.
     """
 
-    before: str
+    prefix: str
     value: str
-    after: str = ""
+    suffix: str = ""
     width: int = 0
     tone: str = "main"
 
@@ -109,7 +109,7 @@ def headline_metrics(glance: Glance) -> list[HeadlineMetric]:
     return metrics
 
 
-class Column(NamedTuple):
+class ResultColumn(NamedTuple):
     """A column of the result table. A narrow screen may omit columns that have ``is_extra`` set."""
 
     title: str
@@ -118,25 +118,25 @@ class Column(NamedTuple):
     counts_errors: bool = False
 
 
-def columns_of(rows: Sequence[Glance]) -> list[Column]:
+def result_columns(rows: Sequence[Glance]) -> list[ResultColumn]:
     """Return the metric columns of the result table, for terminals, HTML reports and notebooks."""
     columns = [
-        Column(f"{rows[0].unit if rows else 'ops'}/s", [f"{row.rate:,.0f}" for row in rows]),
-        Column("mean", [row.time(row.mean_ns) for row in rows]),
-        Column("p50", [row.time(row.p50_ns) for row in rows]),
-        Column("p95", [row.time(row.p95_ns) for row in rows]),
-        Column("p99", [row.time(row.p99_ns) for row in rows]),
-        Column("p99.9", [row.time(row.p999_ns) for row in rows], is_extra=True),
-        Column("max", [row.time(row.max_ns) for row in rows], is_extra=True),
+        ResultColumn(f"{rows[0].unit if rows else 'ops'}/s", [f"{row.rate:,.0f}" for row in rows]),
+        ResultColumn("mean", [row.time(row.mean_ns) for row in rows]),
+        ResultColumn("p50", [row.time(row.p50_ns) for row in rows]),
+        ResultColumn("p95", [row.time(row.p95_ns) for row in rows]),
+        ResultColumn("p99", [row.time(row.p99_ns) for row in rows]),
+        ResultColumn("p99.9", [row.time(row.p999_ns) for row in rows], is_extra=True),
+        ResultColumn("max", [row.time(row.max_ns) for row in rows], is_extra=True),
     ]
     if any(row.failed for row in rows):
-        columns.append(Column("errors", [f"{row.failed:,}" for row in rows], counts_errors=True))
+        columns.append(ResultColumn("errors", [f"{row.failed:,}" for row in rows], counts_errors=True))
     if any(row.not_found for row in rows):
-        columns.append(Column("not found", [f"{row.not_found:,}" for row in rows]))
+        columns.append(ResultColumn("not found", [f"{row.not_found:,}" for row in rows]))
     return columns
 
 
-def over_time(values: Sequence[int | None], width: int) -> list[int | None]:
+def downsample_max(values: Sequence[int | None], width: int) -> list[int | None]:
     """Downsample a time series to at most ``width`` values. Each is the maximum of its span, so peaks stay visible."""
     width = min(width, len(values))
     parts = [values[at * len(values) // width : (at + 1) * len(values) // width] for at in range(width)]

@@ -13,7 +13,15 @@ import operator
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.adding_up import add_fields, adds_up, first_given, gained, if_both, summed, summed_by_key
+from ycsbpy.measure.adding_up import (
+    counter_delta,
+    first_nonempty_field,
+    merge_fields,
+    merged_field,
+    optional_merged_field,
+    summed_field,
+    summed_mapping_field,
+)
 from ycsbpy.measure.count_types import Accounting, ClientLoad, merge_errors
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.series_names import kind_of
@@ -27,22 +35,22 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.windows import Window
 
-    _Points = tuple[tuple[float, float], ...]
-    _Times = Mapping[str, Mapping[str, int]]
+    _RatePoints = tuple[tuple[float, float], ...]
+    _TimesByKind = Mapping[str, Mapping[str, int]]
 
 __all__ = ["PhaseCounts"]
 
 
-def _add_rates(left: _Points, theirs: _Points) -> _Points:
-    return tuple((second, rate + more) for (second, rate), (_, more) in zip(left, theirs, strict=False))
+def _add_rates(left: _RatePoints, right: _RatePoints) -> _RatePoints:
+    return tuple((second, rate + more) for (second, rate), (_, more) in zip(left, right, strict=False))
 
 
-def _add_times(left: _Times, theirs: _Times) -> _Times:
-    return {kind: added((left.get(kind, {}), theirs.get(kind, {}))) for kind in {**left, **theirs}}
+def _add_times(left: _TimesByKind, right: _TimesByKind) -> _TimesByKind:
+    return {kind: added((left.get(kind, {}), right.get(kind, {}))) for kind in {**left, **right}}
 
 
-def _common_engine(left: str, theirs: str) -> str:
-    return "mixed" if left and theirs and left != theirs else left or theirs
+def _common_engine(left: str, right: str) -> str:
+    return "mixed" if left and right and left != right else left or right
 
 
 def _cap_call_maxima(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
@@ -63,46 +71,48 @@ class PhaseCounts:
     """The cumulative counters of a phase. ``Summary`` has the same fields, and documents them."""
 
     # From the plan: see ``PhasePlan.summary``.
-    phase: str = first_given("")
-    clients: int = summed(default=0)
-    target: float | None = if_both(operator.add)
-    targets: _Points = adds_up(_add_rates, default=())
-    batch: int = adds_up(max, default=1)
+    phase: str = first_nonempty_field("")
+    clients: int = summed_field(default=0)
+    target: float | None = optional_merged_field(operator.add)
+    targets: _RatePoints = merged_field(_add_rates, default=())
+    batch: int = merged_field(max, default=1)
     # Counted while the phase runs.
-    begun: int = summed(default=0)
+    begun: int = summed_field(default=0)
     """The operations that have ended or are in flight. Only this field is not in ``Summary``."""
-    started_wall_ns: int = adds_up(min, default=0)
-    elapsed_ns: int = adds_up(max, default=0)
-    cpu_ns: int = summed(default=0)
-    accounting: Accounting = summed(default=Accounting())
-    by_kind: Mapping[str, Accounting] = adds_up(lambda *both: dict(sorted(added(both).items())), default_factory=dict)
-    errors: tuple[ErrorCount, ...] = adds_up(merge_errors, default=())
-    integrity_violations: int = summed(default=0)
-    integrity_example: str = first_given("")
-    attempts: Attempts | None = if_both(operator.add)
-    times: _Times = adds_up(_add_times, default_factory=dict)
-    calls: Mapping[str, CallCounts] = summed_by_key()
-    records_by_kind: Mapping[str, int] = summed_by_key()
-    engine: str = adds_up(_common_engine, default="")
-    why_python: str = first_given("")
-    sql_scenario: str = first_given("")
-    tpmc_operation: str = first_given("")
+    started_wall_ns: int = merged_field(min, default=0)
+    elapsed_ns: int = merged_field(max, default=0)
+    cpu_ns: int = summed_field(default=0)
+    accounting: Accounting = summed_field(default=Accounting())
+    by_kind: Mapping[str, Accounting] = merged_field(
+        lambda *both: dict(sorted(added(both).items())), default_factory=dict
+    )
+    errors: tuple[ErrorCount, ...] = merged_field(merge_errors, default=())
+    integrity_violations: int = summed_field(default=0)
+    integrity_example: str = first_nonempty_field("")
+    attempts: Attempts | None = optional_merged_field(operator.add)
+    times: _TimesByKind = merged_field(_add_times, default_factory=dict)
+    calls: Mapping[str, CallCounts] = summed_mapping_field()
+    records_by_kind: Mapping[str, int] = summed_mapping_field()
+    engine: str = merged_field(_common_engine, default="")
+    why_python: str = first_nonempty_field("")
+    sql_scenario: str = first_nonempty_field("")
+    tpmc_operation: str = first_nonempty_field("")
     # Too large for ``Progress``. A ``WindowSink`` receives them once a second.
-    series: Mapping[str, Series] = summed_by_key()
-    inner: Mapping[str, Series] = summed_by_key()
-    windows: Sequence[Window] = adds_up(merged_windows, default=())
+    series: Mapping[str, Series] = summed_mapping_field()
+    inner: Mapping[str, Series] = summed_mapping_field()
+    windows: Sequence[Window] = merged_field(merged_windows, default=())
     # Known when the phase has ended.
-    stopped_by: str = first_given("")
-    scheduled_ns: int = adds_up(max, default=0)
-    short_batch: int = summed(default=0)
-    client_load: ClientLoad | None = if_both(ClientLoad.merged)
-    stores: Mapping[int, str] = adds_up(operator.or_, default_factory=dict)
-    load_generators: tuple[LoadGenerator, ...] = summed(default=())
-    problems: tuple[Problem, ...] = adds_up(lambda left, theirs: worst_first((*left, *theirs)), default=())
+    stopped_by: str = first_nonempty_field("")
+    scheduled_ns: int = merged_field(max, default=0)
+    short_batch: int = summed_field(default=0)
+    client_load: ClientLoad | None = optional_merged_field(ClientLoad.merged)
+    stores: Mapping[int, str] = merged_field(operator.or_, default_factory=dict)
+    load_generators: tuple[LoadGenerator, ...] = summed_field(default=())
+    problems: tuple[Problem, ...] = merged_field(lambda left, right: worst_first((*left, *right)), default=())
 
     def __add__(self, other: PhaseCounts) -> PhaseCounts:
         """Merge the counts of two load generators that ran at the same time."""
-        return add_fields(self, other)
+        return merge_fields(self, other)
 
     def since(self, earlier: PhaseCounts, series: Mapping[str, Series], inner: Mapping[str, Series]) -> PhaseCounts:
         """Return the counts since an ``earlier`` snapshot of the same phase.
@@ -110,7 +120,7 @@ class PhaseCounts:
         Histograms cannot be subtracted, so the caller supplies ``series`` and ``inner`` for that period.
         """
         start_ns = earlier.elapsed_ns
-        part: PhaseCounts = gained(self, earlier)
+        part: PhaseCounts = counter_delta(self, earlier)
         errors = merge_errors(self.errors, (replace(error, count=-error.count) for error in earlier.errors))
         windows = (window for window in self.windows if window.start_ns + window.end_ns > 2 * start_ns)
         return replace(
@@ -128,7 +138,7 @@ class PhaseCounts:
             ],
         )
 
-    def cut_off(self, *, planned: int | None, due: int) -> PhaseCounts:
+    def finalize_aborted(self, *, planned: int | None, due: int) -> PhaseCounts:
         """Return the final counts of an aborted phase. Operations in flight get an unknown outcome.
 
         ``planned`` is the total number of operations (``None`` for no limit), of which ``due`` should have started.

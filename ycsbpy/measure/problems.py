@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.masking import safe_text
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, ObjectiveMissed, RunError, YcsbpyError
-from ycsbpy.measure.diagnosis import EVICTIONS, RESTART
+from ycsbpy.measure.diagnosis import EVICTIONS_RULE, RESTART_RULE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 __all__ = ["FEW_CLIENTS_AT_TIMES", "PYTHON_DELAYS", "TARGET_MISSED", "TOO_FEW_CLIENTS", "Problem", "worst_first"]
 
 
-class Kind(StrEnum):
+class ProblemKind(StrEnum):
     """All kinds of problems and warnings. Code must branch on the kind, never on a title or a message.
 
     Each member is defined as (value, meaning) or (value, meaning, title). Reports store the value, so it must never
@@ -133,7 +133,7 @@ class Kind(StrEnum):
     NO_TIME_LINE = "no_time_line", "Reports of schema 1 were merged, so the result has no time line."
 
 
-class Cause(StrEnum):
+class ProblemCause(StrEnum):
     """The cause of a missed target rate, or ``MISTAKE`` for operations that failed with a script error.
 
     Reports store these values.
@@ -152,19 +152,19 @@ class Cause(StrEnum):
     MISTAKE = auto()
 
 
-EVENT_KINDS = {RESTART: Kind.SERVER_RESTARTED, EVICTIONS: Kind.KEYS_EVICTED}
+PROBLEM_KIND_BY_RULE = {RESTART_RULE: ProblemKind.SERVER_RESTARTED, EVICTIONS_RULE: ProblemKind.KEYS_EVICTED}
 """Maps the diagnosis rules whose findings are also reported as problems to their problem kind."""
 
 # Titles that earlier releases exported as constants.
-TARGET_MISSED = Kind.TARGET_MISSED.heading
-TOO_FEW_CLIENTS = Kind.TOO_FEW_CLIENTS.heading
-FEW_CLIENTS_AT_TIMES = Kind.FEW_CLIENTS.heading
-PYTHON_DELAYS = Kind.DELAYED_BY_PYTHON.heading
+TARGET_MISSED = ProblemKind.TARGET_MISSED.heading
+TOO_FEW_CLIENTS = ProblemKind.TOO_FEW_CLIENTS.heading
+FEW_CLIENTS_AT_TIMES = ProblemKind.FEW_CLIENTS.heading
+PYTHON_DELAYS = ProblemKind.DELAYED_BY_PYTHON.heading
 
-BUSY_MACHINE = Kind.BUSY_MACHINE.heading
+BUSY_MACHINE = ProblemKind.BUSY_MACHINE.heading
 """The title of the finding that the machine shared by client and servers has no idle CPU core."""
 
-_ERRORS = (DataIntegrityError, Interrupted, ClusterError, RunError, ObjectiveMissed)
+_ERRORS_BY_SEVERITY = (DataIntegrityError, Interrupted, ClusterError, RunError, ObjectiveMissed)
 """The errors that a run can end with, the worst first."""
 
 
@@ -199,21 +199,21 @@ class Problem:
         """Return the problem as an exception; ``None`` for a warning."""
         if not self.exit_code:
             return None
-        return next((kind for kind in _ERRORS if kind.exit_code == self.exit_code), RunError)(str(self))
+        return next((kind for kind in _ERRORS_BY_SEVERITY if kind.exit_code == self.exit_code), RunError)(str(self))
 
 
-def make_problem(kind: Kind, text: str, exit_code: int = 0, *, cause: Cause | None = None) -> Problem:
+def make_problem(kind: ProblemKind, text: str, exit_code: int = 0, *, cause: ProblemCause | None = None) -> Problem:
     """Create a problem with the standard title for its kind."""
     return Problem(kind.heading, text, exit_code, kind, cause or "")
 
 
-def has_problem(problems: Iterable[Problem], kind: Kind) -> bool:
+def has_problem(problems: Iterable[Problem], kind: ProblemKind) -> bool:
     """Whether one of the problems is of this kind."""
     return any(problem.kind == kind for problem in problems)
 
 
 def worst_first(problems: Iterable[Problem]) -> tuple[Problem, ...]:
     """Remove duplicates, and sort by severity: warnings come last."""
-    ranks = {kind.exit_code: rank for rank, kind in enumerate(_ERRORS)} | {0: len(_ERRORS)}
+    ranks = {kind.exit_code: rank for rank, kind in enumerate(_ERRORS_BY_SEVERITY)} | {0: len(_ERRORS_BY_SEVERITY)}
     failed = ranks[RunError.exit_code]
     return tuple(sorted(dict.fromkeys(problems), key=lambda problem: ranks.get(problem.exit_code, failed)))

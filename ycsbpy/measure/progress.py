@@ -8,7 +8,7 @@ import operator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
-from ycsbpy.measure.adding_up import adds_up, if_both, summed, summed_by_key
+from ycsbpy.measure.adding_up import merged_field, optional_merged_field, summed_field, summed_mapping_field
 from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.phase_counts import PhaseCounts
 
@@ -16,18 +16,18 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ycsbpy.measure.events import ClusterEvent
-    from ycsbpy.measure.load_steps import StepSize
+    from ycsbpy.measure.load_steps import LoadStepSize
     from ycsbpy.measure.objectives import Verdict
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import ErrorCount, Interval, LostStore
     from ycsbpy.measure.windows import Window
     from ycsbpy.ops import Phase
 
-__all__ = ["NullObserver", "Observer", "Observers", "Progress"]
+__all__ = ["NullObserver", "Observer", "ObserverGroup", "Progress"]
 
 
-def _distinct_stores(left: tuple[LostStore, ...], theirs: tuple[LostStore, ...]) -> tuple[LostStore, ...]:
-    return tuple({store.store_id: store for store in (*left, *theirs)}.values())
+def _distinct_stores(left: tuple[LostStore, ...], right: tuple[LostStore, ...]) -> tuple[LostStore, ...]:
+    return tuple({store.store_id: store for store in (*left, *right)}.values())
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,26 +42,26 @@ class Progress:
     """
 
     phase: Phase
-    ended: int = summed(default=0)
-    planned: int | None = if_both(operator.add)
+    ended: int = summed_field(default=0)
+    planned: int | None = optional_merged_field(operator.add)
     elapsed_ns: int = 0
     seconds: float | None = None
-    errors: int = summed(default=0)
+    errors: int = summed_field(default=0)
     window: Window | None = None
-    counts: PhaseCounts = summed(default_factory=PhaseCounts)
+    counts: PhaseCounts = summed_field(default_factory=PhaseCounts)
     """The counters since the phase began, without histograms."""
-    target: float | None = if_both(operator.add)
+    target: float | None = optional_merged_field(operator.add)
     objectives: tuple[Verdict, ...] = ()
-    lost_stores: tuple[LostStore, ...] = adds_up(_distinct_stores, default=())
+    lost_stores: tuple[LostStore, ...] = merged_field(_distinct_stores, default=())
     """The stores that are currently not responding."""
     events: tuple[ClusterEvent, ...] = ()
     """The latest events in the cluster, the newest last."""
     batch: int = 1
     keys: tuple[tuple[bytes, int, int], ...] = ()
     """A uniform sample of the window's requests, each with its first key, Region and store."""
-    steps: tuple[StepSize, ...] = ()
+    steps: tuple[LoadStepSize, ...] = ()
     """The sizes of a scenario's load steps, for all load generators together."""
-    records_in_window: Mapping[str, int] = summed_by_key()
+    records_in_window: Mapping[str, int] = summed_mapping_field()
     """The number of records that each step of a batched load wrote in the latest window."""
 
     @property
@@ -101,7 +101,7 @@ class NullObserver:
     def problem(self, problem: Problem) -> None: ...
 
 
-class Observers:
+class ObserverGroup:
     """Passes all events on to several observers."""
 
     def __init__(self, *observers: Observer) -> None:

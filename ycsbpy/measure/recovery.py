@@ -9,7 +9,7 @@ from statistics import median
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.window_index import WindowIndex, index_of
+from ycsbpy.measure.window_index import WindowIndex, index_windows
 from ycsbpy.wording import clock, counted, seconds
 
 if TYPE_CHECKING:
@@ -18,21 +18,21 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.windows import Window
 
-__all__ = ["COMPLETE", "PD_RECOVERED_TEXT", "Recovery", "recovery_of"]
+__all__ = ["PD_RECOVERED_TEXT", "REPLICAS_COMPLETE_TEXT", "Recovery", "measure_recovery"]
 
-COMPLETE = "all replicas are complete"
+REPLICAS_COMPLETE_TEXT = "all replicas are complete"
 """The text of the cluster event that all replicas are restored."""
 PD_RECOVERED_TEXT = "PD responds again"
 """The text of the cluster event that PD is reachable again."""
 _LEGACY_PD_RECOVERED_TEXT = "PD answers again"
 """The text of ``PD_RECOVERED_TEXT`` in reports of 0.6.0 and earlier. ``merge`` can still read such reports."""
-BACK = 0.95
+RECOVERED_RATE_FRACTION = 0.95
 """The throughput has recovered when it reaches this fraction of its value before the fault."""
-_BEFORE = 30
+_BASELINE_WINDOWS = 30
 """The throughput before a fault is the median of at most this many windows."""
-_PART_OF_A_SECOND = 0.5
+_MIN_WINDOW_S = 0.5
 """Windows up to this length, such as the last one of a phase, are too short for a reliable rate."""
-_DIP_NS = 5 * NS_PER_SECOND
+_MAX_DIP_DELAY_NS = 5 * NS_PER_SECOND
 """The rate must fall within this time after the first error; later changes have another cause."""
 
 
@@ -60,8 +60,12 @@ class Recovery:
     @property
     def text(self) -> str:
         """A one-sentence summary of the fault and the recovery."""
-        back = "did not come back to 95 %" if self.back_ns is None else f"was back to 95 % after {_time(self.back_ns)}"
-        when = f"after {_time(self.first_error_ns)}" if self.first_error_ns else "in the first interval"
+        back = (
+            "did not come back to 95 %"
+            if self.back_ns is None
+            else f"was back to 95 % after {_format_seconds(self.back_ns)}"
+        )
+        when = f"after {_format_seconds(self.first_error_ns)}" if self.first_error_ns else "in the first interval"
         parts = [f"first error {when}"]
         if self.rate_before:
             worst = f"worst second {self.worst_rate:,.0f} ops/s instead of {self.rate_before:,.0f}"
@@ -72,17 +76,17 @@ class Recovery:
         else:
             parts.append("no operation failed")
         if self.replicas_ns is not None:
-            parts.append(f"all replicas complete after {_time(self.replicas_ns)}")
+            parts.append(f"all replicas complete after {_format_seconds(self.replicas_ns)}")
         if self.replicas_missing:
             parts.append("replicas were still missing at the end")
         return "; ".join(parts)
 
 
-def _time(ns: int) -> str:
+def _format_seconds(ns: int) -> str:
     return seconds(ns / NS_PER_SECOND)
 
 
-def recovery_of(
+def measure_recovery(
     windows: Sequence[Window],
     started_wall_ns: int,
     events: Iterable[ClusterEvent],
@@ -102,18 +106,22 @@ def recovery_of(
     timed = sorted((event.wall_ns - started_wall_ns, event.kind, event.text) for event in events)
     timed = [event for event in timed if event[0] <= windows[-1].end_ns]
     lost = [at_ns for at_ns, kind, _ in timed if kind == "lost" and at_ns >= 0]
-    index = index_of(windows)
+    index = index_windows(windows)
     faults = lost[:1] if conflicts else [*lost[:1], *islice(compress(index.starts_ns, index.has_failures), 1)]
     if not faults:
         return None
     fault_ns = _start_of_fault(windows, index, min(faults))
-    too_short_s = min(_PART_OF_A_SECOND, windows[0].seconds / 2)
+    too_short_s = min(_MIN_WINDOW_S, windows[0].seconds / 2)
     first = bisect_right(index.ends_ns, fault_ns)
-    rate = median([rate for rate, _ in _rates(index, range(max(0, first - _BEFORE), first), 0)] or [0.0])
-    back_ns, worst = _dip(_rates(index, range(first, len(windows)), too_short_s), fault_ns, rate)
-    lowest, worst_ns = min(_rates(index, range(len(windows)), too_short_s), default=(worst, 0))
+    rate = median(
+        [rate for rate, _ in _window_rates(index, range(max(0, first - _BASELINE_WINDOWS), first), 0)] or [0.0]
+    )
+    back_ns, worst = _measure_throughput_dip(
+        _window_rates(index, range(first, len(windows)), too_short_s), fault_ns, rate
+    )
+    lowest, worst_ns = min(_window_rates(index, range(len(windows)), too_short_s), default=(worst, 0))
     failed = index.failed - conflicts
-    recovery = Recovery(fault_ns, rate, worst, back_ns, failed, index.unknown, *_replicas(timed, fault_ns))
+    recovery = Recovery(fault_ns, rate, worst, back_ns, failed, index.unknown, *_replica_recovery(timed, fault_ns))
     return replace(recovery, worst_rate=lowest, worst_ns=worst_ns) if is_steady and lowest < worst else recovery
 
 
@@ -127,37 +135,39 @@ def _start_of_fault(windows: Sequence[Window], index: WindowIndex, noticed_ns: i
     return noticed_ns
 
 
-def _replicas(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
+def _replica_recovery(events: Iterable[tuple[int, str, str]], fault_ns: int) -> tuple[int | None, bool]:
     """Return when all replicas were restored after the fault, and whether some were known to be missing at the end.
 
     The final state is unknown if PD stopped responding, or had too many Regions to read.
     """
-    changed_ns, state, is_known = -1, COMPLETE, True
+    changed_ns, state, is_known = -1, REPLICAS_COMPLETE_TEXT, True
     for at_ns, kind, text in events:
         if kind == "replicas":
             changed_ns, state, is_known = at_ns, text, True
         elif kind == "pd":
             is_known = text in (PD_RECOVERED_TEXT, _LEGACY_PD_RECOVERED_TEXT)
-    complete_ns = changed_ns - fault_ns if state == COMPLETE and changed_ns >= fault_ns else None
-    return complete_ns, is_known and state != COMPLETE
+    complete_ns = changed_ns - fault_ns if state == REPLICAS_COMPLETE_TEXT and changed_ns >= fault_ns else None
+    return complete_ns, is_known and state != REPLICAS_COMPLETE_TEXT
 
 
-def _rates(index: WindowIndex, numbers: range, too_short_s: float) -> Iterator[tuple[float, int]]:
+def _window_rates(index: WindowIndex, numbers: range, too_short_s: float) -> Iterator[tuple[float, int]]:
     """Yield the throughput and start time of each selected window that is longer than ``too_short_s``."""
     for number in numbers:
         if (length_s := (index.ends_ns[number] - index.starts_ns[number]) / NS_PER_SECOND) > too_short_s:
             yield index.successes[number] / length_s, index.starts_ns[number]
 
 
-def _dip(rates: Iterable[tuple[float, int]], fault_ns: int, before: float) -> tuple[int | None, float]:
+def _measure_throughput_dip(
+    rates: Iterable[tuple[float, int]], fault_ns: int, before: float
+) -> tuple[int | None, float]:
     """Return the time until the throughput recovered, and its minimum until then.
 
     Recovery needs two good windows in a row, except at the end of the phase.
     """
     worst = before
     for (rate, start_ns), (next_rate, _) in pairwise(chain(rates, [(before, 0)])):
-        at_ns, is_back = start_ns - fault_ns, min(rate, next_rate) >= BACK * before
-        if is_back and (worst < BACK * before or at_ns > _DIP_NS):
-            return (max(0, at_ns) if worst < BACK * before else 0), worst
+        at_ns, is_back = start_ns - fault_ns, min(rate, next_rate) >= RECOVERED_RATE_FRACTION * before
+        if is_back and (worst < RECOVERED_RATE_FRACTION * before or at_ns > _MAX_DIP_DELAY_NS):
+            return (max(0, at_ns) if worst < RECOVERED_RATE_FRACTION * before else 0), worst
         worst = min(worst, rate)
-    return (None if worst < BACK * before else 0), worst
+    return (None if worst < RECOVERED_RATE_FRACTION * before else 0), worst

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping  # noqa: TC003  reports are read by their annotations
 from dataclasses import dataclass, field
 
-from ycsbpy.measure.known_fields import made_of
+from ycsbpy.measure.known_fields import dataclass_from_json
 from ycsbpy.measure.waits import Waits  # noqa: TC001  the same
 
-__all__ = ["TIDB_STORE", "Counters", "DdlJob", "LowHitRate", "Probe", "RegionCounts", "Setup"]
+__all__ = ["TIDB_STORE_SETTING", "DdlJob", "LivenessProbe", "LowHitRate", "RegionCounts", "ServerCounters", "Setup"]
 
-TIDB_STORE = "store"
+TIDB_STORE_SETTING = "store"
 """The name of TiDB's storage engine setting. Its value is ``tikv`` if the data is in TiKV."""
 
 
@@ -37,11 +37,11 @@ class Setup:
 
     @classmethod
     def from_json(cls, data: Mapping[str, object]) -> Setup:
-        return made_of(cls, {"layout": None, **data})
+        return dataclass_from_json(cls, {"layout": None, **data})
 
 
 @dataclass(frozen=True, slots=True)
-class Probe:
+class LivenessProbe:
     """A liveness check sent to the servers while operations were stalled. Times are in nanoseconds since 1970.
 
     ``is_answered`` is whether all ``servers`` responded. ``silent`` has the addresses known not to have responded.
@@ -84,7 +84,7 @@ class LowHitRate:
 
 
 @dataclass(frozen=True, slots=True)
-class Counters:
+class ServerCounters:
     """The growth of the servers' counters during a phase, caused by any of their clients.
 
     The counters cover ``servers`` servers and ``seconds`` seconds, and may include up to ``lag_s`` seconds of earlier
@@ -107,7 +107,7 @@ class Counters:
     lag_s: float = 0.0
     requests_per_record: Mapping[str, int] = field(default_factory=dict)
     cache_setting: str = ""
-    probes: tuple[Probe, ...] = ()
+    probes: tuple[LivenessProbe, ...] = ()
     replaced: tuple[str, ...] = ()
     waits: Waits | None = None
     round_trip_s: float = 0.0
@@ -122,7 +122,7 @@ class Counters:
         """Return the growth of a counter, or 0 if the database lacks it."""
         return self.growth.get(name, 0.0)
 
-    def by_name(self, counter: str) -> dict[str, float]:
+    def growth_by_name(self, counter: str) -> dict[str, float]:
         """Return the growth of a counter for each table or command."""
         prefix = f"{counter}:"
         return {name.removeprefix(prefix): value for name, value in self.growth.items() if name.startswith(prefix)}

@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.series_names import kind_of
-from ycsbpy.measure.window_index import FAILURES, index_of
+from ycsbpy.measure.window_index import FAILURE_SUFFIXES, index_windows
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import counted, seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.measure.server_facts import Probe
+    from ycsbpy.measure.server_facts import LivenessProbe
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import Window
 
@@ -24,16 +24,16 @@ __all__ = ["has_outage", "stall_warning", "total_stall_ns"]
 
 
 _MIN_STALL_NS = 0.9 * NS_PER_SECOND
-_PAUSED_NS = 1.5 * NS_PER_SECOND
+_CLIENT_PAUSE_THRESHOLD_NS = 1.5 * NS_PER_SECOND
 """A window longer than this means that the client process itself was paused."""
-_USUAL_TIMES = 10
+_STALL_LATENCY_FACTOR = 10
 """A stall must last this many times as long as the fastest operation of its kind. Shorter gaps are normal latency."""
 _NO_RESPONSE_ERRORS = ("timeout", "no_connection")
 _PROBE_TIMEOUT_NS = 0.9 * NS_PER_SECOND
 """A probe still pending at the end of a stall proves an unresponsive server only if it has waited this long."""
 
 
-class _State(Enum):
+class _ServerState(Enum):
     """The server's state during a stall, according to the liveness probes."""
 
     UNKNOWN = auto()
@@ -49,26 +49,26 @@ class _Stall(NamedTuple):
     has_ended: bool
 
     @property
-    def ns(self) -> int:
+    def duration_ns(self) -> int:
         return self.end_ns - self.start_ns
 
 
 def stall_warning(summary: Summary) -> Problem | None:
     """Return a warning about the phase's stalls, with their times and the server's state; ``None`` without stalls."""
-    found = _find_stalls(summary)
-    if not found:
+    stalls = _find_stalls(summary)
+    if not stalls:
         return None
-    states = {_state_of_server(summary, stall) for stall in found} - {_State.UNKNOWN}
-    if states == {_State.STOPPED}:
-        probes = [probe for stall in found for probe in _probes_in(summary, stall)]
-        return make_problem(Kind.NO_ANSWERS, _stopped_servers_text(probes, _times_text(found)))
-    text = f"operations got no response {_times_text(found)}"
-    if states == {_State.ALIVE}:
-        text += f"; {_what_they_waited_for(summary)}"
-    return make_problem(Kind.NO_ANSWERS, text)
+    states = {_state_of_server(summary, stall) for stall in stalls} - {_ServerState.UNKNOWN}
+    if states == {_ServerState.STOPPED}:
+        probes = [probe for stall in stalls for probe in _probes_during(summary, stall)]
+        return make_problem(ProblemKind.NO_ANSWERS, _stopped_servers_text(probes, _format_stall_times(stalls)))
+    text = f"operations got no response {_format_stall_times(stalls)}"
+    if states == {_ServerState.ALIVE}:
+        text += f"; {_describe_stall_cause(summary)}"
+    return make_problem(ProblemKind.NO_ANSWERS, text)
 
 
-def _what_they_waited_for(summary: Summary) -> str:
+def _describe_stall_cause(summary: Summary) -> str:
     """Describe the likely cause of a stall during which the server still responded to probes.
 
     The probes may have reached a new leader, or a router whose shard had no leader.
@@ -82,7 +82,7 @@ def _what_they_waited_for(summary: Summary) -> str:
     )
 
 
-def _stopped_servers_text(probes: Sequence[Probe], when: str) -> str:
+def _stopped_servers_text(probes: Sequence[LivenessProbe], when: str) -> str:
     """Describe which servers stopped responding.
 
     One dead server of several can block all clients, because each client soon needs a key on that server.
@@ -97,36 +97,36 @@ def _stopped_servers_text(probes: Sequence[Probe], when: str) -> str:
     return f"operations got no response {when}; {', '.join(silent)} stopped responding, while {others} responded"
 
 
-def _times_text(found: Sequence[_Stall]) -> str:
-    first, last = found[0], found[-1]
+def _format_stall_times(stalls: Sequence[_Stall]) -> str:
+    first, last = stalls[0], stalls[-1]
     if not first.start_ns:
         text = "from the start"
     elif first.start_ns > 2 * NS_PER_SECOND:
-        text = f"about {_time(first.start_ns)} after the start"
+        text = f"about {_format_seconds(first.start_ns)} after the start"
     else:
-        text = f"in the first {_time(first.start_ns)}"
+        text = f"in the first {_format_seconds(first.start_ns)}"
     if first.has_ended:
-        text += f", for at least {_time(first.ns)}"
-    if len(found) > 1:
-        text += f", and {counted(len(found) - 1, 'more time')}, last after about {_time(last.start_ns)}"
+        text += f", for at least {_format_seconds(first.duration_ns)}"
+    if len(stalls) > 1:
+        text += f", and {counted(len(stalls) - 1, 'more time')}, last after about {_format_seconds(last.start_ns)}"
     if not last.has_ended:
         text += ", until the end"
     return text
 
 
-def _state_of_server(summary: Summary, stall: _Stall) -> _State:
+def _state_of_server(summary: Summary, stall: _Stall) -> _ServerState:
     """Infer the server's state from the probes during a stall. Later responses may come from a recovered server."""
-    end_ns, state = summary.started_wall_ns + stall.end_ns, _State.UNKNOWN
-    for probe in _probes_in(summary, stall):
+    end_ns, state = summary.started_wall_ns + stall.end_ns, _ServerState.UNKNOWN
+    for probe in _probes_during(summary, stall):
         is_within = probe.ended_wall_ns <= end_ns
         if probe.is_answered and is_within:
-            state = _State.ALIVE
+            state = _ServerState.ALIVE
         elif is_within or end_ns - probe.asked_wall_ns >= _PROBE_TIMEOUT_NS:
-            return _State.STOPPED
+            return _ServerState.STOPPED
     return state
 
 
-def _probes_in(summary: Summary, stall: _Stall) -> list[Probe]:
+def _probes_during(summary: Summary, stall: _Stall) -> list[LivenessProbe]:
     counters = counters_of(summary.diagnosis) if summary.diagnosis else None
     start_ns, end_ns = summary.started_wall_ns + stall.start_ns, summary.started_wall_ns + stall.end_ns
     return [probe for probe in counters.probes if start_ns <= probe.asked_wall_ns <= end_ns] if counters else []
@@ -143,10 +143,10 @@ def has_outage(summary: Summary) -> bool:
 
 def total_stall_ns(summary: Summary) -> int:
     """Return the total duration of the phase's stalls."""
-    return sum(stall.ns for stall in _find_stalls(summary))
+    return sum(stall.duration_ns for stall in _find_stalls(summary))
 
 
-def _time(ns: int) -> str:
+def _format_seconds(ns: int) -> str:
     whole = round(ns / NS_PER_SECOND)
     return f"{whole} s" if whole < 60 else seconds(whole)
 
@@ -157,36 +157,36 @@ def _find_stalls(summary: Summary) -> list[_Stall]:
     waiting = {name: service for name, service in waiting.items() if service.max_ns >= min_wait_ns}
     if not waiting:  # avoids scanning the many windows of a long run
         return []
-    fastest_ns = min(0 if name.endswith(FAILURES) else service.min_ns for name, service in waiting.items())
-    min_stall_ns = max(_MIN_STALL_NS, _USUAL_TIMES * fastest_ns)
-    scenario_ns = sum(counts.own_ns for name, counts in summary.calls.items() if _is_slow(summary, name))
-    found = [
+    fastest_ns = min(0 if name.endswith(FAILURE_SUFFIXES) else service.min_ns for name, service in waiting.items())
+    min_stall_ns = max(_MIN_STALL_NS, _STALL_LATENCY_FACTOR * fastest_ns)
+    scenario_ns = sum(counts.own_ns for name, counts in summary.calls.items() if _has_slow_scenario_code(summary, name))
+    stalls = [
         stall
-        for stall, waited_ns, max_wait_ns in _gaps(summary.windows)
-        if stall.ns >= min_stall_ns and waited_ns >= stall.ns / 2 and max_wait_ns >= min_wait_ns
+        for stall, waited_ns, max_wait_ns in _response_gaps(summary.windows)
+        if stall.duration_ns >= min_stall_ns and waited_ns >= stall.duration_ns / 2 and max_wait_ns >= min_wait_ns
     ]
-    if scenario_ns >= sum(stall.ns for stall in found) / 2:  # the scenario itself has slept
+    if scenario_ns >= sum(stall.duration_ns for stall in stalls) / 2:  # the scenario itself has slept
         return []
-    return found
+    return stalls
 
 
-def _is_slow(summary: Summary, operation: str) -> bool:
+def _has_slow_scenario_code(summary: Summary, operation: str) -> bool:
     """Whether an operation spends most of its time in scenario code, and is slow enough to look like a stall."""
     parts = [part.service for name, part in summary.series.items() if kind_of(name) == operation]
     is_mostly_scenario = summary.calls[operation].own_ns >= sum(each.sum_ns for each in parts) / 2
     return is_mostly_scenario and any(each.max_ns >= _MIN_STALL_NS for each in parts)
 
 
-def _gaps(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
+def _response_gaps(windows: Sequence[Window]) -> Iterator[tuple[_Stall, int, int]]:
     """Yield each sequence of windows without a response, with the sum and maximum of its service times.
 
     The service times include the window right after the gap. They distinguish a stall from idle time between
     operations, and from immediate errors.
     """
     start_ns, end_ns, waited_ns, max_wait_ns = None, 0, 0, 0
-    index = index_of(windows)
+    index = index_windows(windows)
     for number, has_responses in enumerate(index.has_responses):
-        is_stalled = not has_responses and index.ends_ns[number] - index.starts_ns[number] < _PAUSED_NS
+        is_stalled = not has_responses and index.ends_ns[number] - index.starts_ns[number] < _CLIENT_PAUSE_THRESHOLD_NS
         if start_ns is None and not is_stalled:
             continue
         window = windows[number]

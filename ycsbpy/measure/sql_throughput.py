@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import CallCounts
 
-__all__ = ["TITLES", "queries"]
+__all__ = ["THROUGHPUT_TITLES", "count_queries"]
 
-TITLES = {"tps": "TPS", "qps": "QPS", "tpmc": "tpmC (unofficial)"}
+THROUGHPUT_TITLES = {"tps": "TPS", "qps": "QPS", "tpmc": "tpmC (unofficial)"}
 
 
-def queries(calls: CallCounts) -> int:
+def count_queries(calls: CallCounts) -> int:
     """Count queries as sysbench does: each successful statement, also in an attempt that is retried, but not the
     ``ROLLBACK`` after an error."""
     successful = {text: each.count - each.failed for text, each in calls.statements.items()}

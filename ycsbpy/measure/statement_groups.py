@@ -16,15 +16,15 @@ from ycsbpy.measure.call_counts import StatementCounts
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["group_key", "grouped", "groups_of", "numbered_like"]
+__all__ = ["group_key", "group_statements", "sum_statement_groups", "wildcard_table_name"]
 
 _TABLE = re.compile(r"""\b(?:FROM|JOIN|INTO|UPDATE|TABLE) ([\w.`"]+)""", re.IGNORECASE)
 _WORD = re.compile(r"\b([^\W\d]\w*)")
 _MIN_TABLES_PER_GROUP = 3
-_SLOWER, _OUTLIER_TIME_FRACTION = 3, 0.25
+_OUTLIER_LATENCY_FACTOR, _OUTLIER_TIME_FRACTION = 3, 0.25
 
 
-def numbered_like(table: str) -> str:
+def wildcard_table_name(table: str) -> str:
     """Replace the trailing number of a table's name with ``*``."""
     return f"{table.rstrip(digits)}*"
 
@@ -32,10 +32,10 @@ def numbered_like(table: str) -> str:
 def group_key(text: str) -> str:
     """Return a key that is equal for statements that differ only in their table numbers."""
     tables = set(_WORD.findall(" ".join(_TABLE.findall(text))))
-    return _WORD.sub(lambda word: numbered_like(word[0]) if word[0] in tables else word[0], text)
+    return _WORD.sub(lambda word: wildcard_table_name(word[0]) if word[0] in tables else word[0], text)
 
 
-def groups_of(statements: Mapping[str, StatementCounts], *, keep_slow: bool = True) -> dict[str, list[str]]:
+def group_statements(statements: Mapping[str, StatementCounts], *, keep_slow: bool = True) -> dict[str, list[str]]:
     """Group statements that differ only in their table numbers. Return the statements by group name.
 
     With ``keep_slow``, a statement that is much slower on one table stays separate, because that table may lack an
@@ -46,7 +46,7 @@ def groups_of(statements: Mapping[str, StatementCounts], *, keep_slow: bool = Tr
         by_key.setdefault(group_key(text), []).append(text)
     groups: dict[str, list[str]] = {}
     for texts in by_key.values():
-        slow = _much_slower({text: statements[text] for text in texts}) if keep_slow else []
+        slow = _slow_outliers({text: statements[text] for text in texts}) if keep_slow else []
         alike = [text for text in texts if text not in slow]
         if len(alike) >= _MIN_TABLES_PER_GROUP:
             groups |= {_common_name(alike): alike} | {text: [text] for text in slow}
@@ -55,13 +55,15 @@ def groups_of(statements: Mapping[str, StatementCounts], *, keep_slow: bool = Tr
     return groups
 
 
-def grouped(statements: Mapping[str, StatementCounts], *, keep_slow: bool = True) -> dict[str, StatementCounts]:
-    """Sum the counts of statements that differ only in their table numbers (see ``groups_of``)."""
-    groups = groups_of(statements, keep_slow=keep_slow)
+def sum_statement_groups(
+    statements: Mapping[str, StatementCounts], *, keep_slow: bool = True
+) -> dict[str, StatementCounts]:
+    """Sum the counts of statements that differ only in their table numbers (see ``group_statements``)."""
+    groups = group_statements(statements, keep_slow=keep_slow)
     return {name: sum((statements[text] for text in texts), StatementCounts()) for name, texts in groups.items()}
 
 
-def _much_slower(group: Mapping[str, StatementCounts]) -> list[str]:
+def _slow_outliers(group: Mapping[str, StatementCounts]) -> list[str]:
     """The statements that are much slower than the rest of their group. The longest execution of each is ignored,
     because a stall can hit any table."""
     usual_ns = median(each.sum_ns / max(1, each.count) for each in group.values())
@@ -69,10 +71,10 @@ def _much_slower(group: Mapping[str, StatementCounts]) -> list[str]:
     return [
         text
         for text, each in group.items()
-        if each.sum_ns - each.max_ns > max(_SLOWER * usual_ns * each.count, large_ns)
+        if each.sum_ns - each.max_ns > max(_OUTLIER_LATENCY_FACTOR * usual_ns * each.count, large_ns)
     ]
 
 
 def _common_name(texts: Sequence[str]) -> str:
     pieces = zip(*map(_WORD.split, texts), strict=True)
-    return "".join(forms[0] if len(set(forms)) == 1 else numbered_like(forms[0]) for forms in pieces)
+    return "".join(forms[0] if len(set(forms)) == 1 else wildcard_table_name(forms[0]) for forms in pieces)

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from functools import lru_cache
 
-__all__ = ["CUT", "name_in_0_6", "name_of", "normalize_statement"]
+__all__ = ["TRUNCATION_SUFFIX", "legacy_statement_name", "normalize_statement", "statement_name"]
 
-CUT = "…"
+TRUNCATION_SUFFIX = "…"
 """The suffix of a statement name that was truncated."""
 
 _MAX_NAME_CHARS = 4000
@@ -21,18 +21,18 @@ _TOKEN = re.compile(
     | (?P<word>[^\W\d][\w$]*|[<>])""",
     re.VERBOSE | re.IGNORECASE,
 )
-_AROUND_TIMES = ("convert_tz", "interval", "microsecond")
+_TIME_WRAPPER_KEYWORDS = ("convert_tz", "interval", "microsecond")
 """Keywords that ycsbpy's driver adds around the placeholders of time values."""
 
 
-def name_of(statement: str) -> str:
+def statement_name(statement: str) -> str:
     """Return a statement's name in results: its text on one line. ``↵`` marks the end of a line with a comment."""
     lines = (f"{line} ↵" if "--" in line or "#" in line else line for line in statement.split("\n"))
     name = " ".join(" ".join(lines).split()).removesuffix(" ↵")
-    return name if len(name) <= _MAX_NAME_CHARS else name[:_MAX_NAME_CHARS] + CUT
+    return name if len(name) <= _MAX_NAME_CHARS else name[:_MAX_NAME_CHARS] + TRUNCATION_SUFFIX
 
 
-def name_in_0_6(name: str) -> str:
+def legacy_statement_name(name: str) -> str:
     """Return the shorter name that releases before 0.7.0 gave the same statement."""
     name = name.replace(" ↵", "")
     return name if len(name) <= 300 else f"{name[:300]}…"
@@ -45,4 +45,4 @@ def normalize_statement(name: str) -> str:
     The result is the same for ycsbpy's name of a statement and for the text in TiDB's statement summary.
     """
     words = (token["word"] or token["name"] for token in _TOKEN.finditer(name.lower()))
-    return " ".join(word for word in words if word and word not in _AROUND_TIMES)
+    return " ".join(word for word in words if word and word not in _TIME_WRAPPER_KEYWORDS)

@@ -13,13 +13,13 @@ if TYPE_CHECKING:
 __all__ = [
     "Store",
     "StorePoint",
-    "differences",
+    "diff_stores",
     "host_of",
     "is_on_this_machine",
-    "later_by",
-    "overview",
+    "shift_timestamps",
     "stores_from_json",
     "stores_to_json",
+    "summarize_stores",
 ]
 
 _LOCATION_SETTING = re.compile(r"(addr|dir|path|endpoints|filename|log-file)$|^server\.labels")
@@ -75,7 +75,7 @@ class Store:
         return self.figures.get(f"{name}.sum", 0.0) * 1e9 / self.count(name) if self.count(name) else 0.0
 
 
-def later_by(store: Store, seconds: float) -> Store:
+def shift_timestamps(store: Store, seconds: float) -> Store:
     """Return a copy of the store with all its timestamps increased by ``seconds``."""
     points = tuple(point._replace(second=round(point.second + seconds, 1)) for point in store.points)
     return replace(store, begin_s=round(store.begin_s + seconds, 3), points=points)
@@ -92,18 +92,21 @@ def is_on_this_machine(address: str) -> bool:
     return address.startswith(("/", "@", "localhost:", "127.", "[::1]")) or address == "localhost"
 
 
-def overview(stores: Sequence[Store]) -> dict[str, str]:
+def summarize_stores(stores: Sequence[Store]) -> dict[str, str]:
     """Summarise the stores' versions, cores, labels and settings. Values that no store reported are omitted."""
     labels = sorted({name for store in stores for name in store.labels})
     settings = sorted({name for store in stores for name in store.config})
     info = {
         "stores": str(len(stores)),
-        "version": _together(store.version for store in stores if store.version),
-        "build": _together(store.git_hash[:10] for store in stores if store.git_hash),
-        "cores": _together(f"{store.cores:g}" for store in stores if store.cores),
-        **{f"label {name}": _together(store.labels.get(name, "unset") for store in stores) for name in labels},
+        "version": _format_value_counts(store.version for store in stores if store.version),
+        "build": _format_value_counts(store.git_hash[:10] for store in stores if store.git_hash),
+        "cores": _format_value_counts(f"{store.cores:g}" for store in stores if store.cores),
         **{
-            name: _together(store.config.get(name, "unset") or '""' for store in stores if store.config)
+            f"label {name}": _format_value_counts(store.labels.get(name, "unset") for store in stores)
+            for name in labels
+        },
+        **{
+            name: _format_value_counts(store.config.get(name, "unset") or '""' for store in stores if store.config)
             for name in settings
             if not _LOCATION_SETTING.search(name)
         },
@@ -111,19 +114,19 @@ def overview(stores: Sequence[Store]) -> dict[str, str]:
     return {name: text for name, text in info.items() if text}
 
 
-def _together(values: Iterable[str]) -> str:
+def _format_value_counts(values: Iterable[str]) -> str:
     counts = Counter(values)
     return ", ".join(value if len(counts) == 1 else f"{value} on {counts[value]}" for value in sorted(counts))
 
 
-def differences(old: Sequence[Store], new: Sequence[Store]) -> list[tuple[str, str, str]]:
+def diff_stores(old: Sequence[Store], new: Sequence[Store]) -> list[tuple[str, str, str]]:
     """Return the differences between two clusters' stores, as (name, old value, new value).
 
     Settings that only one version has, or that only one cluster reported, are ignored.
     """
     if not old or not new:
         return []
-    before, after = overview(old), overview(new)
+    before, after = summarize_stores(old), summarize_stores(new)
     names = [name for name in before | after if name.startswith("label ") or (name in before and name in after)]
     pairs = ((name, before.get(name, "unset"), after.get(name, "unset")) for name in names)
     return [(name, was, now) for name, was, now in pairs if was != now]
@@ -143,7 +146,7 @@ def stores_to_json(stores: Sequence[Store]) -> dict[str, Any]:
 
 def stores_from_json(data: Mapping[str, Any]) -> tuple[Store, ...]:
     """Parse the output of ``stores_to_json``. Raises ``KeyError``, ``TypeError`` or ``ValueError`` for invalid data."""
-    shared = _texts(data["shared_config"])
+    shared = _to_str_dict(data["shared_config"])
     return tuple(
         Store(
             id=int(entry["id"]),
@@ -152,13 +155,13 @@ def stores_from_json(data: Mapping[str, Any]) -> tuple[Store, ...]:
             git_hash=str(entry["git_hash"]),
             cores=float(entry["cores"]),
             leaders=int(entry["leaders"]),
-            labels=_texts(entry["labels"]),
-            config={} if entry["config"] is None else shared | _texts(entry["config"]),
+            labels=_to_str_dict(entry["labels"]),
+            config={} if entry["config"] is None else shared | _to_str_dict(entry["config"]),
             begin_s=float(entry["begin_s"]),
             seconds=float(entry["seconds"]),
             figures={name: float(value) for name, value in dict(entry["figures"]).items()},
             points=tuple(
-                StorePoint(float(at), _number(cpu), _number(sync), float(debt))
+                StorePoint(float(at), _optional_float(cpu), _optional_float(sync), float(debt))
                 for at, cpu, sync, debt, *_ in entry["points"]
             ),
             problem=str(entry["problem"]),
@@ -167,9 +170,9 @@ def stores_from_json(data: Mapping[str, Any]) -> tuple[Store, ...]:
     )
 
 
-def _texts(data: Any) -> dict[str, str]:
+def _to_str_dict(data: Any) -> dict[str, str]:
     return {str(name): str(value) for name, value in dict(data).items()}
 
 
-def _number(value: Any) -> float | None:
+def _optional_float(value: Any) -> float | None:
     return None if value is None else float(value)

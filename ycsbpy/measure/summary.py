@@ -24,14 +24,14 @@ from ycsbpy.measure.count_types import Accounting, Attempts, ClientLoad, ErrorCo
 from ycsbpy.measure.diagnosis import Diagnosis, Finding  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.load_steps import mean_batch_sizes
-from ycsbpy.measure.overview import Glance, over_time
+from ycsbpy.measure.overview import Glance, downsample_max
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by their annotations
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.skipped_records import skipped_records
-from ycsbpy.measure.sql_throughput import queries
+from ycsbpy.measure.sql_throughput import count_queries
 from ycsbpy.measure.stage_figures import StageFigures, compute_stage_metrics
-from ycsbpy.measure.window_index import index_of
+from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome
 
@@ -65,7 +65,7 @@ __all__ = [
 
 PERCENTILES = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
 _MAX_EXAMPLE_CHARS = 160
-_WHOLE = OpKind.READ_MODIFY_WRITE.name
+_READ_MODIFY_WRITE = OpKind.READ_MODIFY_WRITE.name
 INTENDED = "Intended-"
 """Prefix for series of response times in lists that also have service times, as in Java YCSB."""
 
@@ -106,10 +106,10 @@ class LatencyStats:
         return cls.of(counts, ranks)
 
 
-_NOTHING = LatencyStats(0, 0.0, 0, 0, {})
+_EMPTY_STATS = LatencyStats(0, 0.0, 0, 0, {})
 
 
-def _glance(
+def _key_metrics(
     name: str, seconds: float, stats: LatencyStats, series: Mapping[str, Series], block_sizes: Mapping[str, float]
 ) -> Glance:
     ended = {key: part.count for key, part in series.items()}
@@ -129,11 +129,11 @@ def with_inner(series: Mapping[str, Series], inner: Mapping[str, Series]) -> Map
     if not inner:
         return series
     counted = added(
-        {_WHOLE if name.startswith(_WHOLE) else name: part}
+        {_READ_MODIFY_WRITE if name.startswith(_READ_MODIFY_WRITE) else name: part}
         for name, part in (*series.items(), *inner.items())
         if name != TOTAL
     )
-    total = added({TOTAL: part} for name, part in counted.items() if name != _WHOLE and is_successful(name))
+    total = added({TOTAL: part} for name, part in counted.items() if name != _READ_MODIFY_WRITE and is_successful(name))
     return {**counted, **total}
 
 
@@ -174,8 +174,8 @@ class Interval:
     def glance(self, *, service: bool = False) -> Glance:
         """Return the key metrics of all operations that ended in this interval."""
         series = self.window.get(TOTAL)
-        stats = LatencyStats.of(series.latencies(service=service)) if series else _NOTHING
-        return _glance(TOTAL, self.seconds, stats, self.window, self.block_sizes)
+        stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
+        return _key_metrics(TOTAL, self.seconds, stats, self.window, self.block_sizes)
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -279,19 +279,19 @@ class Summary:
     def tps(self) -> float | None:
         """Transactions per second as in sysbench: each successful operation counts once, with or without ``BEGIN``.
         ``None`` unless this is a run of an ``sql_scenario``."""
-        return throughputs(self).get("tps")
+        return sql_throughputs(self).get("tps")
 
     @property
     def qps(self) -> float | None:
         """Queries per second as in sysbench: successful statements, including ``BEGIN``, ``COMMIT`` and those of
         retried attempts. ``None`` unless this is a run of an ``sql_scenario``."""
-        return throughputs(self).get("qps")
+        return sql_throughputs(self).get("qps")
 
     @property
     def tpmc(self) -> float | None:
         """Unofficial tpmC: new orders per minute, including those that roll back on purpose. ``None`` unless this is a
         run of ``tpcc``, or of another scenario with the trait ``tpmc``."""
-        return throughputs(self).get("tpmc")
+        return sql_throughputs(self).get("tpmc")
 
     @property
     def stages(self) -> tuple[StageFigures, ...]:
@@ -306,7 +306,7 @@ class Summary:
         return 0.0 if self.targets else self.target
 
     @property
-    def _short_in_schedule(self) -> int:
+    def _scheduled_batch_shortfall(self) -> int:
         """The number of records by which the scheduled batches fall short of full size.
 
         Unlike ``short_batch``, this excludes the records that a resumed load skipped, because they were scheduled.
@@ -319,7 +319,7 @@ class Summary:
         stages that were not completed. ``None`` without a target."""
         if self.target is None or not self.scheduled_ns:
             return self.target
-        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._short_in_schedule
+        due = (self.accounting.done + self.accounting.dropped) * self.batch - self._scheduled_batch_shortfall
         return due * NS_PER_SECOND / self.scheduled_ns
 
     @property
@@ -330,8 +330,10 @@ class Summary:
         """
         if not self.due_rate or not self.elapsed_ns:
             return None
-        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._short_in_schedule
-        responses = max(0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._short_in_schedule)
+        due: float = (self.accounting.done + self.accounting.dropped) * self.batch - self._scheduled_batch_shortfall
+        responses = max(
+            0, (self.accounting.ok + self.accounting.not_found) * self.batch - self._scheduled_batch_shortfall
+        )
         if self.records_by_kind:  # the batches that were not loaded may be smaller than ``batch``
             due = min(due, max(responses, self.due_rate * self.seconds))
         last = [part.service for window in self.windows[-2:] for part in window.series.values()]
@@ -385,8 +387,8 @@ class Summary:
     def glance(self, name: str = TOTAL, *, service: bool = False) -> Glance:
         """Return the key metrics of one kind of operation, or of all operations together."""
         series = self.series.get(name)
-        stats = LatencyStats.of(series.latencies(service=service)) if series else _NOTHING
-        return _glance(name, self.seconds, stats, self.series, self.block_sizes)
+        stats = LatencyStats.of(series.latencies(service=service)) if series else _EMPTY_STATS
+        return _key_metrics(name, self.seconds, stats, self.series, self.block_sizes)
 
     def glances(self, *, service: bool = False, over_time: bool = False) -> list[Glance]:
         """Return the key metrics of each kind of operation, sorted by name. ``over_time`` adds the p99 over time, which
@@ -399,11 +401,13 @@ class Summary:
 
     def to_pandas(self, *, over_time: bool = False) -> Any:
         """Return the metrics as a ``pandas.DataFrame``, with one row per series, or per second and series."""
-        return notebook.frame(self._points() if over_time else self._rows(), None if over_time else "operation")
+        return notebook.to_data_frame(
+            self._rows_per_second() if over_time else self._rows_per_series(), None if over_time else "operation"
+        )
 
     def plot(self) -> Any:
         """Return a ``matplotlib`` figure of throughput and latency over time."""
-        return notebook.plot([point for point in self._points() if point["operation"] == TOTAL])
+        return notebook.plot([point for point in self._rows_per_second() if point["operation"] == TOTAL])
 
     def __repr__(self) -> str:
         return f"<{self.phase} of {self.seconds:.1f} s: {self.glance().text()}>"
@@ -412,20 +416,20 @@ class Summary:
         return notebook.html(self)
 
     def _p99_over_time(self, names: Collection[str], *, service: bool) -> dict[str, tuple[int | None, ...]]:
-        index, last = index_of(self.windows), self.windows[-2:]
+        index, last = index_windows(self.windows), self.windows[-2:]
         values = {name: index.p99_ns(name, service=service) for name in names}
         if last and last[-1].seconds < last[0].seconds / 2:  # the last window is too short
             for each in values.values():
-                each[-2:] = over_time(each[-2:], 1)
+                each[-2:] = downsample_max(each[-2:], 1)
         return {name: tuple(each) for name, each in values.items()}
 
-    def _rows(self) -> list[dict[str, Any]]:
+    def _rows_per_series(self) -> list[dict[str, Any]]:
         return [
-            {"operation": name, **_columns(series, percentiles(series.latencies(), PERCENTILES), self.seconds)}
+            {"operation": name, **_metric_columns(series, percentiles(series.latencies(), PERCENTILES), self.seconds)}
             for name, series in sorted(self.series.items())
         ]
 
-    def _points(self) -> list[dict[str, Any]]:
+    def _rows_per_second(self) -> list[dict[str, Any]]:
         """Return a row of metrics for each second and series. ``TOTAL`` has a row even if no operation succeeded."""
         points = []
         for window in without_short_end(self.windows):
@@ -433,7 +437,7 @@ class Summary:
             for name, series in (*window.series.items(), (TOTAL, total)):
                 counts = series.latencies()
                 percentiles_ns = {rank: counts.value_at_percentile(rank) for rank in PERCENTILES}
-                metrics = _columns(series, percentiles_ns, window.seconds)
+                metrics = _metric_columns(series, percentiles_ns, window.seconds)
                 points.append({"second": round(window.start_ns / NS_PER_SECOND, 3), "operation": name, **metrics})
         return points
 
@@ -454,11 +458,11 @@ def summary_of(counts: PhaseCounts) -> Summary:
     return Summary(**values)
 
 
-def throughputs(summary: Summary) -> dict[str, float]:
+def sql_throughputs(summary: Summary) -> dict[str, float]:
     """Return the SQL throughput metrics (``tps``, ``qps``, ``tpmc``) that apply to a phase."""
     if not summary.sql_scenario or summary.phase == "load" or not summary.elapsed_ns:
         return {}
-    counts = {"tps": summary.accounting.ok, "qps": sum(map(queries, summary.calls.values()))}
+    counts = {"tps": summary.accounting.ok, "qps": sum(map(count_queries, summary.calls.values()))}
     undeclared = "new_order" if summary.sql_scenario == "tpcc" else ""  # in reports and copies from version 0.7.0
     if (operation := summary.tpmc_operation or undeclared) in summary.by_kind:
         counts["tpmc"] = 60 * summary.by_kind[operation].ok
@@ -470,7 +474,9 @@ def counts_of(summary: Summary) -> PhaseCounts:
     return PhaseCounts(begun=summary.accounting.done, **{name: getattr(summary, name) for name in _SHARED_FIELDS})
 
 
-def _columns(series: Series | WindowSeries, percentiles_ns: Mapping[float, int], seconds: float) -> dict[str, float]:
+def _metric_columns(
+    series: Series | WindowSeries, percentiles_ns: Mapping[float, int], seconds: float
+) -> dict[str, float]:
     counts = series.latencies()
     mean_ns = counts.sum_ns / max(1, counts.total)
     latencies = {"mean": mean_ns, **{f"p{rank:g}": ns for rank, ns in percentiles_ns.items()}, "max": counts.max_ns}

@@ -6,7 +6,7 @@ from collections.abc import Mapping  # noqa: TC003  reports are read by their an
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-__all__ = ["LOCKS", "NAMES", "PART_OF", "Activity", "Wait", "Waits"]
+__all__ = ["ACTIVITY_LABELS", "LATENCY_PART_BY_ACTIVITY", "LOCK_ACTIVITIES", "Activity", "Wait", "Waits"]
 
 
 class Activity(StrEnum):
@@ -38,9 +38,9 @@ class Activity(StrEnum):
     """The lock is held by a session that does not belong to the benchmark."""
 
 
-LOCKS = (Activity.ROW_LOCK, Activity.TABLE_LOCK, Activity.GLOBAL_LOCK, Activity.ADVISORY_LOCK)
+LOCK_ACTIVITIES = (Activity.ROW_LOCK, Activity.TABLE_LOCK, Activity.GLOBAL_LOCK, Activity.ADVISORY_LOCK)
 
-NAMES: Mapping[str, str] = {
+ACTIVITY_LABELS: Mapping[str, str] = {
     Activity.RUNNING: "running or waiting for a core",
     Activity.SCAN: "full scans",
     Activity.ROW_LOCK: "locks on rows",
@@ -60,9 +60,9 @@ NAMES: Mapping[str, str] = {
 }
 """The display name of each session activity, in chart order."""
 
-PART_OF: Mapping[str, str] = {
+LATENCY_PART_BY_ACTIVITY: Mapping[str, str] = {
     **dict.fromkeys((Activity.RUNNING, Activity.SCAN, Activity.TEMPORARY_FILE), "running"),
-    **dict.fromkeys(LOCKS, "lock_waits"),
+    **dict.fromkeys(LOCK_ACTIVITIES, "lock_waits"),
     **dict.fromkeys((Activity.SYNC, Activity.LOG), "log"),
     Activity.REPLICA: "replicas",
     Activity.DISK_READ: "disk",
@@ -114,5 +114,5 @@ class Waits:
         return sum(wait.seconds for wait in self.waits if wait.activity in activities)
 
     def lock_holder_fraction(self, part: str) -> float:
-        found = sum(count for activity, count in self.holders.items() if PART_OF.get(activity) == part)
+        found = sum(count for activity, count in self.holders.items() if LATENCY_PART_BY_ACTIVITY.get(activity) == part)
         return found / (sum(self.holders.values()) or 1)

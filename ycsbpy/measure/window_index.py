@@ -17,15 +17,15 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.windows import StoreWindow, Window
 
-__all__ = ["FAILURES", "WindowIndex", "has_responses", "index_of"]
+__all__ = ["FAILURE_SUFFIXES", "WindowIndex", "has_responses", "index_windows"]
 
-FAILURES = ("-FAILED", "-UNKNOWN")
+FAILURE_SUFFIXES = ("-FAILED", "-UNKNOWN")
 _NO_LATENCY = -1
 
 
 def has_responses(window: Window) -> bool:
     """Whether any operation in a window completed without failing."""
-    return any(part.count and not name.endswith(FAILURES) for name, part in window.series.items())
+    return any(part.count and not name.endswith(FAILURE_SUFFIXES) for name, part in window.series.items())
 
 
 class WindowIndex:
@@ -57,7 +57,7 @@ class WindowIndex:
         self.ends_ns.append(window.end_ns)
         self.successes.append(successes)
         self.has_responses.append(has_responses(window))
-        self.has_failures.append(any(name.endswith(FAILURES) for name in window.series))
+        self.has_failures.append(any(name.endswith(FAILURE_SUFFIXES) for name in window.series))
         self.stores = added((self.stores, window.stores))
 
     def p99_ns(self, name: str, *, service: bool) -> list[int | None]:
@@ -70,7 +70,7 @@ class WindowIndex:
         return values
 
 
-def index_of(windows: Sequence[Window]) -> WindowIndex:
+def index_windows(windows: Sequence[Window]) -> WindowIndex:
     """Return the index of these windows. A ``WindowLog`` keeps its index, so only its new windows are read."""
     index = WindowIndex()
     if isinstance(windows, WindowLog):

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.known_fields import checked, plain
+from ycsbpy.measure.known_fields import from_json_value, to_json_value
 from ycsbpy.measure.summary import INTENDED, TOTAL, LatencyStats
 from ycsbpy.measure.windows import Window, WindowSeries
 
@@ -37,17 +37,19 @@ class WindowStats(Window):
     def until(self, other: Window) -> Window:
         """Join this window and a later one. Each percentile is the higher of the two, which is an upper bound."""
         assert isinstance(other, WindowStats)
-        both = {name: _joined(self.stats[name], stats) for name, stats in other.stats.items() if name in self.stats}
+        both = {
+            name: _merge_stats(self.stats[name], stats) for name, stats in other.stats.items() if name in self.stats
+        }
         return WindowStats(self.start_ns, other.end_ns, {**self.stats, **other.stats, **both})
 
     def to_json(self) -> list[Any]:
         """Return ``[start, end, {series: statistics}]``."""
-        return [self.start_ns, self.end_ns, plain(self.stats)]
+        return [self.start_ns, self.end_ns, to_json_value(self.stats)]
 
     @classmethod
     def from_json(cls, data: Sequence[Any]) -> Window:
         """Parse the output of ``to_json``. Raises ``ValueError`` for invalid data."""
-        return cls(*checked(tuple[int, int, dict[str, LatencyStats]], data))
+        return cls(*from_json_value(tuple[int, int, dict[str, LatencyStats]], data))
 
     def __reduce__(self) -> tuple[Any, ...]:
         return WindowStats, (self.start_ns, self.end_ns, self.stats)
@@ -77,22 +79,22 @@ class _StatsAsHistogram:
 
     def value_at_percentile(self, percentile: float) -> int:
         if percentile not in self.stats.percentiles_ns:
-            raise _not_stored(f"p{percentile:g}")
+            raise _no_histogram_error(f"p{percentile:g}")
         return self.stats.percentiles_ns[percentile]
 
     def at_or_below(self, value_ns: int) -> int:
-        raise _not_stored("the share of slow operations")
+        raise _no_histogram_error("the share of slow operations")
 
     def __add__(self, other: _StatsAsHistogram) -> _StatsAsHistogram:
-        return _StatsAsHistogram(_joined(self.stats, other.stats))
+        return _StatsAsHistogram(_merge_stats(self.stats, other.stats))
 
 
-def _joined(one: LatencyStats, other: LatencyStats) -> LatencyStats:
+def _merge_stats(one: LatencyStats, other: LatencyStats) -> LatencyStats:
     count = one.count + other.count
     mean_ns = (one.mean_ns * one.count + other.mean_ns * other.count) / max(1, count)
     highest = {rank: max(ns, other.percentiles_ns.get(rank, other.max_ns)) for rank, ns in one.percentiles_ns.items()}
     return LatencyStats(count, mean_ns, min(one.min_ns, other.min_ns), max(one.max_ns, other.max_ns), highest)
 
 
-def _not_stored(what: str) -> UsageError:
+def _no_histogram_error(what: str) -> UsageError:
     return UsageError(f"{what} of a second cannot be computed: a report of schema 1 has no histograms for each second")

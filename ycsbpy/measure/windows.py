@@ -25,10 +25,10 @@ if TYPE_CHECKING:
 
 __all__ = ["StoreWindow", "Window", "WindowLog", "WindowSeries", "added", "merged_windows", "without_short_end"]
 
-_RANKS = (50.0, 95.0, 99.0, 99.9)
-_IN_MEMORY = 1 << 20
+_KEY_PERCENTILES = (50.0, 95.0, 99.0, 99.9)
+_FLUSH_THRESHOLD_BYTES = 1 << 20
 """Windows are buffered up to this many bytes, so short runs need no temporary file."""
-_WITHOUT_DISK = 256 << 20
+_MAX_BUFFER_BYTES = 256 << 20
 """The maximum bytes of windows kept in memory if the file cannot be written: enough for about a day."""
 
 
@@ -102,7 +102,7 @@ class Window:
         """Return the key metrics of the operations that ended in this window."""
         series = self.get(name)
         latencies = series.latencies(service=service) if series else CoarseCounts()
-        percentiles_ns = {rank: latencies.value_at_percentile(rank) for rank in _RANKS}
+        percentiles_ns = {rank: latencies.value_at_percentile(rank) for rank in _KEY_PERCENTILES}
         ended = {key: part.count for key, part in self.series.items()}
         mean_ns = latencies.sum_ns / max(1, latencies.total)
         return Glance.of(name, self.seconds, ended, latencies.max_ns, percentiles_ns, block_sizes, mean_ns=mean_ns)
@@ -155,7 +155,7 @@ class WindowLog(Sequence[Window]):
     def __init__(self, windows: Iterable[Window] = ()) -> None:
         self._file: IO[bytes] | None = None
         self._written = 0
-        self._recent = bytearray()
+        self._buffer = bytearray()
         """The encoded windows that have not been written to the file yet."""
         self._ends = array("Q", [0])
         self.problem = ""
@@ -166,19 +166,19 @@ class WindowLog(Sequence[Window]):
         """Add a window at the end."""
         if self.problem:
             return
-        self._recent += json.dumps(window.to_json(), separators=(",", ":")).encode()
-        self._ends.append(self._written + len(self._recent))
-        if len(self._recent) < _IN_MEMORY:
+        self._buffer += json.dumps(window.to_json(), separators=(",", ":")).encode()
+        self._ends.append(self._written + len(self._buffer))
+        if len(self._buffer) < _FLUSH_THRESHOLD_BYTES:
             return
         try:
             self._file = self._file or TemporaryFile(buffering=0)  # noqa: SIM115  closed with the log
-            written = os.pwrite(self._file.fileno(), self._recent, self._written)
+            written = os.pwrite(self._file.fileno(), self._buffer, self._written)
         except OSError as error:
-            if len(self._recent) > _WITHOUT_DISK:
+            if len(self._buffer) > _MAX_BUFFER_BYTES:
                 self.problem = error.strerror or str(error)
             return
         self._written += written
-        del self._recent[:written]
+        del self._buffer[:written]
 
     def __del__(self) -> None:
         if self._file is not None:
@@ -194,11 +194,11 @@ class WindowLog(Sequence[Window]):
     def __getitem__(self, place: int | slice) -> Window | tuple[Window, ...]:
         if isinstance(place, slice):
             return tuple(self[each] for each in range(*place.indices(len(self))))
-        return Window.from_json(json.loads(self._text(range(len(self))[place])))
+        return Window.from_json(json.loads(self._read_json(range(len(self))[place])))
 
-    def _text(self, index: int) -> str:
+    def _read_json(self, index: int) -> str:
         begin, end = self._ends[index : index + 2]
-        text = bytes(self._recent[max(0, begin - self._written) : max(0, end - self._written)])
+        text = bytes(self._buffer[max(0, begin - self._written) : max(0, end - self._written)])
         if self._file is not None and begin < self._written:
             text = os.pread(self._file.fileno(), end - begin - len(text), begin) + text
         return text.decode()
@@ -212,10 +212,10 @@ class WindowLog(Sequence[Window]):
         return tuple, (tuple(self),)
 
 
-def json_texts(windows: Sequence[Window]) -> Iterator[str]:
+def window_json_lines(windows: Sequence[Window]) -> Iterator[str]:
     """Yield each window as one line of JSON. A ``WindowLog`` already stores its windows in this form."""
     if isinstance(windows, WindowLog):
-        return map(windows._text, range(len(windows)))  # noqa: SLF001  ours
+        return map(windows._read_json, range(len(windows)))  # noqa: SLF001  ours
     return (json.dumps(window.to_json(), separators=(",", ":")) for window in windows)
 
 
@@ -235,25 +235,25 @@ def merged_windows(ours: Sequence[Window], theirs: Sequence[Window]) -> Sequence
     """
     if not all(window.has_histograms for window in (*ours[:1], *theirs[:1])):
         return ()
-    return WindowLog(_merging(iter(ours), iter(theirs))) if ours and theirs else ours or theirs
+    return WindowLog(_iter_merged_windows(iter(ours), iter(theirs))) if ours and theirs else ours or theirs
 
 
-def _merging(left: Iterator[Window], theirs: Iterator[Window]) -> Iterator[Window]:
-    one, other, end_ns = next(left, None), next(theirs, None), 0
+def _iter_merged_windows(left: Iterator[Window], right: Iterator[Window]) -> Iterator[Window]:
+    one, other, end_ns = next(left, None), next(right, None), 0
     while one is not None and other is not None:
         ahead_ns = one.end_ns - other.end_ns
         if abs(ahead_ns) > min(one.end_ns - one.start_ns, other.end_ns - other.start_ns) // 2:
-            following = next(left if ahead_ns < 0 else theirs, None)
+            following = next(left if ahead_ns < 0 else right, None)
             if following is not None:
                 one, other = (one.until(following), other) if ahead_ns < 0 else (one, other.until(following))
                 continue
         series, stores = added((one.series, other.series)), added((one.stores, other.stores))
         merged = Window(end_ns, max(one.end_ns, other.end_ns), series, stores)
         yield merged
-        one, other, end_ns = next(left, None), next(theirs, None), merged.end_ns
+        one, other, end_ns = next(left, None), next(right, None), merged.end_ns
     yield from (window for window in (one, other) if window is not None)  # the other phase was shorter
     yield from left
-    yield from theirs
+    yield from right
 
 
 class _Addable(Protocol):
@@ -261,12 +261,12 @@ class _Addable(Protocol):
 
 
 _Key = TypeVar("_Key")
-_Part = TypeVar("_Part", bound=_Addable)
+_Value = TypeVar("_Value", bound=_Addable)
 
 
-def added(groups: Iterable[Mapping[_Key, _Part]]) -> dict[_Key, _Part]:
+def added(groups: Iterable[Mapping[_Key, _Value]]) -> dict[_Key, _Value]:
     """Merge several mappings by adding the values of equal keys."""
-    total: dict[_Key, _Part] = {}
+    total: dict[_Key, _Value] = {}
     for group in groups:
         for key, part in group.items():
             total[key] = total[key] + part if key in total else part

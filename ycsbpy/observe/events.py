@@ -19,8 +19,8 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.mistakes import filter_script_errors
-from ycsbpy.measure.progress import Observers
-from ycsbpy.measure.recovery import COMPLETE, PD_RECOVERED_TEXT, recovery_of
+from ycsbpy.measure.progress import ObserverGroup
+from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_COMPLETE_TEXT, measure_recovery
 from ycsbpy.ops import Outcome
 from ycsbpy.wording import counted
 
@@ -59,7 +59,7 @@ def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
         return summary  # without reading all windows
     has_steps = summary.phase == "load" and len(summary.by_kind) > 1  # each has a rate of its own
     is_steady = not summary.targets and not has_steps
-    recovery = recovery_of(summary.windows, summary.started_wall_ns, events, harmless, is_steady=is_steady)
+    recovery = measure_recovery(summary.windows, summary.started_wall_ns, events, harmless, is_steady=is_steady)
     return replace(summary, recovery=recovery)
 
 
@@ -74,7 +74,7 @@ def with_ddl_jobs(events: Iterable[ClusterEvent], phases: Iterable[Summary]) -> 
     return sorted(dict.fromkeys(found), key=lambda event: event.wall_ns)
 
 
-class EventLog(Observers):
+class EventLog(ObserverGroup):
     """Collects the cluster events of a job. It wraps an observer, and adds the latest events to progress updates."""
 
     def __init__(self, observer: Observer, wall_ns: Callable[[], int] = time.time_ns) -> None:
@@ -240,7 +240,11 @@ class Changes:
             self._incomplete += len(good) < (self.max_replicas or 0) or not region.leader
         if bool(before) == bool(self._incomplete):
             return []
-        text = f"{counted(self._incomplete, 'Region')} without all replicas" if self._incomplete else COMPLETE
+        text = (
+            f"{counted(self._incomplete, 'Region')} without all replicas"
+            if self._incomplete
+            else REPLICAS_COMPLETE_TEXT
+        )
         return [ClusterEvent(now_ns, "replicas", text)]
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, first_attempts, reads_rows
 from ycsbpy.measure.series_names import kind_of
-from ycsbpy.measure.statement_groups import grouped
+from ycsbpy.measure.statement_groups import sum_statement_groups
 from ycsbpy.report.topics import Topic
 from ycsbpy.report.why import shown_breakdowns
 from ycsbpy.wording import counted, duration, per_second
@@ -96,7 +96,7 @@ def statement_rows(summary: Summary) -> list[list[str]]:
     rows = []
     for name, counts in sorted(summary.calls.items()):
         whole_ns = sum(each.sum_ns for each in counts.statements.values())
-        for text, each in grouped(counts.statements).items():
+        for text, each in sum_statement_groups(counts.statements).items():
             times = [duration(each.sum_ns / max(1, each.count)), duration(each.max_ns)]
             share = f"{each.sum_ns / max(1, whole_ns):.0%}"
             rows.append([name, printable(text, 400), f"{each.count:,}", f"{each.failed:,}", *times, share])

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import missing_share
 from ycsbpy.measure.capacity import Limit
-from ycsbpy.measure.problems import Kind, has_problem
+from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.why import is_too_short
 
 if TYPE_CHECKING:
@@ -113,7 +113,7 @@ def is_limited_by_client(named: NamedDocument) -> bool:
     run, capacity = named.run, named.document.capacity
     if capacity is not None:
         return capacity.limit is Limit.CLIENT
-    if has_problem(run.problems, Kind.DELAYED_BY_PYTHON):
+    if has_problem(run.problems, ProblemKind.DELAYED_BY_PYTHON):
         return True
     loads = [run.client_load, *(generator.load for generator in run.load_generators)]
     return not is_too_short(run) and any(load is not None and load.is_limit for load in loads)

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.problems import Kind, Problem, make_problem, worst_first
-from ycsbpy.measure.sql_throughput import TITLES
-from ycsbpy.measure.store_facts import differences
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
+from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
+from ycsbpy.measure.store_facts import diff_stores
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import (
     ClientEngine,
@@ -158,12 +158,12 @@ def condition_problems(comparison: Comparison, conditions: Sequence[FailOn]) -> 
         if slower := [check.row for check in checks if check.result == "failed"]:
             changes = ", ".join(f"{row.name} {change_text(row.change.change)}" for row in slower)
             problems.append(
-                make_problem(Kind.GOT_SLOWER, f"{changes} (--fail-on '{condition}')", ObjectiveMissed.exit_code)
+                make_problem(ProblemKind.GOT_SLOWER, f"{changes} (--fail-on '{condition}')", ObjectiveMissed.exit_code)
             )
         if names := ", ".join(check.row.name for check in checks if check.result == "inconclusive"):
             exit_code = ObjectiveMissed.exit_code if comparison.fail_inconclusive else 0
             problems.append(
-                make_problem(Kind.INCONCLUSIVE, f"'{condition}' cannot be ruled out for {names}", exit_code)
+                make_problem(ProblemKind.INCONCLUSIVE, f"'{condition}' cannot be ruled out for {names}", exit_code)
             )
     return problems
 
@@ -206,7 +206,7 @@ def _rows(
     if any(each.kinds != set(kinds) for each in runs):
         return rows, []
     narrow = _smallest_relevant_change(conditions, TOTAL, None)  # so that TPS has the verdict of the rate
-    levels = {name: rate_level if name in TITLES else latency_level for name in OVERALL}
+    levels = {name: rate_level if name in THROUGHPUT_TITLES else latency_level for name in OVERALL}
     return rows, list(_overall_rows(old, new, levels, narrow, service=service))
 
 
@@ -223,7 +223,7 @@ def _overall_rows(
         if all(name in run for side in sides for run in side):
             before, theirs = ([run[name] for run in side] for side in sides)
             yield ComparisonRow(
-                name, None, compare(before, theirs, level, more_is_faster=name in TITLES, narrow=narrow)
+                name, None, compare(before, theirs, level, more_is_faster=name in THROUGHPUT_TITLES, narrow=narrow)
             )
 
 
@@ -263,12 +263,12 @@ def _failure(named: NamedDocument) -> Problem | None:
     if worst := named.failure:
         return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
     if not named.has_metrics:
-        return Problem(named.name, "no rate met the SLOs", ObjectiveMissed.exit_code, Kind.OBJECTIVE_MISSED)
+        return Problem(named.name, "no rate met the SLOs", ObjectiveMissed.exit_code, ProblemKind.OBJECTIVE_MISSED)
     ended = named.run.accounting
     failed = ended.failed + ended.unknown
     if not failed:
         return None
-    return Problem(named.name, f"{failed:,} of {ended.done:,} operations failed", kind=Kind.OPERATIONS_FAILED)
+    return Problem(named.name, f"{failed:,} of {ended.done:,} operations failed", kind=ProblemKind.OPERATIONS_FAILED)
 
 
 def _problems_of_falling_behind(old: Sequence[NamedDocument], new: Sequence[NamedDocument]) -> Iterator[Problem]:
@@ -277,7 +277,7 @@ def _problems_of_falling_behind(old: Sequence[NamedDocument], new: Sequence[Name
         if target and each.missed_target and all(run.kept_up_with(target) for run in old):
             rates = f"{per_second(each.run.throughput)} of {per_second(target)} per second"
             text = f"{each.name} did not keep up with the target ({rates})"
-            yield make_problem(Kind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
+            yield make_problem(ProblemKind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
 
 
 def _limits_of_runs(runs: Sequence[NamedDocument]) -> Iterator[str]:
@@ -366,7 +366,7 @@ def _unequal_servers(runs: Sequence[NamedDocument]) -> Iterator[str]:
 
 def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str]:
     old_diagnosis, theirs = old.run.diagnosis, new.run.diagnosis
-    found = differences(old_diagnosis.stores, theirs.stores) if old_diagnosis and theirs else []
+    found = diff_stores(old_diagnosis.stores, theirs.stores) if old_diagnosis and theirs else []
     for name, before, after in found[:_MAX_DIFFERENCES_SHOWN]:
         yield f"the clusters differ in {name}: {before} → {after}"
     if len(found) > _MAX_DIFFERENCES_SHOWN:

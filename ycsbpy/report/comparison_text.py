@@ -8,7 +8,7 @@ from dataclasses import asdict, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
-from ycsbpy.measure.sql_throughput import TITLES
+from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison_rows import bound_text, change_text, interval_text, verdict_text
 from ycsbpy.report.text_table import table_lines, wrapped
 from ycsbpy.statistics.comparison import Speed
@@ -141,7 +141,14 @@ def cells(row: ComparisonRow) -> Sequence[str]:
         old, new = (per_second(value) + row.unit.removeprefix("1") for value in (change.old, change.new))
     is_proven = change.speed in (Speed.SLOWER, Speed.FASTER)
     proven_change = change_text(change.change) if is_proven else ""
-    return TITLES.get(row.name, row.name), old, new, proven_change, interval_text(change), verdict_text(change)
+    return (
+        THROUGHPUT_TITLES.get(row.name, row.name),
+        old,
+        new,
+        proven_change,
+        interval_text(change),
+        verdict_text(change),
+    )
 
 
 def _escape_markdown(text: str) -> str:

@@ -8,10 +8,10 @@ from statistics import median_high
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.count_types import load_text
-from ycsbpy.measure.problems import Kind, has_problem
-from ycsbpy.measure.sql_throughput import TITLES
-from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text, throughputs
+from ycsbpy.measure.count_types import format_client_load
+from ycsbpy.measure.problems import ProblemKind, has_problem
+from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
+from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text, sql_throughputs
 from ycsbpy.report.call_counts import call_lines, flow_lines
 from ycsbpy.report.plan_cache import plan_cache_lines
 from ycsbpy.report.table_regions import store_lines
@@ -90,7 +90,7 @@ def overall_text(summary: Summary, show: Latency = Latency.BOTH) -> str:
     glance = summary.glance(service=show is Latency.OP)
     if not glance.count:
         return ""
-    parts = [f"{per_second(value)} {TITLES[name]}" for name, value in throughputs(summary).items()]
+    parts = [f"{per_second(value)} {THROUGHPUT_TITLES[name]}" for name, value in sql_throughputs(summary).items()]
     return ", ".join([*parts, f"mean {duration(glance.mean_ns)}", f"p95 {duration(glance.p95_ns)}"])
 
 
@@ -156,7 +156,7 @@ def _operations_text(summary: Summary) -> str:
         text += f", each a batch of up to {summary.batch:,} records"
     if summary.stopped_by:
         text += f", stopped by {stop_reason(summary)}"
-    if has_problem(summary.problems, Kind.WORKER_LOST):
+    if has_problem(summary.problems, ProblemKind.WORKER_LOST):
         return f"{text}, as far as reported: {_endings_text(done, 'dropped')}"
     if done.ok == done.planned:
         return f"{text}, all successful"
@@ -196,7 +196,7 @@ def _target_text(summary: Summary, average: float) -> str:
 def _client_text(summary: Summary) -> str:
     parts = []
     if summary.client_load is not None:
-        parts.append(load_text(summary.client_load))
+        parts.append(format_client_load(summary.client_load))
         if summary.client_load.is_limit and not is_too_short(summary):
             parts.append("which limited the throughput")
     unreported = summary.accounting.unknown - sum(ended.unknown for ended in summary.by_kind.values())

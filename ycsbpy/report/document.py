@@ -24,11 +24,17 @@ from ycsbpy.errors import UsageError
 from ycsbpy.formats import Format
 from ycsbpy.measure.capacity import Capacity
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.known_fields import InvalidFieldError, checked, declare, made_of, plain_fields
+from ycsbpy.measure.known_fields import (
+    InvalidFieldError,
+    dataclass_from_json,
+    dataclass_to_json,
+    from_json_value,
+    register_field_types,
+)
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.summary import Summary
-from ycsbpy.measure.windows import added, json_texts
+from ycsbpy.measure.windows import added, window_json_lines
 from ycsbpy.processes.cpus import usable_cpus
 from ycsbpy.report.files import check_writable, is_private, write_whole
 from ycsbpy.report.schema1 import with_problems
@@ -60,7 +66,7 @@ _ENVIRONMENT = {
 }
 """The expected types of the ``environment`` entries that HTML reports and comparisons read."""
 
-declare(Capacity, ClusterEvent, Summary)
+register_field_types(Capacity, ClusterEvent, Summary)
 
 _WINDOWS = '\n   "windows": ['
 """The text that opens a phase's list of windows in the JSON file."""
@@ -218,7 +224,7 @@ def write_document(document: Document, path: str) -> None:
 def _windows_text(windows: Sequence[Window]) -> Iterator[str]:
     """Yield the JSON of a phase's windows, one line each. They are streamed, because a long run has many."""
     gap = _WINDOWS
-    for text in json_texts(windows):
+    for text in window_json_lines(windows):
         yield f"{gap}\n{text}"
         gap = ","
     yield "]" if windows else f"{_WINDOWS}]"
@@ -229,9 +235,9 @@ def read_document(path: str) -> Document:
     try:
         document = from_json(read_json(path, _MAX_REPORT_BYTES), file_name(path))
         for index, phase in enumerate(document.phases):
-            checked(validate_summary, phase, "phases", index)
+            from_json_value(validate_summary, phase, "phases", index)
         if document.capacity is not None:
-            checked(_check_capacity, document.capacity, "capacity")
+            from_json_value(_check_capacity, document.capacity, "capacity")
     except InvalidFieldError as error:
         raise UsageError(f"{file_name(path)}: not a report that ycsbpy can read: {printable(str(error))}") from error
     return replace(document, private=True) if is_private(path) else document
@@ -245,7 +251,7 @@ def _check_capacity(capacity: Capacity) -> None:
 
 def to_json(document: Document, *, windows: bool = True) -> dict[str, Any]:
     """Convert a document to plain dictionaries, lists, strings and numbers."""
-    data = plain_fields(
+    data = dataclass_to_json(
         document,
         phases=[summary_to_json(phase, windows=windows) for phase in document.phases],
         exit_code=document.exit_code,  # derived, like the headlines; for readers without ycsbpy
@@ -258,15 +264,15 @@ def to_json(document: Document, *, windows: bool = True) -> dict[str, Any]:
 def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Document:
     """Convert a dictionary back to a document. Raises ``ValueError`` if it is invalid, and ``UsageError`` with
     ``where`` if its schema is not known."""
-    if checked(dict, data).get("tool") != "ycsbpy":
+    if from_json_value(dict, data).get("tool") != "ycsbpy":
         raise InvalidFieldError('lacks "tool": "ycsbpy"')
     schema = _FORMAT.version_of(data, where)
-    for name, value in checked(dict, data.get("environment", {}), "environment").items():
-        checked(_ENVIRONMENT.get(name, Any), value, "environment", name)
-    for name, text in checked(dict[str, str], data.get("config"), "config").items():
+    for name, value in from_json_value(dict, data.get("environment", {}), "environment").items():
+        from_json_value(_ENVIRONMENT.get(name, Any), value, "environment", name)
+    for name, text in from_json_value(dict[str, str], data.get("config"), "config").items():
         register_secrets(name, text)  # earlier versions did not mask all secrets, and problems can repeat them
-    stored = checked(list, data.get("phases"), "phases")
+    stored = from_json_value(list, data.get("phases"), "phases")
     if len(stored) > _MAX_PHASES:
         raise InvalidFieldError(f"are too many; the limit is {_MAX_PHASES}", "phases")
-    phases = tuple(checked(summary_from_json, phase, "phases", index) for index, phase in enumerate(stored))
-    return made_of(Document, data, **(with_problems(data, phases) if schema == 1 else {"phases": phases}))
+    phases = tuple(from_json_value(summary_from_json, phase, "phases", index) for index, phase in enumerate(stored))
+    return dataclass_from_json(Document, data, **(with_problems(data, phases) if schema == 1 else {"phases": phases}))

@@ -10,7 +10,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.load_steps import records_in
+from ycsbpy.measure.load_steps import operations_to_records
 from ycsbpy.wording import clock, counted, duration
 
 if TYPE_CHECKING:
@@ -156,7 +156,9 @@ def event_line(event: ClusterEvent) -> str:
 def _fraction_done(progress: Progress) -> float | None:
     shares = []
     if len(progress.steps) > 1:
-        shares.append(records_in(progress.steps, progress.ended) / sum(step.records for step in progress.steps))
+        shares.append(
+            operations_to_records(progress.steps, progress.ended) / sum(step.records for step in progress.steps)
+        )
     elif progress.planned:
         shares.append(progress.ended / progress.planned)
     if progress.seconds:

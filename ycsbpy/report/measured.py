@@ -12,9 +12,9 @@ from ycsbpy._native.recording import CoarseCounts
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.problems import Kind, has_problem
+from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.series_names import is_successful
-from ycsbpy.measure.summary import throughputs
+from ycsbpy.measure.summary import sql_throughputs
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
 from ycsbpy.scenario.config import settings_as_today
@@ -34,7 +34,12 @@ _FULL_S = 0.9
 """The minimum length of a complete window, in seconds. Only a run's last window is shorter."""
 _PACED_SPREAD = 0.002
 """The relative standard deviation of throughput between runs that reach their target rate."""
-_NOT_ABOUT_THE_RUN = (Kind.GOT_SLOWER, Kind.NOT_COMPARED, Kind.INCONCLUSIVE, Kind.FILE_NOT_WRITTEN)
+_NOT_ABOUT_THE_RUN = (
+    ProblemKind.GOT_SLOWER,
+    ProblemKind.NOT_COMPARED,
+    ProblemKind.INCONCLUSIVE,
+    ProblemKind.FILE_NOT_WRITTEN,
+)
 _NOT_AFFECTING = {entry.name for entry in PROPERTIES if not entry.affects_result}
 
 
@@ -102,7 +107,7 @@ class NamedDocument:
     @property
     def missed_target(self) -> bool:
         """Whether this run fell behind its target rate."""
-        return has_problem(self.run.problems, Kind.TARGET_MISSED)
+        return has_problem(self.run.problems, ProblemKind.TARGET_MISSED)
 
     @property
     def has_waiting(self) -> bool:
@@ -151,7 +156,7 @@ class NamedDocument:
         metrics, rate = {}, self.rate()
         if self.document.capacity is None:
             error_of_mix = self.run.accounting.ok**-0.5 if len(self.kinds) > 1 else 0.0
-            for name, value in throughputs(self.run).items():
+            for name, value in sql_throughputs(self.run).items():
                 if value > 0:
                     error = rate.error if name == "tps" else math.hypot(rate.error, error_of_mix)
                     metrics[name] = rate._replace(value=math.log(value), error=error)

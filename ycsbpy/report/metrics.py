@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.load_steps import mean_batch
+from ycsbpy.measure.load_steps import mean_planned_batch_size
 from ycsbpy.measure.objectives import PeriodMetrics, count_responses
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.series_names import is_successful
@@ -86,7 +86,7 @@ class Metrics(NullObserver):
         yield elapsed
         if self._last.target is not None:
             latest = self._last.window.series if self._last.window else {}
-            target = self._last.target / mean_batch(latest, self._last.steps, self._last.batch)
+            target = self._last.target / mean_planned_batch_size(latest, self._last.steps, self._last.batch)
             yield GaugeMetricFamily("ycsbpy_target_operations_per_second", "The current target rate.", value=target)
         yield self._slo_gauges(self._last)
         yield self._operations(phase)
@@ -105,7 +105,7 @@ class Metrics(NullObserver):
         if successful and last.elapsed_ns:
             first, *others = successful
             total = sum(others, first)
-            batch, loaded = mean_batch(self._series, last.steps, last.batch), last.counts.records_by_kind
+            batch, loaded = mean_planned_batch_size(self._series, last.steps, last.batch), last.counts.records_by_kind
             records = sum(loaded.values()) if loaded else total.count * batch
             series = {**self._series, TOTAL: total}
             share = count_responses(series) * batch / self._due if self._due else None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.overview import columns_of, headline_metrics, over_time
+from ycsbpy.measure.overview import downsample_max, headline_metrics, result_columns
 from ycsbpy.report.details import details
 from ycsbpy.report.stages import stage_rows
 from ycsbpy.report.why import why_lines
@@ -24,11 +24,11 @@ _BARS, _BAR, _HEIGHT = 60, 4, 22
 def html(summary: Summary) -> str:
     """Render a phase as HTML: problems, key metrics, tables and details, in the same order as on a terminal."""
     glances = summary.glances(over_time=True)
-    columns = columns_of(glances)
+    columns = result_columns(glances)
     rows = [["", *(column.title for column in columns), "p99 over time"]]
     for index, glance in enumerate(glances):
         rows.append([escape(glance.name), *(column.cells[index] for column in columns), _bars(glance)])
-    metrics = (f"{one.before}<b>{one.value}</b>{one.after}" for one in headline_metrics(summary.glance()))
+    metrics = (f"{one.prefix}<b>{one.value}</b>{one.suffix}" for one in headline_metrics(summary.glance()))
     stages = stage_rows(summary)
     pairs = [(escape(title), escape(text)) for title, text in (*details(summary), *why_lines(summary))]
     return "".join([
@@ -53,7 +53,7 @@ def _table(rows: Iterable[Sequence[str]], numbers: Container[int] = ()) -> str:
 
 
 def _bars(glance: Glance) -> str:
-    values = over_time(glance.p99_over_time_ns, _BARS)
+    values = downsample_max(glance.p99_over_time_ns, _BARS)
     highest = max((value for value in values if value is not None), default=0)
     if not highest:
         return ""

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
-from ycsbpy.measure.known_fields import checked
+from ycsbpy.measure.known_fields import from_json_value
 from ycsbpy.measure.problems import (
-    Kind,
     Problem,
+    ProblemKind,
     make_problem,
     worst_first,
 )
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 __all__ = ["with_problems"]
 
 _OLD_REPORT = make_problem(
-    Kind.OLD_REPORT,
+    ProblemKind.OLD_REPORT,
     "schema 1 has no histograms for each second, no store metrics and no events, so how steady the run was and "
     "the recovery from faults cannot be computed; where seconds are joined, the highest percentile is shown",
 )
@@ -35,13 +35,13 @@ _MAX_LAG_FRACTION, _LATE_S = 0.02, 0.1
 
 def with_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[str, Any]:
     """Rebuild the ``phases`` and ``problems`` fields of a schema 1 report, so that it has its original exit code."""
-    text = checked(dict[str, str], data.get("everything"), "everything").get("allowerrors", "0")
-    allowed = checked(PROPERTY_TABLE["allowerrors"].parse, text, "everything", "allowerrors")
+    text = from_json_value(dict[str, str], data.get("everything"), "everything").get("allowerrors", "0")
+    allowed = from_json_value(PROPERTY_TABLE["allowerrors"].parse, text, "everything", "allowerrors")
     assert isinstance(allowed, AllowedErrors)
-    files = checked(list[str], data.get("problems", []), "problems")
-    problems = [make_problem(Kind.FILE_NOT_WRITTEN, reason, RunError.exit_code) for reason in files]
+    files = from_json_value(list[str], data.get("problems", []), "problems")
+    problems = [make_problem(ProblemKind.FILE_NOT_WRITTEN, reason, RunError.exit_code) for reason in files]
     if not phases:
-        problems.append(make_problem(Kind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
+        problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
     return {
         "phases": tuple(replace(phase, problems=worst_first(_problems(phase, allowed))) for phase in phases),
         "problems": (*problems, _OLD_REPORT),
@@ -52,20 +52,23 @@ def _problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
     ended = phase.accounting
     if phase.integrity_violations:
         text = f"{phase.integrity_violations:,} reads returned wrong data; the first: {phase.integrity_example}"
-        yield make_problem(Kind.WRONG_DATA, text, DataIntegrityError.exit_code)
+        yield make_problem(ProblemKind.WRONG_DATA, text, DataIntegrityError.exit_code)
     if phase.stopped_by == "interrupt":
         yield make_problem(
-            Kind.INTERRUPTED, "the results cover only the time before the interruption", Interrupted.exit_code
+            ProblemKind.INTERRUPTED, "the results cover only the time before the interruption", Interrupted.exit_code
         )
     if not allowed.allows(ended.failed + ended.unknown, ended.done):
         text = f"{ended.failed:,} of {ended.done:,}, and {ended.unknown:,} with an unknown outcome"
-        yield make_problem(Kind.OPERATIONS_FAILED, text, RunError.exit_code)
+        yield make_problem(ProblemKind.OPERATIONS_FAILED, text, RunError.exit_code)
     if ended.not_found:
-        yield make_problem(Kind.RECORDS_NOT_FOUND, f"{ended.not_found:,} of {ended.done:,} operations found no record")
+        yield make_problem(
+            ProblemKind.RECORDS_NOT_FOUND, f"{ended.not_found:,} of {ended.done:,} operations found no record"
+        )
     if phase.target and phase.elapsed_ns:
         records = ended.done * phase.batch
         late_s = phase.seconds - records / phase.target - phase.last_service_ns / 1e9
         if late_s > max(_LATE_S, _MAX_LAG_FRACTION * phase.seconds):
             yield make_problem(
-                Kind.TARGET_MISSED, f"{per_second(records / phase.seconds)} of {per_second(phase.target)} per second"
+                ProblemKind.TARGET_MISSED,
+                f"{per_second(records / phase.seconds)} of {per_second(phase.target)} per second",
             )

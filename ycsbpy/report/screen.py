@@ -14,7 +14,7 @@ from rich.table import Table
 from rich.text import Text
 
 from ycsbpy.config.values import Latency
-from ycsbpy.measure.overview import Glance, columns_of, headline_metrics, over_time
+from ycsbpy.measure.overview import Glance, downsample_max, headline_metrics, result_columns
 from ycsbpy.report.chart import bars
 from ycsbpy.report.details import details, stop_reason
 from ycsbpy.report.stages import stage_lines
@@ -107,13 +107,13 @@ def _ending(summary: Summary) -> Text:
 
 
 def _metrics_line(glance: Glance) -> Text:
-    parts = (Text.assemble(one.before, (one.value, _STYLES[one.tone]), one.after) for one in headline_metrics(glance))
+    parts = (Text.assemble(one.prefix, (one.value, _STYLES[one.tone]), one.suffix) for one in headline_metrics(glance))
     return Text(_GAP).join(parts)
 
 
 def _operations(rows: Sequence[Glance], width: int) -> Table:
     """Build the table with a row per kind of operation. A wide enough terminal also gets the p99 over time."""
-    columns = {one.title: one.cells for one in columns_of(rows) if width >= _WIDE or not one.is_extra}
+    columns = {one.title: one.cells for one in result_columns(rows) if width >= _WIDE or not one.is_extra}
     table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="dim")
     table.add_column("", no_wrap=True)
     for title in columns:
@@ -125,7 +125,7 @@ def _operations(rows: Sequence[Glance], width: int) -> Table:
     if drawn:
         table.add_column("p99 over time", no_wrap=True)
     for row, *cells in zip(rows, *columns.values(), strict=True):
-        line = [Text(bars(over_time(row.p99_over_time_ns, free_width)), "cyan")] if drawn else []
+        line = [Text(bars(downsample_max(row.p99_over_time_ns, free_width)), "cyan")] if drawn else []
         table.add_row(f"  {row.name}", *cells, *line)
     return table
 

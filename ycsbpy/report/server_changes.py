@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.measure.sql_throughput import TITLES
+from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparable import (
     by_test,
     different_work,
@@ -124,7 +124,10 @@ def _cells(row: ServerChange) -> list[str]:
 def _group_by_metric(changes: Sequence[ServerChange]) -> dict[str, list[ServerChange]]:
     """Group the displayed changes by their metric's title."""
     measured = [side.figures for row in changes for side in (row.old, row.new) if side.figures]
-    titles = {**TITLES, RATE: "TPS" if measured and all("tps" in metrics for metrics in measured) else "Throughput"}
+    titles = {
+        **THROUGHPUT_TITLES,
+        RATE: "TPS" if measured and all("tps" in metrics for metrics in measured) else "Throughput",
+    }
     groups: dict[str, list[ServerChange]] = {}
     for row in changes:
         if row.is_shown:

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import CallCounts, timed_calls
-from ycsbpy.measure.diagnosis import subject_in
-from ycsbpy.measure.statement_groups import grouped
-from ycsbpy.measure.statement_words import name_in_0_6
+from ycsbpy.measure.diagnosis import dominant_call_of
+from ycsbpy.measure.statement_groups import sum_statement_groups
+from ycsbpy.measure.statement_words import legacy_statement_name
 from ycsbpy.measure.windows import added
 from ycsbpy.wording import duration
 
@@ -50,7 +50,7 @@ class Side(NamedTuple):
     def timed(self) -> dict[str, StatementCounts]:
         """The timed statements, under names that also match the reports of earlier releases."""
         timed = timed_calls(self.calls).items()
-        return grouped(added({name_in_0_6(text): each} for text, each in timed), keep_slow=False)
+        return sum_statement_groups(added({legacy_statement_name(text): each} for text, each in timed), keep_slow=False)
 
     def times_ns(self) -> dict[str, float]:
         """Return each statement's mean time per operation."""
@@ -59,7 +59,7 @@ class Side(NamedTuple):
 
 def blocking_command(run: Summary) -> str:
     """Return the command that server-side timing identified as the bottleneck; empty if there is none."""
-    subject = subject_in(run.diagnosis) if run.diagnosis else None
+    subject = dominant_call_of(run.diagnosis) if run.diagnosis else None
     return subject.text if subject and subject.server_share else ""
 
 

@@ -7,7 +7,14 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.histogram import decode, encode
-from ycsbpy.measure.known_fields import InvalidFieldError, checked, declare, made_of, plain, plain_fields
+from ycsbpy.measure.known_fields import (
+    InvalidFieldError,
+    dataclass_from_json,
+    dataclass_to_json,
+    from_json_value,
+    register_field_types,
+    to_json_value,
+)
 from ycsbpy.measure.mistakes import filter_script_errors
 from ycsbpy.measure.objectives import Objective, Verdict
 from ycsbpy.measure.recovery import Recovery
@@ -22,7 +29,7 @@ if TYPE_CHECKING:
 
 __all__ = ["summary_from_json", "summary_to_json", "validate_summary"]
 
-declare(Recovery, Verdict, Window)
+register_field_types(Recovery, Verdict, Window)
 
 _MAX_SERIES = 2048
 """The maximum number of series in a stored phase. Each takes half a megabyte of memory, however short its JSON is."""
@@ -33,31 +40,31 @@ def summary_to_json(summary: Summary, *, windows: bool = True) -> dict[str, Any]
     """Convert a summary to JSON data, adding the derived throughputs, ``stages`` and ``is_limit`` for external
     tools."""
     load = summary.client_load
-    return plain_fields(
+    return dataclass_to_json(
         summary,
         series={name: _series_to_json(series) for name, series in summary.series.items()},
         inner={name: _series_to_json(series) for name, series in summary.inner.items()},
-        objectives=[plain_fields(verdict, objective=str(verdict.objective)) for verdict in summary.objectives],
-        client_load=None if load is None else plain_fields(load, is_limit=load.is_limit),
-        windows=plain(summary.windows) if windows else [],
+        objectives=[dataclass_to_json(verdict, objective=str(verdict.objective)) for verdict in summary.objectives],
+        client_load=None if load is None else dataclass_to_json(load, is_limit=load.is_limit),
+        windows=to_json_value(summary.windows) if windows else [],
         throughput=summary.throughput,
         tps=summary.tps,
         qps=summary.qps,
         tpmc=summary.tpmc,
-        stages=plain(summary.stages),
+        stages=to_json_value(summary.stages),
     )
 
 
 def summary_from_json(data: Mapping[str, Any]) -> Summary:
     """Parse the output of ``summary_to_json``. Raises ``InvalidFieldError``."""
-    data = checked(dict, data)
-    summary = made_of(
+    data = from_json_value(dict, data)
+    summary = dataclass_from_json(
         Summary,
         data,
-        series=checked(_read_all_series, data.get("series"), "series"),
-        inner=checked(_read_all_series, data.get("inner", {}), "inner"),
-        objectives=checked(_read_verdicts, data.get("objectives", []), "objectives"),
-        windows=checked(_read_windows, data.get("windows", []), "windows"),
+        series=from_json_value(_read_all_series, data.get("series"), "series"),
+        inner=from_json_value(_read_all_series, data.get("inner", {}), "inner"),
+        objectives=from_json_value(_read_verdicts, data.get("objectives", []), "objectives"),
+        windows=from_json_value(_read_windows, data.get("windows", []), "windows"),
     )
     if any("is_mistake" not in error for error in data.get("errors", ())):
         return _infer_legacy_script_errors(summary)
@@ -96,17 +103,20 @@ def validate_summary(summary: Summary) -> None:
 
 
 def _read_verdicts(data: object) -> tuple[Verdict, ...]:
-    return tuple(made_of(Verdict, one, objective=Objective.parse(one["objective"])) for one in checked(list, data))
+    return tuple(
+        dataclass_from_json(Verdict, one, objective=Objective.parse(one["objective"]))
+        for one in from_json_value(list, data)
+    )
 
 
 def _read_windows(data: list[Any]) -> Sequence[Window]:
     """Read the windows of a phase. A long run has many, so they are kept in a temporary file if possible."""
-    is_schema_1 = checked(list, data) and len(data[0]) == 3
+    is_schema_1 = from_json_value(list, data) and len(data[0]) == 3
     kind = WindowStats if is_schema_1 else Window
 
     def each() -> Iterator[Window]:
         for index, stored in enumerate(data):
-            window = checked(kind, stored, index)
+            window = from_json_value(kind, stored, index)
             if not 0 <= window.start_ns <= window.end_ns <= _MAX_DURATION_NS:
                 raise InvalidFieldError("has impossible times", index)
             yield window
@@ -120,23 +130,23 @@ def _read_windows(data: list[Any]) -> Sequence[Window]:
 
 def _series_to_json(series: Series) -> dict[str, Any]:
     return {
-        name: {**plain(LatencyStats.of(counts)), "sum_ns": counts.sum_ns, "histogram": encode(counts)}
+        name: {**to_json_value(LatencyStats.of(counts)), "sum_ns": counts.sum_ns, "histogram": encode(counts)}
         for name, counts in (("service", series.service), ("response", series.response))
         if counts is not None
     }
 
 
 def _read_all_series(data: dict[str, Any]) -> dict[str, Series]:
-    if len(checked(dict, data)) > _MAX_SERIES:
+    if len(from_json_value(dict, data)) > _MAX_SERIES:
         raise InvalidFieldError(f"are too many; the limit is {_MAX_SERIES:,}")
-    return {checked(str, name): checked(_read_series, series, name) for name, series in data.items()}
+    return {from_json_value(str, name): from_json_value(_read_series, series, name) for name, series in data.items()}
 
 
 def _read_series(data: Mapping[str, Any]) -> Series:
-    response = checked(_read_counts, data["response"], "response") if "response" in data else None
-    return Series(checked(_read_counts, data["service"], "service"), response)
+    response = from_json_value(_read_counts, data["response"], "response") if "response" in data else None
+    return Series(from_json_value(_read_counts, data["service"], "service"), response)
 
 
 def _read_counts(data: Mapping[str, Any]) -> LatencyCounts:
-    exact = {name: checked(int, data[name], name) for name in ("sum_ns", "min_ns", "max_ns")}
-    return decode(checked(str, data["histogram"], "histogram"), **exact)
+    exact = {name: from_json_value(int, data[name], name) for name in ("sum_ns", "min_ns", "max_ns")}
+    return decode(from_json_value(str, data["histogram"], "histogram"), **exact)

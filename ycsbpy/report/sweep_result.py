@@ -19,12 +19,12 @@ from ycsbpy.errors import Interrupted, RunError, UsageError
 from ycsbpy.measure import notebook
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.problems import (
-    Kind,
     Problem,
+    ProblemKind,
     make_problem,
     worst_first,
 )
-from ycsbpy.measure.sql_throughput import TITLES
+from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.call_counts import flow_text, traffic_metrics
 from ycsbpy.report.caveats import assumed_spread, detectable_change, different_paths, some_of
 from ycsbpy.report.comparable import by_test, without_effect
@@ -150,7 +150,7 @@ class SweepResult:
 
     def to_pandas(self, *, runs: bool = False) -> Any:
         """Return a ``pandas.DataFrame`` with a row for each variant, or with ``runs`` for each run."""
-        return notebook.frame(self._records(runs=runs), None)
+        return notebook.to_data_frame(self._records(runs=runs), None)
 
     def to_csv(self) -> str:
         """Return CSV text with a row for each variant, or for each run of a trend.
@@ -195,13 +195,13 @@ class SweepResult:
     def _problems(self) -> Iterator[Problem]:
         if missing := sum(variant.missing for variant in self.variants):
             text = f"{len(self.points)} of {counted(len(self.points) + missing, 'run')} ended"
-            yield make_problem(Kind.UNFINISHED, f"{text}; the same command continues", Interrupted.exit_code)
+            yield make_problem(ProblemKind.UNFINISHED, f"{text}; the same command continues", Interrupted.exit_code)
         warned: dict[str, dict[str, Problem]] = {}
         for row in self.rows:
             for failure in worst_first(row.failures)[:1]:
                 yield replace(failure, title=f"{row.name}: {failure.title}")
             if not row.failures and (errors := sum(point.errors for point in row.points)):
-                yield Problem(row.name, f"{counted(errors, 'operation')} failed", kind=Kind.OPERATIONS_FAILED)
+                yield Problem(row.name, f"{counted(errors, 'operation')} failed", kind=ProblemKind.OPERATIONS_FAILED)
             for warning in (warning for point in row.points for warning in point.warnings):
                 warned.setdefault(warning.kind, {})[row.name] = warning
         for found in warned.values():
@@ -213,40 +213,40 @@ class SweepResult:
     def _unfair_differences(self) -> Iterator[Problem]:
         """Yield a warning for each difference that makes comparing the runs unfair."""
         for text in self._scenario_change_warnings():
-            yield make_problem(Kind.UNEQUAL_RUNS, text)
+            yield make_problem(ProblemKind.UNEQUAL_RUNS, text)
         for reason in dict.fromkeys(without_effect(self.rows).values()):
-            yield make_problem(Kind.SAME_WORK, f"{reason}, so the differences between its values are noise")
+            yield make_problem(ProblemKind.SAME_WORK, f"{reason}, so the differences between its values are noise")
         if limited := limited_by_client(self.rows):
             names = some_of(row.name for row in limited)
             text = "the database may do better; give the client more cores or a machine of its own"
-            yield make_problem(Kind.LIMITED_BY_THE_CLIENT, f"{names}: {text}")
+            yield make_problem(ProblemKind.LIMITED_BY_THE_CLIENT, f"{names}: {text}")
         if crowded := [row.name for row in self.rows if row.limit_rule == "other_programs"]:
             names = "all variants" if len(crowded) == len(self.rows) else some_of(crowded)
             text = "the server ran on the client's machine, which had no core left, so it can do better"
-            yield make_problem(Kind.BUSY_MACHINE, f"{names}: {text}")
+            yield make_problem(ProblemKind.BUSY_MACHINE, f"{names}: {text}")
         infos = [(row.name, run_info_of(point)) for row in self.rows for point in row.points]
         if unequal := unequal_writes((name, each.server) for name, each in infos if each.has_writes):
-            yield make_problem(Kind.UNEQUAL_WRITES, unequal)
+            yield make_problem(ProblemKind.UNEQUAL_WRITES, unequal)
         if settings := different_settings([each.server for _, each in infos]):
             listed = "; ".join(f"{name} ({', '.join(values)})" for name, values in settings.items())
-            yield make_problem(Kind.UNEQUAL_SERVERS, f"they differ in {listed}")
+            yield make_problem(ProblemKind.UNEQUAL_SERVERS, f"they differ in {listed}")
         yield from self._different_paths()
         found_out = differing([point.settings for point in self.points]) if self.is_sweep else []
         for setting, variables in (("recordcount", ["recordcount"]), ("cluster", ["tikv.pd", "database", SERVER])):
             if setting in found_out and {*variables, "file"}.isdisjoint(self.variants[0].values):
-                yield make_problem(Kind.UNEQUAL_RUNS, f"they differ in {setting}, which was not to vary")
+                yield make_problem(ProblemKind.UNEQUAL_RUNS, f"they differ in {setting}, which was not to vary")
         if self.is_sweep and len({point._made_by for point in self.points} - {()}) > 1:  # noqa: SLF001
             yield make_problem(
-                Kind.UNEQUAL_RUNS, "several versions of ycsbpy made them; another --out repeats them all"
+                ProblemKind.UNEQUAL_RUNS, "several versions of ycsbpy made them; another --out repeats them all"
             )
         if any(point.is_embedded for point in self.points):
-            yield make_problem(Kind.NOT_A_BENCHMARK, "the stores were embedded ones")
+            yield make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones")
 
     def _different_paths(self) -> Iterator[Problem]:
         """Yield a warning for each test whose variants ran partly in the native engine and partly in Python."""
         for rivals in by_test([row for row in self.rows if row.figures]):
             if paths := different_paths((row.name, run_info_of(point).path) for row in rivals for point in row.points):
-                yield make_problem(Kind.DIFFERENT_PATHS, paths)
+                yield make_problem(ProblemKind.DIFFERENT_PATHS, paths)
 
     def _scenario_change_warnings(self) -> list[str]:
         settings = [point.settings for point in self.points]
@@ -297,7 +297,7 @@ def overall_table(result: SweepResult, metrics: Sequence[str] = OVERALL) -> list
     """Return the header and rows of a table with TPS, QPS, tpmC, mean and p95; empty if nothing was measured."""
     names = [name for name in metrics if any(name in row.figures for row in result.rows)]
     title, *labels = (cells[0] for cells in result.table())
-    table = [[title, *(TITLES.get(name, name) for name in names)]]
+    table = [[title, *(THROUGHPUT_TITLES.get(name, name) for name in names)]]
     for label, row in zip(labels, result.rows, strict=True):
         cells = {name: format_metric(name, metric.value) for name, metric in row.figures.items()}
         table.append([label, *(cells.get(name, "-") for name in names)])
@@ -370,7 +370,8 @@ def _point(path: Path, failure: Problem | None) -> Point | None:
         return Point.of(NamedDocument(str(path), read_document(str(path))))
     except UsageError as error:
         return Point(
-            str(path), make_problem(Kind.NOT_READABLE, f"{error}; delete it to repeat the run", RunError.exit_code)
+            str(path),
+            make_problem(ProblemKind.NOT_READABLE, f"{error}; delete it to repeat the run", RunError.exit_code),
         )
 
 
@@ -414,7 +415,7 @@ def _metric_columns(row: Variant, names: Collection[str]) -> dict[str, object]:
     record: dict[str, object] = {}
     for name in (name for name in names if name in row.figures):
         metric = row.figures[name]
-        unit, size = ("", 1.0) if name == RATE or name in TITLES else ("_ms", 1e6)
+        unit, size = ("", 1.0) if name == RATE or name in THROUGHPUT_TITLES else ("_ms", 1e6)
         values = {"": metric.value}
         if name in (RATE, "p99"):
             values |= {"_low": metric.low, "_high": metric.high}

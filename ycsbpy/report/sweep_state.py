@@ -10,7 +10,7 @@ from ycsbpy.config.input_files import MIB, read_json
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import Format
-from ycsbpy.measure.known_fields import checked, plain
+from ycsbpy.measure.known_fields import from_json_value, to_json_value
 from ycsbpy.measure.problems import Problem  # noqa: TC001  the annotations are read
 from ycsbpy.report.files import write_whole
 
@@ -60,7 +60,7 @@ class SweepState:
         data = read_json(path, 16 * MIB)
         _FORMAT.version_of(data if isinstance(data, dict) else {}, path)
         try:
-            state: SweepState = checked(cls, data)
+            state: SweepState = from_json_value(cls, data)
         except (ValueError, TypeError, KeyError) as error:
             raise UsageError(f"{printable(path)}: not the state of a sweep: {error}") from error
         if len({tuple(variant.values) for variant in state.variants}) != 1:
@@ -69,7 +69,7 @@ class SweepState:
 
     def write(self, folder: Path) -> None:
         """Write the state into a sweep's folder. Raises ``RunError``."""
-        text = json.dumps({**_FORMAT.marker, **plain(self)}, indent=1)
+        text = json.dumps({**_FORMAT.marker, **to_json_value(self)}, indent=1)
         write_whole(str(folder / STATE_FILE), [text, "\n"], private=False)
 
     def table_name(self, table: OwnTable) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.server_facts import TIDB_STORE
+from ycsbpy.measure.server_facts import TIDB_STORE_SETTING
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ def regions_of(summary: Summary) -> Sequence[RegionCounts]:
 def store_lines(summary: Summary) -> list[tuple[str, str]]:
     """Return a (title, sentence) pair on the Regions per store, if TiDB keeps its data in TiKV."""
     diagnosis, counts = summary.diagnosis, regions_of(summary)
-    if diagnosis is None or diagnosis.setup is None or diagnosis.setup.settings.get(TIDB_STORE) != "tikv":
+    if diagnosis is None or diagnosis.setup is None or diagnosis.setup.settings.get(TIDB_STORE_SETTING) != "tikv":
         return []
     if not diagnosis.stores and not counts:
         return [("Stores", "not read; --pd HOST:PORT adds their time and findings, replicas, Regions and events")]

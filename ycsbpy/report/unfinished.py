@@ -23,8 +23,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.input_files import MIB, numbered_lines, parse_json
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.known_fields import checked
-from ycsbpy.measure.windows import Window, WindowLog, json_texts
+from ycsbpy.measure.known_fields import from_json_value
+from ycsbpy.measure.windows import Window, WindowLog, window_json_lines
 from ycsbpy.report.document import read_document, write_document
 from ycsbpy.report.files import write_somewhere
 from ycsbpy.wording import seconds
@@ -57,7 +57,7 @@ class Unfinished:
         Raises ``OSError`` or ``RunError``, after which this method must not be called again.
         """
         with (self._folder / "windows").open("a", encoding="utf-8") as file:
-            file.writelines(f"{text}\n" for text in json_texts(windows))
+            file.writelines(f"{text}\n" for text in window_json_lines(windows))
             file.flush()
             os.fsync(file.fileno())
         self.save_document(document)
@@ -168,7 +168,7 @@ def _read_saved_run(folder: Path) -> Document:
     def windows() -> Iterator[Window]:
         with suppress(ValueError, UsageError):  # the last line can be cut short
             for _, line in numbered_lines(folder / "windows", 16 * MIB):
-                if (window := checked(Window, parse_json(line))).end_ns <= phase.elapsed_ns:
+                if (window := from_json_value(Window, parse_json(line))).end_ns <= phase.elapsed_ns:
                     yield window
 
     return replace(document, phases=(replace(phase, windows=WindowLog(windows())),))

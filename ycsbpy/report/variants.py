@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.properties import PROPERTIES
 from ycsbpy.errors import ObjectiveMissed, RunError
 from ycsbpy.measure.capacity import Limit
-from ycsbpy.measure.problems import Kind, Problem, make_problem
-from ycsbpy.measure.sql_throughput import TITLES
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
+from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import is_limited_by_client
 from ycsbpy.report.measured import differing
@@ -87,7 +87,7 @@ class Point:
         document, failure = named.document, named.failure
         cluster = "embedded" if document.is_embedded else document.cluster.get("pd", document.database)
         if failure is None and not named.has_metrics:
-            failure = make_problem(Kind.FAILED, "nothing succeeded", RunError.exit_code)
+            failure = make_problem(ProblemKind.FAILED, "nothing succeeded", RunError.exit_code)
         point = cls(
             file=named.name,
             failure=failure,
@@ -183,7 +183,9 @@ class Variant:
     def figures(self) -> dict[str, Range]:
         """The metrics combined over the variant's runs, with 95 % intervals. Latencies are in nanoseconds."""
         names = dict.fromkeys(name for point in self.points for name in point.figures)
-        partial = {name for name in TITLES if len(self.estimates(name)) < len(self.estimates(RATE))}  # old reports
+        partial = {
+            name for name in THROUGHPUT_TITLES if len(self.estimates(name)) < len(self.estimates(RATE))
+        }  # old reports
         return {name: typical(self.estimates(name), LEVEL) for name in names if name not in partial}
 
     def estimates(self, name: str) -> list[Estimate]:
@@ -193,7 +195,7 @@ class Variant:
 
 def format_metric(name: str, value: float) -> str:
     """Format the value of a throughput or a latency for a table."""
-    return per_second(value) if name == RATE or name in TITLES else duration(value)
+    return per_second(value) if name == RATE or name in THROUGHPUT_TITLES else duration(value)
 
 
 def has_changed_statements(variants: Sequence[Variant]) -> bool:

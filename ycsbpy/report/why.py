@@ -7,20 +7,20 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.measure.diagnosis import (
-    BEHIND_TIDB,
+    CLIENT_WAIT_PARTS,
     FEW_CLIENTS,
-    IN_CLIENT,
     IN_STORES,
     MIN_DIAGNOSED_DURATION_S,
+    SERVER_WAIT_PARTS,
     SLOW_STORES,
-    UNDIVIDED,
+    TIDB_STORE_WAIT_PARTS,
+    UNATTRIBUTED_PARTS,
     UNEXPLAINED_TIME,
-    WAITING_IN_SERVER,
     counters_of,
+    dominant_call_of,
     explained_operation,
-    subject_in,
 )
-from ycsbpy.measure.problems import EVENT_KINDS, Kind, has_problem
+from ycsbpy.measure.problems import PROBLEM_KIND_BY_RULE, ProblemKind, has_problem
 from ycsbpy.measure.silences import total_stall_ns
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import duration, per_second
@@ -28,21 +28,21 @@ from ycsbpy.wording import duration, per_second
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ycsbpy.measure.diagnosis import Breakdown, Finding, Subject
+    from ycsbpy.measure.diagnosis import Breakdown, DominantCall, Finding
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["Lead", "is_too_short", "shown_breakdowns", "shown_findings", "shown_gap", "where_time_went", "why_lines"]
 
 _LATENCY_PART_GROUPS = {
-    "waiting in the client": ("client", *IN_CLIENT),
+    "waiting in the client": ("client", *CLIENT_WAIT_PARTS),
     "in the scenario's own code or sleep": ("scenario",),
     "in the network": ("network",),
     "for timestamps": ("timestamps",),
     "in locks and retries": ("locks", "retries"),
-    "in the stores": (*IN_STORES, *BEHIND_TIDB),
+    "in the stores": (*IN_STORES, *TIDB_STORE_WAIT_PARTS),
     "in TiDB or its calls": ("tidb",),
     "running in the server": ("running",),
-    "waiting in the server": WAITING_IN_SERVER,
+    "waiting in the server": SERVER_WAIT_PARTS,
     "unexplained": ("unexplained",),
     "in the network or unexplained": ("rest",),
     "in the server or unexplained": ("server",),
@@ -61,7 +61,7 @@ _AWAITED = {
     "sleep": "while it sleeps",
     "quota": "for its resource group",
 }
-_NOT_DIVIDED = (*UNDIVIDED, "rest", "calls")
+_NOT_DIVIDED = (*UNATTRIBUTED_PARTS, "rest", "calls")
 _MIN_SHOWN_FRACTION = 0.1
 _MAX_PART_GROUPS_SHOWN = 3
 _NOTABLE_GAP_NS = 2_000_000
@@ -104,7 +104,7 @@ def shown_gap(summary: Summary) -> str:
         return ""
     times = diagnosis.missed or diagnosis.breakdowns
     min_ns = 0 if counters_of(diagnosis) is None else _NOTABLE_GAP_NS
-    unknown = ((_of(each, (*_NOT_DIVIDED, *IN_STORES, *BEHIND_TIDB, "tidb")), each.mean_ns) for each in times)
+    unknown = ((_of(each, (*_NOT_DIVIDED, *IN_STORES, *TIDB_STORE_WAIT_PARTS, "tidb")), each.mean_ns) for each in times)
     return diagnosis.gap if not times or any(ns >= max(min_ns, mean_ns / 2) for ns, mean_ns in unknown) else ""
 
 
@@ -120,8 +120,8 @@ def is_too_short(summary: Summary) -> bool:
 
 def shown_findings(summary: Summary) -> list[Finding]:
     """Return the findings that are not already reported as problems, such as a restart or too few clients."""
-    reported = {rule for rule, kind in EVENT_KINDS.items() if has_problem(summary.problems, kind)}
-    if has_problem(summary.problems, Kind.TARGET_MISSED):
+    reported = {rule for rule, kind in PROBLEM_KIND_BY_RULE.items() if has_problem(summary.problems, kind)}
+    if has_problem(summary.problems, ProblemKind.TARGET_MISSED):
         reported.add(FEW_CLIENTS)
     return [finding for finding in summary.findings if finding.rule not in reported]
 
@@ -156,7 +156,7 @@ def where_time_went(summary: Summary) -> Lead:
     if summary.accounting.ok and not (diagnosis.findings or is_scenario_time or total_stall_ns(summary)):
         endings.append("No bottleneck stands out")
     ending = " ".join(f"{sentence}." for sentence in endings if sentence)
-    subject = subject_in(diagnosis)
+    subject = dominant_call_of(diagnosis)
     is_only_call = subject is not None and subject.share >= 1 - _MIN_SHOWN_FRACTION and subject.per_operation < 2
     works_long = any(_of(each, _SERVER_WORK) >= _LONG_WORK_NS for each in shown)
     is_about_call = works_long or any(each.rule not in _ABOUT_NO_CALL for each in diagnosis.findings)
@@ -175,7 +175,7 @@ def _too_short(summary: Summary) -> str:
     return "The run was too short to find a bottleneck" + ("." if summary.stopped_by else "; try --duration 10s.")
 
 
-def _format_call_fraction(subject: Subject) -> str:
+def _format_call_fraction(subject: DominantCall) -> str:
     if subject.server_share:
         return f". The server spends {subject.server_share:.0%} of its time on "
     if subject.share >= 1 - _MIN_SHOWN_FRACTION / 2:
@@ -183,7 +183,7 @@ def _format_call_fraction(subject: Subject) -> str:
     return f". {subject.share:.0%} of {subject.operation}'s service time is "
 
 
-def _name_of(subject: Subject, *, is_one_word: bool) -> str:
+def _name_of(subject: DominantCall, *, is_one_word: bool) -> str:
     name = subject.text if is_one_word else "this statement"
     if subject.text == "commit":
         name = "its commit"

@@ -21,8 +21,8 @@ from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import FEW_CLIENTS, Finding
 from ycsbpy.measure.problems import (
     TOO_FEW_CLIENTS,
-    Kind,
     Problem,
+    ProblemKind,
     has_problem,
     make_problem,
 )
@@ -92,7 +92,7 @@ def too_few_clients(
     or that the target rate was met.
     """
     mean_ns, rate = _mean_ns(summary), _highest_rate(summary)
-    is_worthless = not summary.accounting.ok or has_problem(summary.problems, Kind.RECORDS_NOT_FOUND)
+    is_worthless = not summary.accounting.ok or has_problem(summary.problems, ProblemKind.RECORDS_NOT_FOUND)
     if not mean_ns or is_worthless or contention(summary):
         return None
     busy = rate * mean_ns / NS_PER_SECOND if rate else _in_flight(summary)
@@ -176,12 +176,12 @@ class ClientEstimate:
         enough = f"{per_second(highest * shards)} per second need {needed(rate, service_ns) * shards:,} (--threads)"
         if rate * service_ns > plan.clients * NS_PER_SECOND:
             reach = _reach(plan.clients * shards, service_ns, batch)
-            return make_problem(Kind.TOO_FEW_CLIENTS, f"{reach}; {enough}")
+            return make_problem(ProblemKind.TOO_FEW_CLIENTS, f"{reach}; {enough}")
         if plan.arrival_seed is not None and plan.clients < needed(rate, service_ns):
             text = (
                 f"at {duration(service_ns)} per operation, there will not always be a free client for random arrivals"
             )
-            return make_problem(Kind.FEW_CLIENTS, f"{text}; {enough}")
+            return make_problem(ProblemKind.FEW_CLIENTS, f"{text}; {enough}")
         return None
 
     def _would_help(self, window: Window) -> bool:

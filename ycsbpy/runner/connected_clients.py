@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
 from ycsbpy.drivers.native_path import NeedsPythonError
-from ycsbpy.measure.long_work import telling_time
+from ycsbpy.measure.long_work import report_elapsed_time
 from ycsbpy.runner.blocking import to_its_end
 from ycsbpy.runner.native_choice import check_python_allowed, not_native
 from ycsbpy.wording import counted
@@ -84,7 +84,9 @@ async def connected_clients(
     clients = ConnectedClients(plan, workload, driver, adapter, stop)
     reason = not_native(driver, workload, plan)
     async with AsyncExitStack() as stack:
-        with telling_time(notify, f"connecting {counted(plan.all_clients or plan.clients, 'client')}:", _QUIET_S):
+        with report_elapsed_time(
+            notify, f"connecting {counted(plan.all_clients or plan.clients, 'client')}:", _QUIET_S
+        ):
             if adapter is not None and not reason:
                 reason = await _connect_engine(clients, adapter, sinks, stack, prefill=prefill)
             if clients.engine is None:

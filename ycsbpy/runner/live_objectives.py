@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ObjectiveMissed
-from ycsbpy.measure.load_steps import mean_batch
+from ycsbpy.measure.load_steps import mean_planned_batch_size
 from ycsbpy.measure.objectives import PeriodMetrics, count_responses
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.stop import MISSED_OBJECTIVE
@@ -45,7 +45,7 @@ class SloMonitor:
         seconds = (end_ns - start_ns) / NS_PER_SECOND
         if seconds <= 0:
             return
-        batch = mean_batch(series, self._plan.steps, self._plan.batch)
+        batch = mean_planned_batch_size(series, self._plan.steps, self._plan.batch)
         found = series[TOTAL].count * batch if TOTAL in series else 0
         done = count_responses(series) * batch
         target = self._target_at((start_ns + end_ns) // 2)
@@ -69,5 +69,5 @@ class SloMonitor:
         if self._stop.reason:
             return
         text = f"an SLO was missed for {self._plan.abort_after:g} s (--slo-abort); in the end, {verdict.text}"
-        self.problem = make_problem(Kind.STOPPED, text, ObjectiveMissed.exit_code)
+        self.problem = make_problem(ProblemKind.STOPPED, text, ObjectiveMissed.exit_code)
         self._stop.request(MISSED_OBJECTIVE)

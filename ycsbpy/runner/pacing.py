@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from ycsbpy._native import workload as native
 from ycsbpy._native.workload import LATE_NS
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.load_steps import operations_for, records_in
+from ycsbpy.measure.load_steps import operations_to_records, records_to_operations
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -65,10 +65,10 @@ class _VariableBatchSchedule:
         self.end_ns = of_records.end_ns
 
     def due_ns(self, number: int) -> int:
-        return self._of_records.due_ns(records_in(self._plan.steps, number))
+        return self._of_records.due_ns(operations_to_records(self._plan.steps, number))
 
     def due_before(self, offset_ns: int) -> int:
-        return operations_for(self._plan.steps, self._of_records.due_before(offset_ns))
+        return records_to_operations(self._plan.steps, self._of_records.due_before(offset_ns))
 
     def gap_before(self, number: int) -> int:
         return self.due_ns(number) - self.due_ns(number - 1) if number else 0

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.progress import NullObserver, Observer, Observers
+from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import Summary
 from ycsbpy.runner.phases import run_phase
@@ -42,7 +42,7 @@ class PhaseOrder:
 
     def with_observer(self, observer: Observer) -> PhaseOrder:
         """Return a copy with an additional observer."""
-        return replace(self, observer=Observers(self.observer, observer))
+        return replace(self, observer=ObserverGroup(self.observer, observer))
 
 
 PhaseRunner = Callable[[PhaseOrder], Awaitable[Summary]]

@@ -19,7 +19,7 @@ from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, unwr
 from ycsbpy.drivers.connection_log import connection_log, use_connection_log
 from ycsbpy.garbage import collect_as_usual
 from ycsbpy.measure.collector import Collector
-from ycsbpy.measure.load_steps import RecentRecords, mean_batch_sizes
+from ycsbpy.measure.load_steps import RecordDeltaCounter, mean_batch_sizes
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.progress import NullObserver, Observer, Progress
@@ -163,7 +163,7 @@ class _PhaseRun:
         """Stores that the engine cannot reach."""
         self._stores: Mapping[int, StoreWindow] = {}
         """Per-store response statistics from the native engine, since the last window."""
-        self._window_records, self._interval_records = RecentRecords(), RecentRecords()
+        self._window_records, self._interval_records = RecordDeltaCounter(), RecordDeltaCounter()
         self._keys: Sequence[tuple[bytes, int, int]] = ()
         self._times: dict[str, dict[str, int]] = {}
         self._calls_in_engine: Mapping[str, CallCounts] = {}
@@ -187,7 +187,7 @@ class _PhaseRun:
             with suppress(asyncio.CancelledError):
                 await ticker
         self._collect_counts()
-        self._collector.take(self._state.clock.now_ns(), self._dispenser.waits(), self._stores)
+        self._collector.close_window(self._state.clock.now_ns(), self._dispenser.waits(), self._stores)
         return self._summary(result)
 
     async def _run_clients(self) -> ClientsResult:
@@ -235,7 +235,9 @@ class _PhaseRun:
         adapter = self._connected.adapter
         assert adapter is not None
         for kind, outcome, name, count, example in counts.errors:
-            self._state.errors.put(kind, outcome, name, count, example, is_script_error=adapter.is_script_error(name))
+            self._state.errors.set_count(
+                kind, outcome, name, count, example, is_script_error=adapter.is_script_error(name)
+            )
         self._calls_in_engine = adapter.call_counts()
         self._lost_stores, self._stores = counts.lost_stores, counts.stores
         self._keys = counts.keys
@@ -263,15 +265,15 @@ class _PhaseRun:
                 next_window += (1 + (now - next_window) // window) * window
 
     def _cut_interval(self) -> Interval:
-        interval, records = self._collector.cut_interval(), self._records_by_kind()
-        sizes = mean_batch_sizes(self._interval_records.take(records), interval.window)
+        interval, records = self._collector.close_interval(), self._records_by_kind()
+        sizes = mean_batch_sizes(self._interval_records.take_delta(records), interval.window)
         target = mean_target(self._plan.target_points, interval.start_ns, interval.end_ns)
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
 
     def _show(self, now: int) -> None:
         """Close the current measurement window, run the monitors on it, and report progress."""
         self._collect_counts()
-        window = self._collector.take(now, stores=self._stores)
+        window = self._collector.close_window(now, stores=self._stores)
         if self._dispenser.schedule:
             self._clients.check_window(window)
         counts = self._counts()
@@ -292,7 +294,7 @@ class _PhaseRun:
                 lost_stores=tuple(self._lost_stores),
                 batch=self._plan.batch,
                 steps=self._plan.steps,
-                records_in_window=self._window_records.take(counts.records_by_kind),
+                records_in_window=self._window_records.take_delta(counts.records_by_kind),
                 keys=tuple(self._keys),
             )
         )

@@ -12,7 +12,7 @@ from ycsbpy.measure.summary import summary_of
 
 if TYPE_CHECKING:
     from ycsbpy.config.stages import Stage
-    from ycsbpy.measure.load_steps import StepSize
+    from ycsbpy.measure.load_steps import LoadStepSize
     from ycsbpy.measure.objectives import Objective
     from ycsbpy.measure.phase_counts import PhaseCounts
     from ycsbpy.measure.summary import Summary
@@ -81,7 +81,7 @@ class PhasePlan:
     """Whether workers could run the phase. Only the advice about a slow client depends on it."""
     all_clients: int = 0
     """The clients of all shards together; 0 if there are no other shards."""
-    steps: tuple[StepSize, ...] = ()
+    steps: tuple[LoadStepSize, ...] = ()
     """The steps of a scenario's load. ``count`` is the sum of their records, and ``batch`` is the maximum batch
     size."""
     stops_if_empty: bool = False

@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Self
 
 from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, unwrapped
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import ClientLoad
 
 if TYPE_CHECKING:
@@ -108,7 +108,7 @@ class DelayWatch:
         if not often and self._stalled_ns < max(_MIN_DELAY_NS, _MAX_STALLED_FRACTION * elapsed):
             return None
         return make_problem(
-            Kind.DELAYED_BY_PYTHON,
+            ProblemKind.DELAYED_BY_PYTHON,
             f"your code held up all clients for {min(1, blocked / elapsed):.0%} of the time, mostly at "
             f"{self._blocked_ns.most_common(1)[0][0]}, so the results are not the database's; await instead of "
             f"blocking, or {advice}",
@@ -195,7 +195,7 @@ class DrawingWatch:
             return None
         effect = "response times include that wait" if self._is_paced else "the throughput is not the database's"
         return make_problem(
-            Kind.DELAYED_BY_PYTHON,
+            ProblemKind.DELAYED_BY_PYTHON,
             f"clients waited for operations to be generated for {min(1, self.late_ns / elapsed):.0%} of the time, "
             f"so {effect}; {advice}",
         )
@@ -217,7 +217,7 @@ def busy_problem(load: ClientLoad, wait_fraction: float, advice: str = "use --wo
         state = f"ran for {load.cpu:.0%} of the time, lacked a core for {load.waiting:.0%},"
         advice = "stop other programs, or give the client a machine of its own"
     return make_problem(
-        Kind.DELAYED_BY_PYTHON,
+        ProblemKind.DELAYED_BY_PYTHON,
         f"its thread {state} and operations waited for it, so the results are not the database's; {advice}",
     )
 

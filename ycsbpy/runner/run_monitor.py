@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import YcsbpyError
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, LostStore
 from ycsbpy.ops import Phase
 from ycsbpy.runner.mistake_watch import ScriptErrorWatch
@@ -114,7 +114,9 @@ class Watch:
             and (why := describe_top_retried_error(attempts))
         ):
             until = f"it gives up after {limit_ns / NS_PER_SECOND:g} s" if limit_ns else "it does not give up"
-            self._report_once(make_problem(Kind.NO_ANSWERS, f"the load makes no progress, and retries{why}; {until}"))
+            self._report_once(
+                make_problem(ProblemKind.NO_ANSWERS, f"the load makes no progress, and retries{why}; {until}")
+            )
         if self._stop.reason == INTERRUPT:
             limit_ns = min(limit_ns or INTERRUPT_TIMEOUT_NS, INTERRUPT_TIMEOUT_NS)
         if limit_ns and self._in_vain_ns >= limit_ns:
@@ -209,4 +211,4 @@ def _lost(store: LostStore, now_ns: int, was: str) -> Problem:
     seconds = max(0, now_ns - store.since_ns) / NS_PER_SECOND
     operations = f"{counted(store.operations, 'operation')} affected"
     text = f"store {store.store_id} at {store.address} {was} unreachable for {seconds:.0f} s; {operations}"
-    return make_problem(Kind.STORE_UNREACHABLE, text)
+    return make_problem(ProblemKind.STORE_UNREACHABLE, text)

@@ -17,12 +17,17 @@ from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows, rows_not_found
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS
-from ycsbpy.measure.mistakes import always_failing, filter_script_errors, rejected_statements, script_error_problems
+from ycsbpy.measure.mistakes import (
+    always_failing_operations,
+    filter_script_errors,
+    format_rejected_statements,
+    script_error_problems,
+)
 from ycsbpy.measure.problems import (
-    EVENT_KINDS,
-    Cause,
-    Kind,
+    PROBLEM_KIND_BY_RULE,
     Problem,
+    ProblemCause,
+    ProblemKind,
     has_problem,
     make_problem,
     worst_first,
@@ -71,20 +76,20 @@ __all__ = [
 ]
 
 SUMMARY_PROBLEM_KINDS = (
-    Kind.WRONG_DATA,
-    Kind.INTERRUPTED,
-    Kind.GAVE_UP,
-    Kind.LOAD_INCOMPLETE,
-    Kind.RECORDS_NOT_FOUND,
-    Kind.NOTHING_FOUND,
-    Kind.ROWS_NOT_FOUND,
-    Kind.OPERATIONS_FAILED,
-    Kind.OUTCOME_UNKNOWN,
-    Kind.NO_ANSWERS,
-    Kind.TARGET_MISSED,
-    Kind.OBJECTIVE_MISSED,
-    Kind.SERVER_RESTARTED,
-    Kind.KEYS_EVICTED,
+    ProblemKind.WRONG_DATA,
+    ProblemKind.INTERRUPTED,
+    ProblemKind.GAVE_UP,
+    ProblemKind.LOAD_INCOMPLETE,
+    ProblemKind.RECORDS_NOT_FOUND,
+    ProblemKind.NOTHING_FOUND,
+    ProblemKind.ROWS_NOT_FOUND,
+    ProblemKind.OPERATIONS_FAILED,
+    ProblemKind.OUTCOME_UNKNOWN,
+    ProblemKind.NO_ANSWERS,
+    ProblemKind.TARGET_MISSED,
+    ProblemKind.OBJECTIVE_MISSED,
+    ProblemKind.SERVER_RESTARTED,
+    ProblemKind.KEYS_EVICTED,
 )
 """The kinds of the problems that ``problems_of`` finds in a summary."""
 
@@ -101,10 +106,10 @@ _ADVICE_BY_ERROR = {
 _INSERTS = (OpKind.INSERT.name, OpKind.BATCH_INSERT.name)
 
 _ABSENT: dict[str, str] = {
-    Kind.WORKER_LOST: "a lost worker did not send its share",
-    Kind.SHARD_MISSING: "a missing shard did not send its share",
-    Kind.ENDED_EARLY: "a shard that ended early did not send its share",
-    Kind.NOT_TOGETHER: "the shards did not run at the same time",
+    ProblemKind.WORKER_LOST: "a lost worker did not send its share",
+    ProblemKind.SHARD_MISSING: "a missing shard did not send its share",
+    ProblemKind.ENDED_EARLY: "a shard that ended early did not send its share",
+    ProblemKind.NOT_TOGETHER: "the shards did not run at the same time",
 }
 """Problems of load generators, and how they explain a missed target."""
 
@@ -127,10 +132,10 @@ def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ())
         others = (_wrong_data(summary), _stop_problem(plan, summary, seen), *seen)
         return worst_first([*script_errors, *filter(None, others)])
     stall, missed = stall_warning(summary), _find_missed_target(summary, seen)
-    if stall is not None and missed is not None and missed.cause == Cause.NO_ANSWERS:
+    if stall is not None and missed is not None and missed.cause == ProblemCause.NO_ANSWERS:
         stall = None
     problems = (
-        *(problem for problem in summary.problems if problem.kind == Kind.DELAYED_BY_PYTHON),
+        *(problem for problem in summary.problems if problem.kind == ProblemKind.DELAYED_BY_PYTHON),
         _wrong_data(summary),
         _stop_problem(plan, summary, seen),
         missing_records(plan, summary.by_kind),
@@ -150,7 +155,7 @@ def suspected_script_errors(
     """Return the operations that have always failed with a script error so far, unless the user allows errors."""
     if plan.allowed_errors.count or plan.allowed_errors.percent:
         return []
-    return always_failing(by_kind, errors, is_load=plan.phase == Phase.LOAD)
+    return always_failing_operations(by_kind, errors, is_load=plan.phase == Phase.LOAD)
 
 
 def find_script_errors(plan: PhasePlan, summary: Summary) -> list[Problem]:
@@ -181,7 +186,7 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_fa
         return None
     counts = f"{lookups.not_found:,} of {lookups.done:,} operations"
     if so_far:
-        return make_problem(Kind.RECORDS_NOT_FOUND, f"{counts} so far; is the table loaded?", RunError.exit_code)
+        return make_problem(ProblemKind.RECORDS_NOT_FOUND, f"{counts} so far; is the table loaded?", RunError.exit_code)
     missed = {kind.removeprefix("BATCH_") for kind, ended in by_kind.items() if ended.not_found}
     on_purpose = _ON_PURPOSE.get(missed.pop(), "") if len(missed) == 1 else ""
     other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"
@@ -193,7 +198,7 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_fa
             + other_keys
         )
     text = f"{counts} found no record: {reason}{on_purpose}; {FOR_A_CACHE}"
-    return make_problem(Kind.RECORDS_NOT_FOUND, text, RunError.exit_code)
+    return make_problem(ProblemKind.RECORDS_NOT_FOUND, text, RunError.exit_code)
 
 
 def misses_of_empty_table(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
@@ -217,7 +222,7 @@ def _nothing_found(summary: Summary) -> Problem | None:
     what = "no read found its key, so the run measured only misses; --dry-run shows the keys"
     if any(reads_rows(succeeded[name]) for name in names):
         what = "no query returned a row, so the run measured only empty results; --dry-run shows the values"
-    return make_problem(Kind.NOTHING_FOUND, f"in {', '.join(names)}, {what}")
+    return make_problem(ProblemKind.NOTHING_FOUND, f"in {', '.join(names)}, {what}")
 
 
 def failed_operations(
@@ -234,9 +239,9 @@ def failed_operations(
     """
     if plan.allowed_errors.allows(ended.failed + ended.unknown, ended.done):
         return None
-    kind, count, more = Kind.OPERATIONS_FAILED, ended.failed, ""
+    kind, count, more = ProblemKind.OPERATIONS_FAILED, ended.failed, ""
     if not ended.failed:
-        kind, count = Kind.OUTCOME_UNKNOWN, ended.unknown
+        kind, count = ProblemKind.OUTCOME_UNKNOWN, ended.unknown
     elif ended.unknown:
         more = f", and {ended.unknown:,} with an unknown outcome"
     if so_far:
@@ -244,7 +249,7 @@ def failed_operations(
             kind, f"{count:,} of {ended.done:,} so far{more}{describe_top_error(errors)}", RunError.exit_code
         )
     text = f"{count:,} of {ended.done:,}{more}{describe_top_error(errors, calls)}"
-    rejected = rejected_statements(errors, calls or {}, is_load=plan.phase == Phase.LOAD)
+    rejected = format_rejected_statements(errors, calls or {}, is_load=plan.phase == Phase.LOAD)
     text += rejected
     if raised := next(filter(_is_in_scenario, errors), None):  # do not suggest allowing a script error
         if (location := printable(raised.example, _MAX_EXCEPTION_CHARS)) not in text:
@@ -257,7 +262,7 @@ def failed_operations(
 def started_late(late_ns: int) -> Problem:
     """Return the problem for a load generator that missed the common start time."""
     text = f"{late_ns / NS_PER_SECOND:,.1f} s after the common start, so the load was lower until then"
-    return make_problem(Kind.STARTED_LATE, f"{text}; choose a later --start-at")
+    return make_problem(ProblemKind.STARTED_LATE, f"{text}; choose a later --start-at")
 
 
 def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
@@ -314,15 +319,15 @@ def _is_in_scenario(error: ErrorCount) -> bool:
 
 def _events(summary: Summary) -> list[Problem]:
     """Return problems for the restarts and evictions that the server's counters show."""
-    events = (finding for finding in summary.findings if finding.rule in EVENT_KINDS)
-    return [make_problem(EVENT_KINDS[event.rule], f"{event.evidence}. {event.advice}") for event in events]
+    events = (finding for finding in summary.findings if finding.rule in PROBLEM_KIND_BY_RULE)
+    return [make_problem(PROBLEM_KIND_BY_RULE[event.rule], f"{event.evidence}. {event.advice}") for event in events]
 
 
 def _wrong_data(summary: Summary) -> Problem | None:
     if not summary.integrity_violations:
         return None
     text = f"{summary.integrity_violations:,} reads returned wrong data; the first: {summary.integrity_example}"
-    return make_problem(Kind.WRONG_DATA, text, DataIntegrityError.exit_code)
+    return make_problem(ProblemKind.WRONG_DATA, text, DataIntegrityError.exit_code)
 
 
 def give_up_seconds(plan: PhasePlan, ended: Accounting, errors: Sequence[ErrorCount]) -> float:
@@ -338,25 +343,25 @@ def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) ->
     ended = summary.accounting
     if summary.stopped_by == INTERRUPT:
         return make_problem(
-            Kind.INTERRUPTED, "the results cover only the time before the interruption", Interrupted.exit_code
+            ProblemKind.INTERRUPTED, "the results cover only the time before the interruption", Interrupted.exit_code
         )
     if summary.stopped_by == NO_PROGRESS:
-        symptoms = (Kind.CONNECTIONS_LOST, Kind.CONNECTIONS_RENEWED, Kind.SERVER_LEFT_OUT)
+        symptoms = (ProblemKind.CONNECTIONS_LOST, ProblemKind.CONNECTIONS_RENEWED, ProblemKind.SERVER_LEFT_OUT)
         causes = [problem for problem in seen if problem.kind not in symptoms]
         why = f"; {causes[0].text}" if causes else describe_top_error(summary.errors, summary.calls)
         limit_s = give_up_seconds(plan, ended, summary.errors) or plan.give_up_after
         text = f"nothing succeeded for {limit_s:g} s{why or describe_top_retried_error(summary.attempts)}; see --give-up-after"
-        return make_problem(Kind.GAVE_UP, text, RunError.exit_code)
+        return make_problem(ProblemKind.GAVE_UP, text, RunError.exit_code)
     if summary.stopped_by == INCOMPLETE_STEP:
         text = f"a step is not complete, so the later steps were not begun{describe_top_error(summary.errors, summary.calls)}"
-        return make_problem(Kind.LOAD_INCOMPLETE, text, RunError.exit_code)
+        return make_problem(ProblemKind.LOAD_INCOMPLETE, text, RunError.exit_code)
     if summary.stopped_by and plan.phase == Phase.LOAD:
         records = "records" if plan.batch == 1 else "batches of records"
         why = "the time limit (maxexecutiontime)" if summary.stopped_by == "time limit" else "the load was stopped"
         text = f"{ended.ok:,} of {ended.planned:,} {records} were loaded before {why}"
         if summary.records_by_kind:
             text = f"{summary.records:,} records were loaded before {why}"
-        return make_problem(Kind.LOAD_INCOMPLETE, text, RunError.exit_code)
+        return make_problem(ProblemKind.LOAD_INCOMPLETE, text, RunError.exit_code)
     return None
 
 
@@ -381,7 +386,7 @@ def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
 def without_more_clients(summary: Summary, reason: str) -> Summary:
     """Remove the advice to add clients from a summary, and explain a missed target with ``reason`` instead."""
     problems = tuple(
-        target_missed(summary, Cause.CLUSTER, reason) if one.cause == Cause.FEW_CLIENTS else one
+        target_missed(summary, ProblemCause.CLUSTER, reason) if one.cause == ProblemCause.FEW_CLIENTS else one
         for one in summary.problems
     )
     diagnosis = summary.diagnosis
@@ -392,18 +397,18 @@ def without_more_clients(summary: Summary, reason: str) -> Summary:
 
 def after_early_warning(missed: Problem, summary: Summary) -> Problem:
     """Reword a missed target for a user who already saw the warning about too few clients during the run."""
-    if missed.cause == Cause.FEW_CLIENTS:
+    if missed.cause == ProblemCause.FEW_CLIENTS:
         reason = f"see the warning about the clients above{_busy_machine(summary)}"
-        return target_missed(summary, Cause.FEW_CLIENTS, reason)
+        return target_missed(summary, ProblemCause.FEW_CLIENTS, reason)
     return replace(missed, text=f"{missed.text}; this replaces the warning about the clients above")
 
 
-def target_missed(summary: Summary, cause: Cause, reason: str) -> Problem:
+def target_missed(summary: Summary, cause: ProblemCause, reason: str) -> Problem:
     """Build the problem for a missed target rate. ``reason`` explains the ``cause`` to the user."""
     unsuccessful = _reported(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
     target = f"{per_second(summary.target or 0)} per second{' on average' if summary.targets else ''}"
-    return make_problem(Kind.TARGET_MISSED, f"{per_second(reached)} of {target}; {reason}", cause=cause)
+    return make_problem(ProblemKind.TARGET_MISSED, f"{per_second(reached)} of {target}; {reason}", cause=cause)
 
 
 def _find_missed_target(summary: Summary, seen: Sequence[Problem] = ()) -> Problem | None:
@@ -421,7 +426,7 @@ def _find_missed_target(summary: Summary, seen: Sequence[Problem] = ()) -> Probl
     if late_ns < max(LATE_NS, MAX_LAG_FRACTION * summary.elapsed_ns):
         return None
     if absent := next((_ABSENT[problem.kind] for problem in seen if problem.kind in _ABSENT), ""):
-        return target_missed(summary, Cause.LOAD_GENERATOR, absent)
+        return target_missed(summary, ProblemCause.LOAD_GENERATOR, absent)
     return target_missed(summary, *_cause_and_reason(summary, late_ns))
 
 
@@ -462,30 +467,30 @@ def _uses_all_cores(summary: Summary) -> bool:
 
 
 def _is_delayed_by_python(summary: Summary) -> bool:
-    return has_problem(summary.problems, Kind.DELAYED_BY_PYTHON)
+    return has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON)
 
 
-def _cause_and_reason(summary: Summary, late_ns: float) -> tuple[Cause, str]:
+def _cause_and_reason(summary: Summary, late_ns: float) -> tuple[ProblemCause, str]:
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
     if total_stall_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (stall := stall_warning(summary)):
-        return Cause.NO_ANSWERS, f"the cluster was the bottleneck: {stall.text}"
+        return ProblemCause.NO_ANSWERS, f"the cluster was the bottleneck: {stall.text}"
     has_measured_cause = bool(summary.findings) and summary.findings[0].rule in (*CALL_RULES, "conflicts")
     if _is_delayed_by_python(summary) and not has_measured_cause:
-        return Cause.PYTHON, "Python was the bottleneck"
+        return ProblemCause.PYTHON, "Python was the bottleneck"
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
     late_by_themselves = all_ns / summary.clients < late_ns / 2  # the lag far exceeds the time spent on requests
     if client_is_limit(summary) and not has_measured_cause:
-        return Cause.CLIENT_CPU, f"this client's CPU was the bottleneck: give it {cpu_advice(summary)}"
+        return ProblemCause.CLIENT_CPU, f"this client's CPU was the bottleneck: give it {cpu_advice(summary)}"
     if late_by_themselves:
         why = "it began late, was paused, or lacked a free core"
-        return Cause.SENT_LATE, f"this client sent late, not because of the cluster: {why}"
+        return ProblemCause.SENT_LATE, f"this client sent late, not because of the cluster: {why}"
     if evidence := contention(summary):
-        return Cause.CONTENTION, f"contention: {evidence}, and more clients would compete more"
+        return ProblemCause.CONTENTION, f"contention: {evidence}, and more clients would compete more"
     return _clients_or_cluster(summary, latencies)
 
 
-def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) -> tuple[Cause, str]:
+def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) -> tuple[ProblemCause, str]:
     """Decide whether too few clients or the database caused a missed target. A diagnosis takes precedence."""
     diagnosis = summary.diagnosis
     if diagnosis is not None and diagnosis.breakdowns and not diagnosis.is_short:
@@ -494,18 +499,21 @@ def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) ->
         advice = too_few_clients(summary)
     if advice is not None:
         reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_busy_machine(summary)}"
-        return Cause.FEW_CLIENTS, reason
+        return ProblemCause.FEW_CLIENTS, reason
     if summary.findings and summary.findings[0].rule in CALL_RULES:
-        return Cause.CLUSTER, f'the calls were the bottleneck: see "{summary.findings[0].title}" under "Why"'
+        return ProblemCause.CLUSTER, f'the calls were the bottleneck: see "{summary.findings[0].title}" under "Why"'
     mean = duration(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
     if summary.findings or is_unsteady(summary):
         slowest = duration(max(counts.max_ns for counts in latencies))
-        return Cause.CLUSTER, f"the cluster was the bottleneck: operations took {mean} on average and up to {slowest}"
+        return (
+            ProblemCause.CLUSTER,
+            f"the cluster was the bottleneck: operations took {mean} on average and up to {slowest}",
+        )
     if has_slow_writes(summary):
         reason = f"operations took {mean} on average, mostly in writes, and it is not known what these waited for"
-        return Cause.UNKNOWN, reason
+        return ProblemCause.UNKNOWN, reason
     fastest = duration(min(counts.min_ns for counts in latencies if counts.total))
-    return Cause.UNKNOWN, (
+    return ProblemCause.UNKNOWN, (
         f"operations took {mean} on average with {counted(summary.clients, 'client')}, and the fastest {fastest}, so "
         "they may queue in the cluster; ycsbpy capacity finds its limit"
     )

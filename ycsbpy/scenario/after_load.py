@@ -6,7 +6,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.long_work import run_concurrently, telling_time
+from ycsbpy.measure.long_work import report_elapsed_time, run_concurrently
 from ycsbpy.scenario.traits import items_of
 from ycsbpy.scenario.unmeasured import call_step, unmeasured_db
 
@@ -36,5 +36,5 @@ async def call_after_load(config: LoadConfig, driver: DriverBase, notify: Callab
         title = f"after the load: {name}"
         notify(f"{title} …")
         calls = [partial(call, step, *item) for item in items_of(step, scenario, config)]
-        with telling_time(notify, f"{title},", _FIRST_PAUSE_S):
+        with report_elapsed_time(notify, f"{title},", _FIRST_PAUSE_S):
             await run_concurrently(calls, config.integer("threadcount"), notify, title)

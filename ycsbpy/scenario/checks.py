@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, YcsbpyError
-from ycsbpy.measure.long_work import telling_time
+from ycsbpy.measure.long_work import report_elapsed_time
 from ycsbpy.scenario.db import Db, database_failure, is_script_error
 from ycsbpy.scenario.steps import exception_text, with_parameters
 from ycsbpy.scenario.unmeasured import call_with, unmeasured_db
@@ -37,7 +37,7 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, not
         notify(f"checking {name} …")
         try:
             with (
-                telling_time(notify, f"checking {name},", _FIRST_PAUSE_S),
+                report_elapsed_time(notify, f"checking {name},", _FIRST_PAUSE_S),
                 unmeasured_db(scenario, config, driver, only_reads=True) as db,
             ):
                 seen = await _call_unless_empty(db, with_parameters(step, scenario, config))

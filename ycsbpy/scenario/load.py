@@ -14,7 +14,7 @@ from ycsbpy.config.resumed import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR,
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.load_steps import StepSize, records_in
+from ycsbpy.measure.load_steps import LoadStepSize, operations_to_records
 from ycsbpy.ops import Operation, Outcome, Phase
 from ycsbpy.scenario.batch_order import StripedOrder
 from ycsbpy.scenario.blocks import BatchLoader
@@ -94,7 +94,7 @@ class ScenarioLoad(ScenarioWorkload):
         self._first_operations = [task.operations.start for task in self._tasks]
         self._by_kind = {task.kind: task for task in self._tasks}
         self.sizes = self._ycsbpy_steps = tuple(
-            StepSize(task.step.name, len(task.records), task.batch_size) for task in self._tasks
+            LoadStepSize(task.step.name, len(task.records), task.batch_size) for task in self._tasks
         )
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else UNSHARDED
         self._in_flight: dict[tuple[int, int], int] = {}
@@ -184,7 +184,7 @@ class ScenarioLoad(ScenarioWorkload):
 
     def loaded_until(self) -> int:
         """Return the load-wide record number below which this shard has written all its records."""
-        return self.records.start + records_in(
+        return self.records.start + operations_to_records(
             self.sizes, self._in_key_order(self._first_unfinished() - self._shard.index)
         )
 

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.long_work import telling_time
+from ycsbpy.measure.long_work import report_elapsed_time
 from ycsbpy.tables.load_parts import Part, first_missing
 from ycsbpy.tables.load_progress import stored_parts
 from ycsbpy.tables.outage import retry_after_outage
@@ -32,7 +32,7 @@ async def analyze(table: Table, config: Config, notify: Callable[[str], None], w
     try:
         if table.is_lost or await _others_are_loading(table, config):
             return
-        with telling_time(notify, "updating the statistics, which may wait for a lock:", _FIRST_S):
+        with report_elapsed_time(notify, "updating the statistics, which may wait for a lock:", _FIRST_S):
             await retry_after_outage(partial(lifecycle_for(config).analyze, table, notify), table, config, notify)
     except ClusterError as error:
         warn(f"the statistics of {table} were not updated: {error}")

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.errors import RunError
-from ycsbpy.measure.problems import Kind, make_problem
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.tables.deleted_records import Deleted, deleted_records, deletes
 from ycsbpy.tables.description import DROPPING, is_explicit
 from ycsbpy.tables.insert_position import exist, first_existing, first_free
@@ -120,12 +120,12 @@ async def on_remaining(
     if wanted and not gaps.count_outside(records):
         raise _no_records_error(table, deleted, wanted, gaps)
     if doubt := "; ".join(filter(None, (deleted.doubt(), _gaps_line(gaps)))):
-        report(make_problem(Kind.RECORDS_IN_DOUBT, doubt))
+        report(make_problem(ProblemKind.RECORDS_IN_DOUBT, doubt))
     lost = sum(map(known_gaps(workload).count_outside, deleted.kept(range(wanted.start, records.start))))
     if lost and table is not None and table.uses_metadata:
         text = f"the oldest {counted(lost, 'record')} of {table} cannot be found, and no run has recorded such deletes"
         is_allowed = may_miss(job, lost, lost + len(records))
-        report(make_problem(Kind.RECORDS_NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
+        report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
     if records == wanted:
         remaining = on_records(workload, records, gaps) if gaps else workload
         return remaining, ""

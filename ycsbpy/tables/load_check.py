@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.errors import ClusterError, RunError
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.run_problems import FOR_A_CACHE
 from ycsbpy.tables.description import is_explicit
 from ycsbpy.tables.holes import Acknowledged, Holes, HoleSearch, numbers_its_records, stretch_of
@@ -142,7 +142,7 @@ class LoadCheck:
         if self._checkpointer.is_in_doubt and not table.is_lost:
             text = "connections broke, so acknowledged records may be gone, and this load cannot prove that none is"
             remedy = self._remedy("repeats the whole load if that is harmless, or says how to start over")
-            return make_problem(Kind.LOAD_NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
+            return make_problem(ProblemKind.LOAD_NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
         if table.is_lost or expires(job.config, job.workload):
             return None
         failover_watch = self._checkpointer.failover_watch
@@ -152,12 +152,12 @@ class LoadCheck:
             text = f"{self._holes}; {self._remedy('writes what is missing')}"
             is_allowed = self._is_allowed(self._holes.missing, part.offset_of(part.end))
             exit_code = 0 if is_allowed else RunError.exit_code
-            return make_problem(Kind.RECORDS_LOST, text if is_disturbed else f"{text}; {FOR_A_CACHE}", exit_code)
+            return make_problem(ProblemKind.RECORDS_LOST, text if is_disturbed else f"{text}; {FOR_A_CACHE}", exit_code)
         if self._missing_fraction and (table.is_cached or (self._why_unchecked and not is_disturbed)):
             text = (
                 f"{self._missing_fraction:.0%} of a sample of the acknowledged records are gone; load the table again"
             )
-            return make_problem(Kind.RECORDS_LOST, f"{text}, or {FOR_A_CACHE}", RunError.exit_code)
+            return make_problem(ProblemKind.RECORDS_LOST, f"{text}, or {FOR_A_CACHE}", RunError.exit_code)
         return self._unchecked_problem() if is_disturbed and not table.is_cached else None
 
     def _unchecked_problem(self) -> Problem | None:
@@ -170,12 +170,12 @@ class LoadCheck:
                 return None  # nothing had been acknowledged yet
             remedy = self._remedy("repeats the steps from there")
             return make_problem(
-                Kind.LOAD_NOT_CHECKED, f"{text}, and this workload cannot look them up; {remedy}", exit_code
+                ProblemKind.LOAD_NOT_CHECKED, f"{text}, and this workload cannot look them up; {remedy}", exit_code
             )
         if not self._why_unchecked:
             return None
         text = f"{text}, and they were not read ({self._why_unchecked}); {self._remedy('looks for them')}"
-        return make_problem(Kind.LOAD_NOT_CHECKED, text, exit_code)
+        return make_problem(ProblemKind.LOAD_NOT_CHECKED, text, exit_code)
 
     def _remedy(self, what_resume_does: str) -> str:
         return f"load --resume {what_resume_does}" if self._table.uses_metadata else "load the table again"

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.settings import is_cache
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.insert_position import SAMPLE, exist, sample_missing_fraction
@@ -57,7 +57,7 @@ async def check_records(
                     text = f"{table} has none; if the cache has evicted it, set the properties as for the load"
                     report(
                         make_problem(
-                            Kind.NO_DESCRIPTION, f"{text} (now recordcount={job.config.integer('recordcount')})"
+                            ProblemKind.NO_DESCRIPTION, f"{text} (now recordcount={job.config.integer('recordcount')})"
                         )
                     )
             scans = job.finds_all and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
@@ -84,7 +84,7 @@ async def _check_state(job: Work, report: Report, driver: Driver | SyncDriver, t
     """
     inspect_tables = table.uses_metadata and job.settings.shard.index == 0
     if inspect_tables and (changes := lifecycle_for(job.workload).schema_changes(table)):
-        report(make_problem(Kind.SCHEMA_CHANGED, changes))
+        report(make_problem(ProblemKind.SCHEMA_CHANGED, changes))
     state = await state_of(table, job.config, records, inspect_tables=inspect_tables)
     if state.condition is Condition.FOREIGN:
         is_empty = await table.is_empty()
@@ -94,12 +94,12 @@ async def _check_state(job: Work, report: Report, driver: Driver | SyncDriver, t
             else "the run takes the data as they are"
         )
         text = f"{state.reason}, and {ending}"
-        _report_or_raise(job, report, make_problem(Kind.NOT_LOADED, text), is_fatal=is_empty)
+        _report_or_raise(job, report, make_problem(ProblemKind.NOT_LOADED, text), is_fatal=is_empty)
     elif state.condition is Condition.LOST:
         is_fatal = not may_miss(job, 1, 1)
-        _report_or_raise(job, report, make_problem(Kind.TABLE_LOST, state.reason), is_fatal=is_fatal)
+        _report_or_raise(job, report, make_problem(ProblemKind.TABLE_LOST, state.reason), is_fatal=is_fatal)
     elif state.condition is Condition.CONSUMED:
-        report(make_problem(Kind.NOT_LOADED, state.reason))
+        report(make_problem(ProblemKind.NOT_LOADED, state.reason))
     elif state.condition is not Condition.NOT_LOADED:
         if state.condition is Condition.INCOMPLETE:
             await _check_incomplete(job, report, driver, state, records)
@@ -114,7 +114,7 @@ async def _check_incomplete(
     job: Work, report: Report, driver: Driver | SyncDriver, state: TableState, records: range
 ) -> None:
     if not (rest := state.unwritten):
-        _report_or_raise(job, report, make_problem(Kind.LOAD_UNFINISHED, state.reason), is_fatal=True)
+        _report_or_raise(job, report, make_problem(ProblemKind.LOAD_UNFINISHED, state.reason), is_fatal=True)
         return
     fraction = await sample_missing_fraction(driver, job.workload, rest)
     if fraction == 0:  # the load may have gone on after a few failed inserts, which are the first of the rest
@@ -126,7 +126,7 @@ async def _check_incomplete(
     _report_or_raise(
         job,
         report,
-        make_problem(Kind.LOAD_UNFINISHED, state.reason),
+        make_problem(ProblemKind.LOAD_UNFINISHED, state.reason),
         is_fatal=matters and (job.finds_all or fraction is None),
     )
 
@@ -140,7 +140,7 @@ async def _check_holes(job: Work, report: Report, driver: Driver | SyncDriver, t
     with suppress(NotSupportedError):  # the workload does not number its records
         if not all(await exist(driver, job.workload, suspects)):
             text = f"the database has lost records of {table} during its load; load --resume writes them"
-            report(make_problem(Kind.LOAD_UNFINISHED, text))
+            report(make_problem(ProblemKind.LOAD_UNFINISHED, text))
 
 
 async def check_finished(driver: Driver | SyncDriver, config: Config) -> None:
@@ -163,7 +163,7 @@ async def _check_never_loaded(job: Work, report: Report, table: Table) -> None:
     _report_or_raise(
         job,
         report,
-        make_problem(Kind.NOT_LOADED, f"{text}; load it first, or write --ignore-manifest"),
+        make_problem(ProblemKind.NOT_LOADED, f"{text}; load it first, or write --ignore-manifest"),
         is_fatal=is_empty,
     )
 
@@ -180,7 +180,7 @@ async def _check_profile(job: Work, report: Report, driver: Driver | SyncDriver,
     other = make_workload(job.config.with_value("profile", profile, ""), job.seed)
     if await sample_missing_fraction(driver, other, first) == 0:
         text = f"the table {printable(other.table)} was loaded with the keys of {tool}; write -p profile={profile}"
-        _report_or_raise(job, report, make_problem(Kind.OTHER_KEYS, text), is_fatal=job.finds_all)
+        _report_or_raise(job, report, make_problem(ProblemKind.OTHER_KEYS, text), is_fatal=job.finds_all)
 
 
 def _report_or_raise(job: Work, report: Report, problem: Problem, *, is_fatal: bool) -> None:
@@ -203,4 +203,4 @@ async def _check_sample(job: Work, report: Report, driver: Driver | SyncDriver, 
             f"{fraction:.0%} of a sample of the {len(records):,} records are missing: perhaps nothing was loaded into "
             "this table, or recordcount is too large"
         )
-        report(make_problem(Kind.RECORDS_NOT_FOUND, text, RunError.exit_code))
+        report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text, RunError.exit_code))

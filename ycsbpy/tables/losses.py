@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, RunError
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind
 from ycsbpy.runner.run_problems import non_insert_counts
 from ycsbpy.tables.deleted_records import deletes
@@ -38,7 +38,7 @@ async def loss_after(
         async with asyncio.timeout(_CHECK_TIMEOUT_S):
             if table is not None and await _was_emptied(job, table, workload, summary):
                 text = f"{table} was dropped or emptied during this {job.command}; load it again"
-                return make_problem(Kind.TABLE_LOST, text, RunError.exit_code)
+                return make_problem(ProblemKind.TABLE_LOST, text, RunError.exit_code)
             if job.command == "run" and isinstance(workload, CoreWorkload) and deletes(workload):
                 return _vain_deletes(workload, summary) or await _unexplained_misses(job, driver, workload, summary)
     return None
@@ -62,7 +62,7 @@ def _vain_deletes(workload: CoreWorkload, summary: Summary) -> Problem | None:
     if vain <= 0:
         return None
     text = f"at least {vain:,} deletes had no record left to delete; load more records, or run fewer operations"
-    return make_problem(Kind.TABLE_EMPTIED, text, RunError.exit_code)
+    return make_problem(ProblemKind.TABLE_EMPTIED, text, RunError.exit_code)
 
 
 def _records_in_operations(summary: Summary, kind: OpKind) -> int:
@@ -105,5 +105,5 @@ async def _unexplained_misses(
         f"{ended.not_found:,} of {ended.done:,} operations found no record, and the run's deletes do not explain that"
     )
     return make_problem(
-        Kind.RECORDS_NOT_FOUND, f"{text}; ycsbpy verify data counts the missing records", RunError.exit_code
+        ProblemKind.RECORDS_NOT_FOUND, f"{text}; ycsbpy verify data counts the missing records", RunError.exit_code
     )

@@ -10,7 +10,7 @@ from ycsbpy.config.outages import load_backoff, max_load_outage
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.long_work import telling_time
+from ycsbpy.measure.long_work import report_elapsed_time
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -49,7 +49,7 @@ async def retry_after_outage(
             notify(f"retrying after an error: {error}")
             await asyncio.sleep(pause_s)
             pause_s, paused_s = min(2 * pause_s, _MAX_PAUSE_S), paused_s + pause_s
-            with telling_time(notify, "waiting for the database:", _QUIET_S):
+            with report_elapsed_time(notify, "waiting for the database:", _QUIET_S):
                 if not await _responds_within(table, max_outage_s):
                     raise
 

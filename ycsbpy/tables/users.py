@@ -20,7 +20,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.runner.run_problems import FOR_A_CACHE
 from ycsbpy.runner.stop import TABLE_LOST, StopSignal
 from ycsbpy.tables import load_parts
@@ -252,7 +252,7 @@ class Heartbeat:
         if not (load.explains_missing_metadata() if are_gone else self._is_outdated()):
             return False
         load.on_metadata_rollback()
-        self._report_once(make_problem(Kind.WRITES_LOST, _WRITES_LOST))
+        self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST))
         if are_gone:
             for name in sorted(table.written.keys() - table.metadata.keys() - {self.name}, reverse=True):
                 await table.write(name, table.written[name])
@@ -266,7 +266,7 @@ class Heartbeat:
         for name in sorted(expected & table.known.keys(), reverse=True):
             if name not in table.metadata and name != DROPPING and not name.startswith(_PREFIX):
                 text = f"the metadata of {table} was gone, and was restored; allowmisses treats that as an eviction"
-                self._report_once(make_problem(Kind.NOTES_EVICTED, text))
+                self._report_once(make_problem(ProblemKind.NOTES_EVICTED, text))
                 await table.write(name, table.written.get(name) or table.known.get(name, ""))
 
     def _check_heartbeat(self) -> None:
@@ -279,7 +279,7 @@ class Heartbeat:
             if self._user.command == "load":
                 self._stop_for_lost_table(_WRITES_LOST)
             else:
-                self._report_once(make_problem(Kind.WRITES_LOST, _WRITES_LOST))
+                self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST))
         self._had_manifest = has_manifest
 
     def _is_outdated(self) -> bool:
@@ -305,7 +305,7 @@ class Heartbeat:
     def _stop_for_lost_table(self, why: str) -> None:
         self._table.is_lost = True
         text = f"this {self._user.command} has lost {self._table}: {why}; records may be missing or wrong"
-        self._report(make_problem(Kind.TABLE_LOST, f"{text}, so load it again", RunError.exit_code))
+        self._report(make_problem(ProblemKind.TABLE_LOST, f"{text}, so load it again", RunError.exit_code))
         if not self._stop.reason:
             self._stop.request(TABLE_LOST)
 
@@ -324,7 +324,7 @@ class Heartbeat:
                     f"{other} also inserts into or deletes from {self._table}, so both use the same records; "
                     "divide one run with --shard or --workers instead"
                 )
-                self._report_once(make_problem(Kind.SHARED_TABLE, text))
+                self._report_once(make_problem(ProblemKind.SHARED_TABLE, text))
 
     def _report_once(self, problem: Problem) -> None:
         if problem.kind not in self._reported_kinds:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.native_path import SingleStatementOperation
-    from ycsbpy.measure.load_steps import StepSize
+    from ycsbpy.measure.load_steps import LoadStepSize
     from ycsbpy.ops import Operation, OpKind, Phase, Result
     from ycsbpy.workload.explain import Explanation
     from ycsbpy.workload.key_order import KeyOrder
@@ -79,7 +79,7 @@ class Workload(ABC):
     strict_data: StrictData | None = None
     """The verifier for ``dataintegrity=strict``, which stamps and logs the native engine's writes and checks its
     reads."""
-    _ycsbpy_steps: tuple[StepSize, ...] | None = None
+    _ycsbpy_steps: tuple[LoadStepSize, ...] | None = None
     """The size of each load step, if the workload batches its records itself, as a scenario does."""
     _ycsbpy_sql_scenario: str = ""
     """The scenario's name if this workload is a scenario on an SQL server; otherwise empty."""

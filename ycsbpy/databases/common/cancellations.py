@@ -18,7 +18,7 @@ from collections import defaultdict
 from contextlib import closing
 from typing import ClassVar
 
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.wording import counted
 
 __all__ = ["AbandonedCall", "CallCanceller", "CannotCancelError", "duplicate_socket"]
@@ -102,7 +102,7 @@ class CallCanceller:
         what = (
             f"{counted(count, 'call')} that ycsbpy has given up may still run, or hold locks, on {example.server_label}"
         )
-        return make_problem(Kind.NOT_CANCELLED, f"{what}: {example.why_running}; {example.advice}")
+        return make_problem(ProblemKind.NOT_CANCELLED, f"{what}: {example.why_running}; {example.advice}")
 
     async def _give_up(self) -> None:
         pending, self._pending = self._pending, {}

@@ -19,7 +19,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
-from ycsbpy.measure.statement_words import name_of
+from ycsbpy.measure.statement_words import statement_name
 from ycsbpy.measure.waits import Activity, Wait, Waits
 
 if TYPE_CHECKING:
@@ -239,7 +239,7 @@ def _match_statement(shown: str, statements: Mapping[str, str]) -> str:
 
     Either text may be truncated. ``statements`` maps each statement to its form without literals.
     """
-    text = name_of(shown)
+    text = statement_name(shown)
     if text in statements:
         return text
     text, best, longest = mask_literals(text), "", 0

@@ -42,7 +42,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.measure.diagnosis import Diagnosis
-from ycsbpy.measure.server_facts import Counters, Setup
+from ycsbpy.measure.server_facts import ServerCounters, Setup
 from ycsbpy.measure.store_facts import is_on_this_machine
 from ycsbpy.processes.cpus import machine_ticks
 
@@ -102,7 +102,7 @@ class StatsCollector(Protocol):
 
     async def begin(self) -> None: ...
 
-    async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
+    async def end(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
         """Return ``counters`` extended by the statistics since ``begin``, and the reason for any missing data."""
 
 
@@ -111,7 +111,7 @@ class ServerReading:
     """A snapshot of the counters and settings of a database's servers.
 
     ``samples`` is keyed by address. ``missing_data_reason`` describes data that could not be read, and why. The other fields match
-    ``Counters``; ``requests_per_record`` need only list operations with more than one request.
+    ``ServerCounters``; ``requests_per_record`` need only list operations with more than one request.
 
     ``confirm_setup`` handles settings that may not apply to the benchmark's writes. It takes a phase's setup and counter
     deltas, and returns the setup that the deltas prove. The first reading's ``sampler`` and ``collectors`` run during
@@ -326,7 +326,7 @@ def _has_restarted(before: CounterSample, after: CounterSample, min_elapsed_s: f
     return is_same and _has_new_processes(before, after)
 
 
-def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[Counters, str]:
+def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[ServerCounters, str]:
     """Return the counter deltas between two readings, and a message about any server that was excluded."""
     min_elapsed_s, max_elapsed_s = last.requested_s - first.received_s, last.received_s - first.requested_s
     growth: dict[str, float] = {}
@@ -362,7 +362,7 @@ def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[Counters
         growth |= {name: ticks - first.cpu_ticks.get(name, ticks) for name, ticks in last.cpu_ticks.items()}
     requests = {**_DEFAULT_REQUESTS_PER_RECORD, **reading.requests_per_record}
     requests["READ_MODIFY_WRITE"] = requests["READ"] + requests["UPDATE"]
-    counters = Counters(
+    counters = ServerCounters(
         seconds=round(max_elapsed_s, 3),
         servers=servers,
         growth=growth,

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.watcher import ServerWatcher
 from ycsbpy.databases.etcd.counters import read_etcd_stats
-from ycsbpy.measure.problems import Kind, make_problem, worst_first
+from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
 
 if TYPE_CHECKING:
@@ -38,5 +38,5 @@ class MemberWatcher(ServerWatcher):
         if not reasons or len(members) == 1:
             return summary
         text = f"{len(reasons)} of {len(members)} in etcd.endpoints got no calls for some or all of the time: "
-        problem = make_problem(Kind.MEMBER_LEFT_OUT, text + "; ".join(reasons))
+        problem = make_problem(ProblemKind.MEMBER_LEFT_OUT, text + "; ".join(reasons))
         return replace(summary, problems=worst_first([*summary.problems, problem]))

@@ -19,7 +19,7 @@ from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, Ses
 from ycsbpy.databases.sql.sample_connection import SamplerConnection
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.waits import LOCKS, Activity
+from ycsbpy.measure.waits import LOCK_ACTIVITIES, Activity
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -112,7 +112,7 @@ def parse_activity_sample(
     if holder not in activities:
         return ActivitySample(seen, Activity.FOREIGN, f"id {holder} in SHOW PROCESSLIST")
     activity = Activity.IN_TRANSACTION if activities[holder] is Activity.IDLE else activities[holder]
-    return ActivitySample(seen, None if activity in LOCKS else activity)
+    return ActivitySample(seen, None if activity in LOCK_ACTIVITIES else activity)
 
 
 def _classify_activity(state: str, text: str, *, waits_for_row: bool) -> Activity:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup
 from ycsbpy.databases.sql.sample_connection import SamplerConnection
 from ycsbpy.drivers.catalog import NOTES
-from ycsbpy.measure.waits import LOCKS, Activity
+from ycsbpy.measure.waits import LOCK_ACTIVITIES, Activity
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -98,7 +98,7 @@ def _parse_activity_sample(rows: Sequence[Sequence[Any]]) -> ActivitySample:
             seen.append(SessionGroup(activity, query, sessions))
         elif not state:
             return ActivitySample(seen, Activity.FOREIGN, f"pid {query} in pg_stat_activity")
-        elif activity not in LOCKS:  # else it has got the lock during this sample
+        elif activity not in LOCK_ACTIVITIES:  # else it has got the lock during this sample
             holder = activity
     return ActivitySample(seen, holder)
 

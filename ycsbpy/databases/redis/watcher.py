@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.watcher import ServerWatcher
 from ycsbpy.databases.redis.counters import read_redis_stats
-from ycsbpy.measure.problems import Kind, make_problem, worst_first
+from ycsbpy.measure.problems import ProblemKind, make_problem, worst_first
 
 if TYPE_CHECKING:
     from ycsbpy.databases.redis.router import Router
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 __all__ = ["RedisWatcher"]
 
 _SLOWER_UPDATES_PROBLEM = make_problem(
-    Kind.SLOWER_UPDATES,
+    ProblemKind.SLOWER_UPDATES,
     "after a miss, updates first ask whether their record exists; -p blindupdates=true writes without asking",
 )
 

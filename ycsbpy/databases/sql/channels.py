@@ -19,7 +19,7 @@ from ycsbpy.databases.sql.statements.values import ADVICE_ON_LISTS
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import MAX_RESULT_BYTES, StatementError
-from ycsbpy.measure.problems import Kind, make_problem
+from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:
@@ -125,7 +125,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
             advice = f"run SET GLOBAL max_prepared_stmt_count = {needed}"
         prefix = "mysql" if self._dialect.syntax.is_mysql else "pg"
         connection_log().cache_warning = make_problem(
-            Kind.STATEMENTS_NOT_KEPT,
+            ProblemKind.STATEMENTS_NOT_KEPT,
             f"each client has {statements:,} statements and can keep {size:,} prepared, so preparing is part of the "
             f"latency; {advice}, or add -p {prefix}.prepare=never",
         )

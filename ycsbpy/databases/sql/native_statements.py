@@ -14,7 +14,7 @@ from ycsbpy.drivers.access import CONFLICT_ERRORS, MAX_BACKOFFS_MS
 from ycsbpy.drivers.native_path import RecordConstraints
 from ycsbpy.drivers.sessions import MAX_RESULT_BYTES
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
-from ycsbpy.measure.statement_words import name_of
+from ycsbpy.measure.statement_words import statement_name
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import Outcome, Phase, Result
 
@@ -49,7 +49,7 @@ class StatementAdapter(ServerAdapter):
         self.server_label, self.call_timeout_s = records.server_label, records.call_timeout_s
         self.connect_timeout_s, self.renewals = records.connect_timeout_s, records.renewals
         self.dedicated_threads_per_core = records.dedicated_threads_per_core
-        self._names = {text: name_of(text) for text in _find_statements(work)}
+        self._names = {text: statement_name(text) for text in _find_statements(work)}
         self._effect = parse(next(iter(self._names)), syntax).effect
         self._connected: set[int] = set()
         self._failure_without_rows = work.failure_without_rows or Result(Outcome.OK)
@@ -133,7 +133,7 @@ class StatementAdapter(ServerAdapter):
 
     def _counts_by_name(self, counts: Mapping[str, Any]) -> dict[str, StatementCounts]:
         text, failed = counts["text"].decode(), counts["sent"] - counts["succeeded"]
-        name = self._names.get(text) or name_of(text)
+        name = self._names.get(text) or statement_name(text)
         return {
             name: StatementCounts(
                 counts["sent"], failed, counts["sum_ns"], counts["max_ns"], (self._operation.source_location,)

@@ -16,7 +16,7 @@ from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.server_facts import Setup
-from ycsbpy.measure.store_facts import later_by
+from ycsbpy.measure.store_facts import shift_timestamps
 from ycsbpy.observe.pd_http import PdHttp
 
 if TYPE_CHECKING:
@@ -110,7 +110,8 @@ class ClusterWatcher(NullObserver):
             node_metric_deltas(self._metrics_before, self._metrics_after),
         )
         stores = tuple(
-            with_tidb_request_times(later_by(store, -origin_s), nodes.requests) for store in self._scraped.stores
+            with_tidb_request_times(shift_timestamps(store, -origin_s), nodes.requests)
+            for store in self._scraped.stores
         )
         counters = replace(
             counters, growth={**counters.growth, **nodes.counters}, regions=self._regions.counts(origin_s)

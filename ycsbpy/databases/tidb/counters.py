@@ -15,14 +15,14 @@ from ycsbpy.databases.mysql.waits import SESSION_TAG_COLUMN, SESSIONS_QUERY, par
 from ycsbpy.databases.tidb import summary
 from ycsbpy.databases.tidb.ddl_jobs import DdlJobCollector
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.server_facts import TIDB_STORE, Setup
+from ycsbpy.measure.server_facts import TIDB_STORE_SETTING, Setup
 from ycsbpy.measure.waits import Activity
 
 if TYPE_CHECKING:
     from ycsbpy.databases.common.watcher import StatsCollector
     from ycsbpy.databases.mysql.counters import Query
     from ycsbpy.databases.sql.sample_connection import SamplerConnection
-    from ycsbpy.measure.server_facts import Counters
+    from ycsbpy.measure.server_facts import ServerCounters
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["read_tidb_stats"]
@@ -57,8 +57,8 @@ async def read_tidb_stats(
     settings = select_settings(_SETTINGS, await fetch_variables(query, "VARIABLES", _SETTINGS))
     for (about,) in await query("SELECT TIDB_VERSION()"):
         if found := re.search(r"^Store: (\w+)", about, re.MULTILINE):
-            settings[TIDB_STORE] = found[1]
-    store = settings.get(TIDB_STORE)  # TiKV always syncs; the other stores are inside of TiDB's process
+            settings[TIDB_STORE_SETTING] = found[1]
+    store = settings.get(TIDB_STORE_SETTING)  # TiKV always syncs; the other stores are inside of TiDB's process
     setup = Setup(syncs=True if store == "tikv" else None, copies=int(store not in ("tikv", None)), settings=settings)
     sample = CounterSample(translate_counters({"Uptime": ("uptime_s", 1)}, status))
     collectors: dict[str, StatsCollector] = {
@@ -84,7 +84,7 @@ class _StatementSummaryCollector:
         self._began_s = monotonic()
         self._first = await self._rows(10 * _LOOKBACK_MARGIN_S)  # covers every window of the final reading
 
-    async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
+    async def end(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
         seconds = monotonic() - self._began_s + _LOOKBACK_MARGIN_S
         rows = summary.row_deltas(self._first, await self._rows(seconds))
         scans = sorted(filter(summary.reads_many_rows, rows), key=lambda row: -row.sums["ns"])[:_MAX_PLANS]
@@ -103,14 +103,14 @@ class _StatementSummaryCollector:
         return summary.parse_rows(await self._query(summary.summary_query(seconds, self._columns)))
 
 
-def _missing_executions(phase: Summary, counters: Counters) -> str:
+def _missing_executions(phase: Summary, counters: ServerCounters) -> str:
     """Return a warning if the statement summary lacks many of the workload's executions, as after an eviction or
     restart; otherwise an empty string."""
     sent = phase.accounting.ok
     if phase.calls:
         statements = (each for counts in phase.calls.values() for each in counts.statements.values())
         sent = sum(each.count - each.failed for each in statements) if phase.phase != "load" else 0  # a load merges
-    found = sum(counters.by_name("executions").values())
+    found = sum(counters.growth_by_name("executions").values())
     if found >= _MIN_SUMMARY_COVERAGE * sent:
         return ""
     settings = "tidb_stmt_summary_history_size and tidb_stmt_summary_max_stmt_count"

@@ -14,7 +14,7 @@ from ycsbpy.measure.statement_words import normalize_statement
 
 if TYPE_CHECKING:
     from ycsbpy.databases.mysql.counters import Query
-    from ycsbpy.measure.server_facts import Counters
+    from ycsbpy.measure.server_facts import ServerCounters
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["DdlJobCollector"]
@@ -41,7 +41,7 @@ class DdlJobCollector:
             number for number, *_, ended_us in await self._query(_DDL_JOBS_QUERY) if ended_us is not None
         }
 
-    async def end(self, phase: Summary, counters: Counters) -> tuple[Counters, str]:
+    async def end(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
         statements = [normalize_statement(text) for counts in phase.calls.values() for text in counts.statements]
         ours = {self._table, *" ".join(statements).split()}
         changed_by_us = {NOTES, *" ".join(filter(_DDL.match, statements)).split()}

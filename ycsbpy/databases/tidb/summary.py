@@ -17,7 +17,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
-from ycsbpy.measure.statement_words import CUT, normalize_statement
+from ycsbpy.measure.statement_words import TRUNCATION_SUFFIX, normalize_statement
 from ycsbpy.measure.waits import Activity
 
 if TYPE_CHECKING:
@@ -209,7 +209,7 @@ def _select_workload_rows(
     """Select the workload's summary rows, each with the normalised text that identifies it in the diagnosis. Other
     applications' SQL is dropped."""
     known = set(map(normalize_statement, statements))
-    truncated = {normalize_statement(text) for text in statements if text.endswith(CUT)}
+    truncated = {normalize_statement(text) for text in statements if text.endswith(TRUNCATION_SUFFIX)}
     rows, ours = [row for row in rows if row.is_in_our_database], []
     for row in rows:
         words = _match_workload_statement(row.text, known, truncated)

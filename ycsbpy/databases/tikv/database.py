@@ -20,7 +20,7 @@ from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.registry import DriverChoice
 from ycsbpy.jobs.database import Database
 from ycsbpy.jobs.opening import open_driver
-from ycsbpy.measure.progress import Observers
+from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.observe.clock_check import clock_warnings
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_value
@@ -218,7 +218,7 @@ class TikvDatabase(Database):
             yield observer
             return
         with BenchmarkFeed(home) as feed:
-            yield Observers(observer, feed)
+            yield ObserverGroup(observer, feed)
 
 
 def _split_table_at_colon(config: Config) -> Config:

@@ -14,8 +14,8 @@ from ycsbpy.databases.tikv.disk_reserve import (
     fetch_reserves,
 )
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.problems import Kind, make_problem
-from ycsbpy.measure.progress import NullObserver, Observers
+from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.measure.progress import NullObserver, ObserverGroup
 from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.stop import LOW_DISK
@@ -160,7 +160,7 @@ async def watch_disks(running: RunningJob, guard: ClusterGuard, tikv: TikvSettin
             disks
         ):
             guard.refuse(danger, "load fewer records, or add space")
-        running.observer = Observers(running.observer, watch)
+        running.observer = ObserverGroup(running.observer, watch)
         watching = asyncio.create_task(_poll_disks(running, directory, watch))
         try:
             yield
@@ -208,7 +208,7 @@ async def _poll_disks(running: RunningJob, directory: PdDirectory, watch: DiskWa
             break
         await asyncio.sleep(POLL_S * max(1, len(disks) / _STORES_PER_POLL))
     if not running.stop.reason and not running.has_measured:
-        running.report_problem(make_problem(Kind.DISK_ALMOST_FULL, danger, ClusterError.exit_code))
+        running.report_problem(make_problem(ProblemKind.DISK_ALMOST_FULL, danger, ClusterError.exit_code))
         running.stop.request(LOW_DISK)
 
 

@@ -16,7 +16,7 @@ from ycsbpy.databases.tikv.python_driver import new_calls
 from ycsbpy.databases.tikv.storage_api import is_ttl_disabled
 from ycsbpy.databases.tikv.transaction_signs import detect_txn_data
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.measure.problems import Kind, Problem, make_problem
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -61,7 +61,7 @@ class ClusterGuard:
         """Raise an error for a failed check, or only warn if the user gave ``--force``."""
         if not self.is_forced:
             raise kind(f"{danger}; {advice} (--force overrides this check)")
-        self.warn(make_problem(Kind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
+        self.warn(make_problem(ProblemKind.CHECK_OVERRIDDEN, f"{danger} (--force)"))
 
     def check_writes(self, table: str = "") -> None:
         """Reject writes in TiDB's key range, and raw writes to the transactional column families.
@@ -103,7 +103,9 @@ class ClusterGuard:
             cause = "splitting it at raw keys makes" if splits else "raw calls can make"
             danger = f"this cluster has transactional data ({signs.found}), and {cause} them unreadable"
             if may_mix:
-                self.warn(make_problem(Kind.MIXED_DATA, f"{danger}; this is allowed only on your own playground"))
+                self.warn(
+                    make_problem(ProblemKind.MIXED_DATA, f"{danger}; this is allowed only on your own playground")
+                )
             else:
                 self.refuse(danger, "write -p tikv.type=txn, or use a cluster with API V2")
         elif signs.unknown and not may_mix:

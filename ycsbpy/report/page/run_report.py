@@ -7,9 +7,9 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.overview import columns_of
-from ycsbpy.measure.problems import Kind, has_problem
-from ycsbpy.measure.window_index import index_of
+from ycsbpy.measure.overview import result_columns
+from ycsbpy.measure.problems import ProblemKind, has_problem
+from ycsbpy.measure.window_index import index_windows
 from ycsbpy.report.call_counts import call_lines, call_rows, event_rows, statement_rows
 from ycsbpy.report.capacity_curve import describe_capacity
 from ycsbpy.report.details import circumstances, details, overall_text
@@ -114,7 +114,7 @@ def verdict(document: Document, title: str) -> str:
     for summary in document.phases:
         lines += [("good", objective.text) for objective in summary.objectives if objective.met]
         ended = summary.accounting
-        is_lost = has_problem(summary.problems, Kind.WORKER_LOST)
+        is_lost = has_problem(summary.problems, ProblemKind.WORKER_LOST)
         if ended.done and not is_lost and not ended.failed + ended.unknown + ended.dropped:
             lines.append(("good", f"All {ended.done:,} operations got a response"))
     return verdict_list(lines)
@@ -147,7 +147,7 @@ def _time_notes(summary: Summary) -> str:
 
 def _operations(total: Glance, kinds: Sequence[Glance]) -> str:
     glances = [*kinds, replace(total, name="All")] if len(kinds) > 1 else kinds
-    columns = columns_of(glances)
+    columns = result_columns(glances)
     rows = [[escape(glance.name)] for glance in glances]
     for column in columns:
         for row, glance, cell in zip(rows, glances, column.cells, strict=True):
@@ -188,7 +188,7 @@ _REQUESTS = '<p class="soft">A failed request is retried if possible, so its ope
 
 def _stores(summary: Summary) -> str:
     """Render the table of requests per store, highlighting stores that are much slower than the others."""
-    totals = index_of(summary.windows).stores
+    totals = index_windows(summary.windows).stores
     if not totals:
         return ""
     p99 = {store: total.service.value_at_percentile(99.0) for store, total in totals.items()}

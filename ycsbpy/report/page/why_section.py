@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import PARTS, counters_of
-from ycsbpy.measure.store_facts import overview
-from ycsbpy.measure.waits import NAMES
+from ycsbpy.measure.store_facts import summarize_stores
+from ycsbpy.measure.waits import ACTIVITY_LABELS
 from ycsbpy.report.chart import Line, Panel, render_chart
 from ycsbpy.report.page.parts import table
 from ycsbpy.report.plan_cache import plan_cache_lines
@@ -61,8 +61,13 @@ def sessions_section(summary: Summary) -> str:
     if waits is None or len(waits.times_s) < 2:
         return ""
     layers = [
-        Line(NAMES[activity], [*zip(waits.times_s, values, strict=False)], f"wait-{activity}", round(fmean(values), 1))
-        for activity in NAMES
+        Line(
+            ACTIVITY_LABELS[activity],
+            [*zip(waits.times_s, values, strict=False)],
+            f"wait-{activity}",
+            round(fmean(values), 1),
+        )
+        for activity in ACTIVITY_LABELS
         if len(values := waits.over_time.get(activity, ())) == len(waits.times_s) and any(values)
     ]
     if not layers:
@@ -150,6 +155,6 @@ def store_settings(summary: Summary) -> str:
     """Render the stores' versions, cores, labels and settings as a collapsed table."""
     if summary.diagnosis is None or not summary.diagnosis.stores:
         return ""
-    rows = [[escape(name), escape(text)] for name, text in overview(summary.diagnosis.stores).items()]
+    rows = [[escape(name), escape(text)] for name, text in summarize_stores(summary.diagnosis.stores).items()]
     listed = table(["Name", "Value"], rows, kind="settings", texts=2)
     return f"<details><summary>Versions, labels and settings of the stores</summary>\n{listed}</details>"

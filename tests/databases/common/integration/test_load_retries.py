@@ -7,7 +7,7 @@ from servers import MariaDB, Redis
 from shared_servers import FIVE_DATABASES, on
 
 import ycsbpy
-from ycsbpy.measure.problems import Kind, has_problem
+from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.tables.load_progress import Checkpointer
 
@@ -62,7 +62,7 @@ class Inserts(ycsbpy.Workload):
 def test_a_workload_class_is_retried_in_the_engine_with_a_warning_that_it_is_unchecked(server, table):
     summary = load_with_lost_response(server, table, workload=Inserts())
     assert (summary.records, summary.engine) == (RECORDS, "native")
-    assert has_problem(summary.problems, Kind.LOAD_NOT_CHECKED)
+    assert has_problem(summary.problems, ProblemKind.LOAD_NOT_CHECKED)
 
 
 @on(Redis)
