@@ -11,7 +11,7 @@ from tornado.httpclient import AsyncHTTPClient
 
 from ycsbpy.cluster.monitor import prometheus_targets, serve_dashboard, write_prometheus
 from ycsbpy.cluster.topology import Instance, Role, Topology
-from ycsbpy.observe.benchmarks import Benchmarks
+from ycsbpy.observe.benchmarks import BenchmarkMetrics
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -34,7 +34,7 @@ def test_targets(tmp_path: Path) -> None:
 def test_the_site_answers_under_its_own_name_only() -> None:
     async def look(port: int) -> None:
         fetch = AsyncHTTPClient().fetch
-        async with serve_dashboard("127.0.0.1", port, lambda: TOPOLOGY, Benchmarks()) as address:
+        async with serve_dashboard("127.0.0.1", port, lambda: TOPOLOGY, BenchmarkMetrics()) as address:
             base = f"http://127.0.0.1:{port}"
             assert address == f"{base}/dashboard"
             for path in ("", "/picture", "/page.css", "/page.js", "/timeline.json"):

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from ycsbpy.observe.health import replication
-from ycsbpy.observe.snapshot import PAGE, take_snapshot
+from ycsbpy.observe.snapshot import REGIONS_PER_PAGE, take_snapshot
 
 DEFAULT = {"group_id": "pd", "id": "default", "start_key": "", "end_key": "", "role": "voter", "count": 3}
 BY_ZONE = {**DEFAULT, "location_labels": ["zone", "host"], "isolation_level": "zone"}
@@ -22,7 +22,7 @@ def problems(zones, rules, *, state="REPLICATED", learners=(), down=(), groups=(
     region = {"peers": peers, "leader": peers[0]}
     answers = {
         "/stores": {"stores": stores},
-        f"/regions/key?key=&end_key=&limit={PAGE}": {
+        f"/regions/key?key=&end_key=&limit={REGIONS_PER_PAGE}": {
             "regions": [{**region, "id": 1, "end_key": "74"}, {**region, "id": 2, "start_key": "74"}]
         },
         "/config/schedule": {},

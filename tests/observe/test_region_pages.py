@@ -42,8 +42,8 @@ class Pd:
 
 @pytest.fixture(autouse=True)
 def small_pages(monkeypatch):
-    monkeypatch.setattr(snapshot, "PAGE", 2)
-    monkeypatch.setattr(snapshot, "MAX_UNPACKED", 2)
+    monkeypatch.setattr(snapshot, "REGIONS_PER_PAGE", 2)
+    monkeypatch.setattr(snapshot, "MAX_UNCOMPRESSED_REGIONS", 2)
 
 
 def test_packed_regions_are_used_like_a_tuple():

@@ -9,7 +9,7 @@ from unit_pictures import GOOD
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.snapshot import StoreFacts
-from ycsbpy.observe.timeline import MAX_EVENTS, MAX_SAMPLES, REST_S, Sample, Timeline, fetch_sample
+from ycsbpy.observe.timeline import BALANCE_IDLE_S, MAX_EVENTS, MAX_SAMPLES, Sample, Timeline, fetch_sample
 
 
 class Told:
@@ -69,7 +69,7 @@ def test_stores_come_change_and_go() -> None:
 
 def test_balance_is_done_when_nothing_was_under_way_for_long_enough() -> None:
     told = Told()
-    for second, operators in enumerate([0, 2, 0, 1, 0, *[0] * int(REST_S)]):
+    for second, operators in enumerate([0, 2, 0, 1, 0, *[0] * int(BALANCE_IDLE_S)]):
         told.see(second, operators=operators)
     assert told.events == [(4, "PD has stopped moving Regions")]
     told.see(100)
@@ -135,7 +135,7 @@ def test_until_a_moment() -> None:
 
 
 def test_of_a_picture() -> None:
-    sample = Sample.of(GOOD)
+    sample = Sample.from_snapshot(GOOD)
     assert (sample.regions, sample.operators, [store.id for store in sample.stores]) == (1, 0, [1, 2, 3])
     assert sample.to_json()["stores"][0] == {
         "id": 1, "address": "127.0.0.1:20161", "state": "Up", "regions": 1, "leaders": 0, "size_mib": 0, "score": 0.0,

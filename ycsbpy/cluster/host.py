@@ -35,7 +35,7 @@ from ycsbpy.cluster.marker import read_marker, write_marker
 from ycsbpy.cluster.ports import PortRegistry, default_port
 from ycsbpy.cluster.topology import Display, Instance, Phase, Role, Row, Spec, Topology
 from ycsbpy.errors import ClusterError, Interrupted, UsageError, YcsbpyError
-from ycsbpy.observe.benchmarks import Benchmarks
+from ycsbpy.observe.benchmarks import BenchmarkMetrics
 from ycsbpy.observe.pd_http import PdHttp, StoreView
 from ycsbpy.processes.child import ProcessSupervisor
 from ycsbpy.processes.folders import make_writable
@@ -119,7 +119,7 @@ class Host:
         self._stop_requested = asyncio.Event()
         self._kill_requested = asyncio.Event()
         self._backend_lock = asyncio.Lock()
-        self._benchmarks = Benchmarks()
+        self._benchmarks = BenchmarkMetrics()
         self._topology = statedir.with_current_process(
             Topology(tag=home.tag, backend=spec.backend, keeps_data=self._keeps_data)
         )

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster.ports import default_port
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.observe.grpc_channel import call_problem, open_channel
+from ycsbpy.observe.grpc_channel import describe_rpc_error, open_channel
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -181,7 +181,7 @@ def _query_pd(endpoint: str, timeout_s: float, tls: TlsFiles | None) -> PdInfo:
             members = get_members(pdpb.GetMembersRequest(), timeout=timeout_s)
         except grpc.RpcError as error:
             kind = _NotReadyError if error.details() == "server not started" else ClusterError  # PD's message
-            raise kind(f"{endpoint}: {call_problem(error, timeout_s, tls=tls is not None)}") from None
+            raise kind(f"{endpoint}: {describe_rpc_error(error, timeout_s, tls=tls is not None)}") from None
     if members.header.HasField("error"):
         raise _NotReadyError(f"{endpoint}: {members.header.error.message}")
     if not members.header.cluster_id or not members.leader.client_urls:

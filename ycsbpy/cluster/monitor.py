@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ycsbpy.cluster.topology import Topology
-    from ycsbpy.observe.benchmarks import Benchmarks
+    from ycsbpy.observe.benchmarks import BenchmarkMetrics
 
 __all__ = ["prometheus_targets", "serve_dashboard", "write_prometheus"]
 
@@ -69,7 +69,7 @@ scrape_configs:
 
 @contextlib.asynccontextmanager
 async def serve_dashboard(
-    host: str, port: int, topology: Callable[[], Topology], benchmarks: Benchmarks
+    host: str, port: int, topology: Callable[[], Topology], benchmarks: BenchmarkMetrics
 ) -> AsyncIterator[str]:
     """Serve ``/dashboard`` and ``/topology``; yields the address of the dashboard."""
     from ycsbpy import webserver

@@ -39,7 +39,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
-from ycsbpy.observe.timeline import Sample, Sampling, Timeline
+from ycsbpy.observe.timeline import PdSampler, Sample, Timeline
 from ycsbpy.observe.verification import REST_S, STABLE_S, verify_balance, verify_replication
 from ycsbpy.processes.child import ProcessSupervisor, log_tail
 from ycsbpy.report.document import read_document
@@ -236,7 +236,7 @@ class _TutorialRunner:
     def _start(self, step: Step, stack: ExitStack) -> None:
         self._playground.start()
         stack.callback(self._playground.keep if self.plan.keep else self._playground.stop)
-        self._sampling = stack.enter_context(Sampling(self._pd, self.proof.timeline))
+        self._sampling = stack.enter_context(PdSampler(self._pd, self.proof.timeline))
         snapshot = take_snapshot(self._pd)
         topology = self._playground.topology
         step.facts = {
@@ -324,7 +324,9 @@ class _TutorialRunner:
         self._progress(self.proof.timeline, verdict)
 
     def _record_verdict(self, step: Step, result: VerificationResult) -> None:
-        self.proof.timeline.add(Sample.of(result.snapshot))  # so that the chart ends with the state that was checked
+        self.proof.timeline.add(
+            Sample.from_snapshot(result.snapshot)
+        )  # so that the chart ends with the state that was checked
         step.facts |= {
             **_snapshot_info(result.snapshot),
             **result.verdict.to_json(),

@@ -8,7 +8,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.observe.region_panel import event_markers, events, leaders_panel, region_charts, regions_panel
+from ycsbpy.observe.region_panel import event_markers, leaders_panel, region_charts, regions_panel, render_events
 from ycsbpy.report.chart import Line, Panel, render_chart
 from ycsbpy.report.document import environment
 from ycsbpy.report.page.template import file_page
@@ -135,7 +135,7 @@ def _render_regions(result: Proof, *, with_chart: bool) -> str:
         rows.append(f'<tr data-store="{store}"><td>store {store}</td>{cells}</tr>')
     table = f'<div class="wide"><table>{"".join(rows)}</table></div>'
     chart = region_charts(result.timeline) if with_chart else ""
-    return f"<section>\n<h2>Regions</h2>\n{table}\n{chart}\n{events(result.timeline)}\n</section>"
+    return f"<section>\n<h2>Regions</h2>\n{table}\n{chart}\n{render_events(result.timeline)}\n</section>"
 
 
 def _replicas_after(step: Step, timeline: Timeline) -> dict[int, int]:

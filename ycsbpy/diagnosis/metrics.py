@@ -14,7 +14,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.store_facts import Store, StorePoint
-from ycsbpy.observe.thinned import Thinned
+from ycsbpy.observe.thinned import DownsampledList
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -216,7 +216,7 @@ class MetricDeltas:
         self._deltas: dict[str, float] = defaultdict(float)
         self._rocksdb = _RocksdbDeltas()
         self._seconds = 0.0
-        self._totals: Thinned[_ScrapeTotals] = Thinned(max_points)
+        self._totals: DownsampledList[_ScrapeTotals] = DownsampledList(max_points)
 
     def add(self, at_s: float, scraped: Mapping[str, float], uncertainty_s: float = 0.0) -> None:
         """Add a scrape, taken within ``uncertainty_s`` of ``at_s``. The time around a restart does not count."""

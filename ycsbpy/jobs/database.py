@@ -19,7 +19,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DriverChoice, choose_driver
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.jobs.opening import open_driver
-from ycsbpy.observe.events import recorded_events
+from ycsbpy.observe.events import record_cluster_events
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Iterator
@@ -180,7 +180,7 @@ class Database:
         cluster, job = self._tikv_cluster(), running.job
         polls_pd = not job.settings.shard.index and job.config.boolean("events")  # only one shard polls PD
         pd, tls = (cluster.pd, cluster.tls_files) if cluster is not None and polls_pd else ((), None)
-        with recorded_events(running.observer, pd, tls) as events:
+        with record_cluster_events(running.observer, pd, tls) as events:
             running.observer = events
             yield
         running.events += events.events

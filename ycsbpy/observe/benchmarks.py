@@ -13,42 +13,42 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import UsageError
-from ycsbpy.observe.thinned import Thinned
+from ycsbpy.observe.thinned import DownsampledList
 from ycsbpy.report.chart import COLOURS, Line, Panel
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["Benchmarks"]
+__all__ = ["BenchmarkMetrics"]
 
-MAX_SECONDS = 3600
-QUIET_S = 3.0
+MAX_SAMPLES = 3600
+INACTIVE_AFTER_S = 3.0
 """A benchmark counts as finished if it has not reported for this long."""
 MAX_NAME_LENGTH = 40
 METRIC_NAMES = ("at", "rate", "p50_us", "p99_us")
-_Second = tuple[float, float, float | None, float | None]
+_MetricSample = tuple[float, float, float | None, float | None]
 
 
 @dataclass(slots=True)
-class _Line:
+class _BenchmarkSeries:
     """One chart line: the per-second metrics of consecutive benchmarks with the same name.
 
     Each sample is a benchmark id and the values of ``METRIC_NAMES``. ``benchmark`` is the most recent id.
     """
 
     benchmark: str
-    seconds: Thinned[tuple[str, _Second]] = field(default_factory=lambda: Thinned(MAX_SECONDS))
+    samples: DownsampledList[tuple[str, _MetricSample]] = field(default_factory=lambda: DownsampledList(MAX_SAMPLES))
 
     @property
-    def last_at(self) -> float:
-        return self.seconds[-1][1][0] if self.seconds else -math.inf
+    def last_report_time(self) -> float:
+        return self.samples[-1][1][0] if self.samples else -math.inf
 
 
-class Benchmarks:
+class BenchmarkMetrics:
     """Collects and charts the live metrics of benchmarks. One thread may add metrics while others read."""
 
     def __init__(self) -> None:
-        self._lines: dict[str, _Line] = {}
+        self._series: dict[str, _BenchmarkSeries] = {}
         self._lock = threading.Lock()
 
     def add(self, report: Mapping[str, Any]) -> None:
@@ -61,17 +61,17 @@ class Benchmarks:
         name, benchmark = str(report.get("name", ""))[:MAX_NAME_LENGTH], str(report.get("id", ""))
         at, rate, p50, p99 = (float(value) for value in values if value is not None)
         with self._lock:
-            self._line(name, benchmark, at).seconds.add((benchmark, (at, rate, p50 or None, p99 or None)))
+            self._series_for(name, benchmark, at).samples.add((benchmark, (at, rate, p50 or None, p99 or None)))
 
-    def _line(self, name: str, benchmark: str, at: float) -> _Line:
+    def _series_for(self, name: str, benchmark: str, at: float) -> _BenchmarkSeries:
         """Return the chart line for a benchmark. Concurrent benchmarks get separate lines."""
         number = 1
         while True:
             title = f"{name} {number}" if number > 1 else name
-            line = self._lines.setdefault(title, _Line(benchmark))
+            line = self._series.setdefault(title, _BenchmarkSeries(benchmark))
             if line.benchmark == benchmark:
                 return line
-            if at - line.last_at > QUIET_S:
+            if at - line.last_report_time > INACTIVE_AFTER_S:
                 line.benchmark = benchmark
                 return line
             number += 1
@@ -79,11 +79,11 @@ class Benchmarks:
     def panels(self, started_at: float, now_s: float) -> list[Panel]:
         """Return throughput and latency charts, timed from ``started_at``. There are none before the first report."""
         with self._lock:
-            lines = {name: _with_pauses(line.seconds) for name, line in self._lines.items()}
+            lines = {name: _with_line_breaks(line.samples) for name, line in self._series.items()}
         rates, latencies = [], []
         for colour, (name, seconds) in enumerate(lines.items()):
-            at = _positions(seconds, started_at)
-            now = seconds[-1] if now_s - at[-1] < QUIET_S else None
+            at = _sample_times(seconds, started_at)
+            now = seconds[-1] if now_s - at[-1] < INACTIVE_AFTER_S else None
             values = [[(time, second[place] if second else None) for time, second in zip(at, seconds, strict=True)]
                       for place in (1, 2, 3)]  # fmt: skip
             rate, p50, p99 = now[1:] if now else (None, None, None)
@@ -95,15 +95,15 @@ class Benchmarks:
         return [Panel("Operations per second", rates), Panel("Latency", latencies, unit="us", log=True)]
 
 
-def _with_pauses(seconds: Sequence[tuple[str, _Second]]) -> list[_Second | None]:
+def _with_line_breaks(seconds: Sequence[tuple[str, _MetricSample]]) -> list[_MetricSample | None]:
     """Return the per-second samples, with ``None`` inserted between benchmarks to break the chart line."""
-    values: list[_Second | None] = []
+    values: list[_MetricSample | None] = []
     for _, part in groupby(seconds, key=itemgetter(0)):
         values += [None] * bool(values) + [second for _, second in part]
     return values
 
 
-def _positions(seconds: Sequence[_Second | None], started_at: float) -> list[float]:
+def _sample_times(seconds: Sequence[_MetricSample | None], started_at: float) -> list[float]:
     """Return each sample's position on the time axis. A gap is placed just after the preceding sample."""
     positions: list[float] = []
     for second in seconds:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 __all__ = ["clock_warnings"]
 
-ALLOWED_S = 2.0
+MAX_CLOCK_SKEW_S = 2.0
 
 
 def clock_warnings(endpoints: Sequence[str], tls: TlsFiles | None) -> list[str]:
@@ -24,7 +24,7 @@ def clock_warnings(endpoints: Sequence[str], tls: TlsFiles | None) -> list[str]:
     if not pd.healthy() or pd.date is None:
         return []
     ahead_s = time.time() - pd.date.timestamp() - 0.5  # PD sends whole seconds
-    if abs(ahead_s) < ALLOWED_S:
+    if abs(ahead_s) < MAX_CLOCK_SKEW_S:
         return []
     difference = f"{seconds(abs(ahead_s))} {'ahead of' if ahead_s > 0 else 'behind'} PD's"
     return [f"this machine's clock is {difference}; use NTP, because --log and --start-at need clocks that agree"]

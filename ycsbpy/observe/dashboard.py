@@ -13,36 +13,36 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.region_panel import region_panel
-from ycsbpy.observe.timeline import Sampling, Timeline
+from ycsbpy.observe.timeline import PdSampler, Timeline
 from ycsbpy.report.page.template import page, script, style
 from ycsbpy.webserver import Response, json_response
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.observe.benchmarks import Benchmarks
+    from ycsbpy.observe.benchmarks import BenchmarkMetrics
     from ycsbpy.webserver import Handler
 
 __all__ = ["dashboard"]
 
-EVERY_S = 2.0
-POLICY = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:"
+POLL_INTERVAL_S = 2.0
+CONTENT_SECURITY_POLICY = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:"
 
 
 @contextmanager
-def dashboard(endpoints: Sequence[str], name: str, benchmarks: Benchmarks) -> Iterator[dict[str, Handler]]:
+def dashboard(endpoints: Sequence[str], name: str, benchmarks: BenchmarkMetrics) -> Iterator[dict[str, Handler]]:
     """Yield the dashboard's HTTP handlers by path, and sample PD in the background within the context."""
     timeline = Timeline()
 
     def picture() -> str:
         return region_panel(timeline, benchmarks.panels(timeline.started_at, timeline.now_s()))
 
-    sampling = Sampling(PdHttp(endpoints, timeout_s=2.0), timeline, EVERY_S)
+    sampling = PdSampler(PdHttp(endpoints, timeout_s=2.0), timeline, POLL_INTERVAL_S)
     sampling.start()
     try:
         yield {
             "/": lambda _: Response("302: Found", status=302, headers={"Location": "/dashboard"}),
-            "/dashboard": lambda _: _make_response(_page(name, picture()), "text/html"),
+            "/dashboard": lambda _: _make_response(_render_page(name, picture()), "text/html"),
             "/dashboard/picture": lambda _: _make_response(picture(), "text/html"),
             "/dashboard/timeline.json": lambda _: json_response(timeline.to_json()),
             "/dashboard/page.css": lambda _: _make_response(style(), "text/css"),
@@ -53,17 +53,21 @@ def dashboard(endpoints: Sequence[str], name: str, benchmarks: Benchmarks) -> It
         sampling.end(wait=False)  # do not wait for a request to a PD that has already stopped
 
 
-def _page(name: str, picture: str) -> str:
+def _render_page(name: str, panel_html: str) -> str:
     head = '<link rel="stylesheet" href="/dashboard/page.css">\n<script src="/dashboard/page.js" defer></script>'
     body = (
         f"<h1>Playground {escape(name)}</h1>\n"
         '<p class="soft">Its benchmarks, and the Regions and leaders of each store, since the start.</p>\n'
         '<p id="away" role="status">The playground does not respond. This is its last known state.</p>\n'
-        f'<main data-refresh="/dashboard/picture">{picture}</main>'
+        f'<main data-refresh="/dashboard/picture">{panel_html}</main>'
     )
     return page(f"Playground {name}: benchmarks, Regions and leaders", body, head=head)
 
 
 def _make_response(text: str, kind: str) -> Response:
-    headers = {"Content-Security-Policy": POLICY, "Cache-Control": "no-store", "X-Content-Type-Options": "nosniff"}
+    headers = {
+        "Content-Security-Policy": CONTENT_SECURITY_POLICY,
+        "Cache-Control": "no-store",
+        "X-Content-Type-Options": "nosniff",
+    }
     return Response(text, f"{kind}; charset=utf-8", headers=headers)

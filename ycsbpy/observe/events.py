@@ -32,13 +32,13 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.observe.snapshot import RegionFacts, StoreFacts
 
-__all__ = ["Changes", "EventLog", "recorded_events", "with_ddl_jobs", "with_recovery"]
+__all__ = ["ChangeDetector", "EventLog", "record_cluster_events", "with_ddl_jobs", "with_recovery"]
 
-EVERY_S = 1.0
+POLL_INTERVAL_S = 1.0
 TIMEOUT_S = 2.0
-MANY_REGIONS = 1000
+MAX_TRACKED_REGIONS = 1000
 """In clusters with more Regions, changes of single Regions are not recorded."""
-_LATEST = 3
+_RECENT_EVENT_COUNT = 3
 
 
 def with_recovery(summary: Summary, events: Sequence[ClusterEvent]) -> Summary:
@@ -81,8 +81,8 @@ class EventLog(ObserverGroup):
         super().__init__(observer)
         self._wall_ns = wall_ns
         self._events: list[ClusterEvent] = []
-        self._latest: deque[ClusterEvent] = deque(maxlen=_LATEST)
-        self._lost: dict[int, str] = {}
+        self._latest: deque[ClusterEvent] = deque(maxlen=_RECENT_EVENT_COUNT)
+        self._lost_stores: dict[int, str] = {}
 
     @property
     def events(self) -> tuple[ClusterEvent, ...]:
@@ -100,19 +100,19 @@ class EventLog(ObserverGroup):
         lost = {store.store_id: store for store in progress.lost_stores}
         now_ns = self._wall_ns()
         for store_id, store in lost.items():
-            if store_id not in self._lost:
+            if store_id not in self._lost_stores:
                 at_ns = now_ns - max(0, time.monotonic_ns() - store.since_ns)
                 text = f"store {store_id} at {store.address} does not respond"
                 self.add([ClusterEvent(at_ns, "lost", text, store_id)])
-        for store_id, address in self._lost.items():
+        for store_id, address in self._lost_stores.items():
             if store_id not in lost:
                 self.add([ClusterEvent(now_ns, "back", f"store {store_id} at {address} responds again", store_id)])
-        self._lost = {store_id: store.address for store_id, store in lost.items()}
+        self._lost_stores = {store_id: store.address for store_id, store in lost.items()}
         super().progress(replace(progress, events=tuple(self._latest)))
 
 
 @contextmanager
-def recorded_events(
+def record_cluster_events(
     observer: Observer, endpoints: Sequence[str] = (), tls: TlsFiles | None = None
 ) -> Iterator[EventLog]:
     """Record cluster events within the context. Without PD endpoints, only store outages seen by clients are
@@ -134,7 +134,7 @@ def _poll_pd(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ende
     from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import regions_of, stores_of, wanted_voters
 
-    changes, turn = Changes(), 0
+    changes, turn = ChangeDetector(), 0
     try:
         pd = PdHttp(endpoints, TIMEOUT_S, tls)
     except ClusterError as error:
@@ -145,39 +145,39 @@ def _poll_pd(endpoints: Sequence[str], tls: TlsFiles | None, log: EventLog, ende
             if changes.max_replicas is None:
                 changes.max_replicas = wanted_voters(pd)
             elif turn % 2 or changes.has_many_regions:  # stores first, because they give the Region count
-                log.add(changes.of_stores(stores_of(pd.get("/stores")), time.time_ns()))
+                log.add(changes.store_events(stores_of(pd.get("/stores")), time.time_ns()))
             else:
-                log.add(changes.of_regions(regions_of(pd.get("/regions")), time.time_ns()))
+                log.add(changes.region_events(regions_of(pd.get("/regions")), time.time_ns()))
             turn += 1
-            log.add(changes.of_pd("", time.time_ns()))
+            log.add(changes.pd_events("", time.time_ns()))
         except ClusterError as error:
-            log.add(changes.of_pd(str(error), time.time_ns()))
-        ended.wait(EVERY_S)
+            log.add(changes.pd_events(str(error), time.time_ns()))
+        ended.wait(POLL_INTERVAL_S)
 
 
-class Changes:
+class ChangeDetector:
     """Turns the differences between successive PD responses into cluster events."""
 
     def __init__(self) -> None:
         self.max_replicas: int | None = None
         self._stores: dict[int, StoreFacts] | None = None
         self._regions: dict[int, RegionFacts] | None = None
-        self._incomplete = 0
+        self._under_replicated = 0
         self._pd_problem = ""
 
     @property
     def has_many_regions(self) -> bool:
         """Whether reading all Regions would cost PD too much."""
-        return sum(store.leaders for store in (self._stores or {}).values()) > MANY_REGIONS
+        return sum(store.leaders for store in (self._stores or {}).values()) > MAX_TRACKED_REGIONS
 
-    def of_pd(self, problem: str, now_ns: int) -> list[ClusterEvent]:
+    def pd_events(self, problem: str, now_ns: int) -> list[ClusterEvent]:
         """Return an event if PD has stopped or resumed responding. ``problem`` is the last poll's error, or empty."""
         before, self._pd_problem = self._pd_problem, problem
         if bool(before) == bool(problem):
             return []
         return [ClusterEvent(now_ns, "pd", problem or PD_RECOVERED_TEXT)]
 
-    def of_stores(self, stores: Iterable[StoreFacts], now_ns: int) -> list[ClusterEvent]:
+    def store_events(self, stores: Iterable[StoreFacts], now_ns: int) -> list[ClusterEvent]:
         """Return events for the stores that have joined, left or changed state since the last poll."""
         before, had_many = self._stores, self.has_many_regions
         self._stores = now = {store.id: store for store in stores}
@@ -201,34 +201,34 @@ class Changes:
             ClusterEvent(now_ns, "store", f"store {store.id} at {store.address} left", store.id) for store in gone
         ]
 
-    def of_regions(self, regions: Iterable[RegionFacts], now_ns: int) -> list[ClusterEvent]:
+    def region_events(self, regions: Iterable[RegionFacts], now_ns: int) -> list[ClusterEvent]:
         """Return events for the splits, merges, leader changes and replica moves since the last poll."""
         before, now = self._regions, {region.id: region for region in regions}
         self._regions = now
-        events = self._replicas(now, now_ns)
+        events = self._replication_events(now, now_ns)
         if before is None:
             return events
         pairs = [(before[region_id], region) for region_id, region in now.items() if region_id in before]
         new, gone = now.keys() - before.keys(), before.keys() - now.keys()
         if new:
             text = f"{counted(len(before), 'Region')} split into {len(before) + len(new)}"
-            events.append(ClusterEvent(now_ns, "split", text, region_id=_only(new)))
+            events.append(ClusterEvent(now_ns, "split", text, region_id=_single_id(new)))
         if gone:
             text = f"{counted(len(gone), 'Region')} merged into others"
-            events.append(ClusterEvent(now_ns, "merge", text, region_id=_only(gone)))
+            events.append(ClusterEvent(now_ns, "merge", text, region_id=_single_id(gone)))
         moves = {new.id: (old.leader, new.leader) for old, new in pairs if new.leader and old.leader != new.leader}
-        events += _leaders(moves, now_ns)
+        events += _leader_events(moves, now_ns)
         held = [
             (new.id, {peer.store_id for peer in old.peers}, {peer.store_id for peer in new.peers}) for old, new in pairs
         ]
         added = [(region_id, store_id) for region_id, was, now_on in held for store_id in now_on - was]
         removed = [(region_id, store_id) for region_id, was, now_on in held for store_id in was - now_on]
-        return events + _peers(added, "added to", now_ns) + _peers(removed, "removed from", now_ns)
+        return events + _peer_events(added, "added to", now_ns) + _peer_events(removed, "removed from", now_ns)
 
-    def _replicas(self, regions: dict[int, RegionFacts], now_ns: int) -> list[ClusterEvent]:
+    def _replication_events(self, regions: dict[int, RegionFacts], now_ns: int) -> list[ClusterEvent]:
         """Return an event when Regions become under-replicated, or fully replicated again."""
         up = {store.id for store in (self._stores or {}).values() if store.up}
-        before, self._incomplete = self._incomplete, 0
+        before, self._under_replicated = self._under_replicated, 0
         for region in regions.values():
             good = [
                 peer
@@ -237,39 +237,39 @@ class Changes:
                 and peer.id not in region.pending | region.down
                 and (not up or peer.store_id in up)
             ]
-            self._incomplete += len(good) < (self.max_replicas or 0) or not region.leader
-        if bool(before) == bool(self._incomplete):
+            self._under_replicated += len(good) < (self.max_replicas or 0) or not region.leader
+        if bool(before) == bool(self._under_replicated):
             return []
         text = (
-            f"{counted(self._incomplete, 'Region')} without all replicas"
-            if self._incomplete
+            f"{counted(self._under_replicated, 'Region')} without all replicas"
+            if self._under_replicated
             else REPLICAS_COMPLETE_TEXT
         )
         return [ClusterEvent(now_ns, "replicas", text)]
 
 
-def _leaders(moves: dict[int, tuple[int, int]], now_ns: int) -> list[ClusterEvent]:
+def _leader_events(moves: dict[int, tuple[int, int]], now_ns: int) -> list[ClusterEvent]:
     """Return leader transfer events, one for each pair of old and new store."""
     events = []
     for (old, new), count in Counter(moves.values()).items():
-        region_id = _only([region_id for region_id, move in moves.items() if move == (old, new)])
+        region_id = _single_id([region_id for region_id, move in moves.items() if move == (old, new)])
         name = f"Region {region_id}" if region_id else f"{count} Regions"
         text = f"{name}: leader moved from store {old} to store {new}" if old else f"{name}: store {new} became leader"
         events.append(ClusterEvent(now_ns, "leader", text, new, region_id))
     return events
 
 
-def _peers(changed: Sequence[tuple[int, int]], what: str, now_ns: int) -> list[ClusterEvent]:
+def _peer_events(changed: Sequence[tuple[int, int]], action: str, now_ns: int) -> list[ClusterEvent]:
     """Return events for added or removed replicas, one for each store."""
     events = []
     for store_id, count in Counter(store_id for _, store_id in changed).items():
-        region_id = _only([region_id for region_id, store in changed if store == store_id])
+        region_id = _single_id([region_id for region_id, store in changed if store == store_id])
         replicas = f"a replica of Region {region_id} was" if region_id else f"replicas of {count} Regions were"
-        events.append(ClusterEvent(now_ns, "peer", f"{replicas} {what} store {store_id}", store_id, region_id))
+        events.append(ClusterEvent(now_ns, "peer", f"{replicas} {action} store {store_id}", store_id, region_id))
     return events
 
 
-def _only(ids: Iterable[int]) -> int:
+def _single_id(ids: Iterable[int]) -> int:
     """Return the id if there is exactly one, and otherwise 0."""
     ids = list(ids)
     return ids[0] if len(ids) == 1 else 0

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["call_problem", "open_channel"]
+__all__ = ["describe_rpc_error", "open_channel"]
 
 
 def open_channel(endpoint: str, tls: TlsFiles | None) -> grpc.Channel:
@@ -33,7 +33,7 @@ def open_channel(endpoint: str, tls: TlsFiles | None) -> grpc.Channel:
     return grpc.secure_channel(endpoint, grpc.ssl_channel_credentials(ca, key, cert), options=options)
 
 
-def call_problem(error: Any, timeout_s: float, *, tls: bool) -> str:
+def describe_rpc_error(error: Any, timeout_s: float, *, tls: bool) -> str:
     """Return a short explanation of a failed gRPC call."""
     code, details = error.code().name, error.details() or ""
     if code == "DEADLINE_EXCEEDED":

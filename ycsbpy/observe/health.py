@@ -27,12 +27,12 @@ if TYPE_CHECKING:
 
 __all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replication", "with_reads"]
 
-EMPTY_MIB = 1
-EMPTY_MOVES_BELOW = 100
+EMPTY_REGION_MIB = 1
+EMPTY_REGION_BALANCE_LIMIT = 100
 MIN_REGIONS_TO_BALANCE = 5
 """PD may leave a store empty while no other store has this many Regions, because it tolerates small differences."""
-SHOWN = 5
-HALTED = "halt-scheduling is true, so PD does not move Regions"
+MAX_LISTED_IDS = 5
+SCHEDULING_HALTED_MESSAGE = "halt-scheduling is true, so PD does not move Regions"
 LATE_HEARTBEAT_S = 15.0
 """The age at which a heartbeat counts as late. Stores send one every 10 s, and stay Up until they have missed two."""
 
@@ -135,7 +135,7 @@ def replication(snapshot: Snapshot) -> Verdict:
     if snapshot.max_replicas == 1 and len(snapshot.tikv_stores) > 1:
         warnings.append("max-replicas is 1, so each Region has only one replica")
     if witnesses:
-        warnings.append(f"{_regions(witnesses)}: one of the voters is a witness, which stores no data")
+        warnings.append(f"{_format_regions(witnesses)}: one of the voters is a witness, which stores no data")
     return Verdict(tuple(findings), tuple(_repair_hints(snapshot)) if findings else (), tuple(warnings))
 
 
@@ -151,7 +151,7 @@ def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verd
     for region_id, problem in reads.refused.items():
         by_problem.setdefault(problem, []).append(region_id)
     findings += [
-        Finding("leader does not read", f"{_regions(ids)}: the leader rejects reads ({problem})", tuple(ids))
+        Finding("leader does not read", f"{_format_regions(ids)}: the leader rejects reads ({problem})", tuple(ids))
         for problem, ids in sorted(by_problem.items())
     ]
     warnings = verdict.warnings
@@ -161,7 +161,7 @@ def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verd
     return replace(verdict, findings=tuple(findings), warnings=warnings, reads=reads)
 
 
-def _without_replicas(snapshot: Snapshot, store_ids: Collection[int]) -> set[int]:
+def _stores_without_replicas(snapshot: Snapshot, store_ids: Collection[int]) -> set[int]:
     """Return the ids in ``store_ids`` of the stores that hold no replica."""
     remaining = set(store_ids)
     for region in snapshot.regions:
@@ -178,7 +178,7 @@ def _stores_problems(snapshot: Snapshot) -> Iterator[Finding]:
         if (
             store.up
             and (store.heartbeat_age_s or 0.0) > LATE_HEARTBEAT_S
-            and not _without_replicas(snapshot, [store.id])
+            and not _stores_without_replicas(snapshot, [store.id])
         ):
             text = f"store {store.id} at {store.address} has sent PD no heartbeat for {store.heartbeat_age_s:.0f} s"
             yield Finding("late heartbeat", text, stores=(store.id,))
@@ -212,7 +212,7 @@ def _isolation_problems(snapshot: Snapshot) -> Iterator[Finding]:
         for text in {rule.isolation_problem(replicas) for rule in applied if rule.isolation} - {""}:
             wrong.setdefault(text, []).append(region.id)
     for text, ids in sorted(wrong.items()):
-        yield Finding("not isolated", f"{_regions(ids)}: {text}", tuple(ids))
+        yield Finding("not isolated", f"{_format_regions(ids)}: {text}", tuple(ids))
 
 
 def _check_regions(snapshot: Snapshot) -> tuple[list[Finding], list[int]]:
@@ -225,29 +225,33 @@ def _check_regions(snapshot: Snapshot) -> tuple[list[Finding], list[int]]:
         if reached is None or region.start < reached:
             findings.append(Finding("overlap", f"Region {region.id} holds keys of the Region before it", (region.id,)))
         elif region.start > reached:
-            findings.append(Finding("hole", f"no Region holds the keys from {_key(reached)} to {_key(region.start)}"))
+            findings.append(
+                Finding("hole", f"no Region holds the keys from {_format_key(reached)} to {_format_key(region.start)}")
+            )
         reached = region.end or None
-        for problem in _region_problems_of(region, snapshot):
+        for problem in _region_problems(region, snapshot):
             ids, stores = wrong.setdefault(problem, ([], set()))
             ids.append(region.id)
             stores.update(peer.store_id for peer in region.peers)
         if any(peer.witness for peer in region.peers):
             witnesses.append(region.id)
     if reached is not None:
-        findings.append(Finding("hole", f"no Region holds the keys from {_key(reached)} on"))
+        findings.append(Finding("hole", f"no Region holds the keys from {_format_key(reached)} on"))
     for (kind, text), (ids, stores) in sorted(wrong.items()):
-        findings.append(Finding(kind, f"{_regions(ids)}: {text}", tuple(ids), tuple(sorted(stores))))
+        findings.append(Finding(kind, f"{_format_regions(ids)}: {text}", tuple(ids), tuple(sorted(stores))))
     return findings, witnesses
 
 
-def _regions(ids: Sequence[int]) -> str:
+def _format_regions(ids: Sequence[int]) -> str:
     """Format Region ids as ``Region 7``, or ``12 Regions (7, 8, 9, 10, 11, …)``."""
     if len(ids) == 1:
         return f"Region {ids[0]}"
-    return f"{len(ids)} Regions ({', '.join(map(str, ids[:SHOWN]))}{', …' if len(ids) > SHOWN else ''})"
+    return (
+        f"{len(ids)} Regions ({', '.join(map(str, ids[:MAX_LISTED_IDS]))}{', …' if len(ids) > MAX_LISTED_IDS else ''})"
+    )
 
 
-def _region_problems_of(region: RegionFacts, snapshot: Snapshot) -> Iterator[tuple[str, str]]:
+def _region_problems(region: RegionFacts, snapshot: Snapshot) -> Iterator[tuple[str, str]]:
     stores = snapshot.stores
     peers = [peer for peer in region.peers if not (peer.store_id in stores and stores[peer.store_id].tiflash)]
     voters = [peer for peer in peers if peer.role == "Voter"]
@@ -291,11 +295,11 @@ def _repair_hints(snapshot: Snapshot) -> Iterator[str]:
     for name in ("enable-make-up-replica", "enable-replace-offline-replica", "enable-remove-extra-replica"):
         if str(snapshot.schedule.get(name, "true")).lower() == "false":
             yield f"{name} is false"
-    if _halted(snapshot):
-        yield HALTED
+    if _is_scheduling_halted(snapshot):
+        yield SCHEDULING_HALTED_MESSAGE
 
 
-def _halted(snapshot: Snapshot) -> bool:
+def _is_scheduling_halted(snapshot: Snapshot) -> bool:
     return str(snapshot.schedule.get("halt-scheduling", "false")).lower() == "true"
 
 
@@ -305,7 +309,7 @@ def _operator_hints(snapshot: Snapshot) -> Iterator[str]:
         yield f"PD is working on it: {counted(len(snapshot.operators), 'operator')}, the first is {first}"
 
 
-def _key(key: bytes) -> str:
+def _format_key(key: bytes) -> str:
     return key.hex().upper()[:40] if key else "the beginning"
 
 
@@ -333,7 +337,7 @@ def balance(snapshot: Snapshot, *, new_stores: Collection[int] = (), tolerance: 
     else:
         new_stores = [*new_stores, *empty]
     findings = [*base.findings, *_new_store_problems(snapshot, new_stores)]
-    findings += [Finding("scheduling is off", text) for text in _scheduling_off(snapshot)]
+    findings += [Finding("scheduling is off", text) for text in _scheduling_blockers(snapshot)]
     if snapshot.operators:
         findings.append(Finding("operators running", f"PD is running {counted(len(snapshot.operators), 'operator')}"))
     if tolerance is not None and spreads["regions"].share > tolerance:
@@ -362,7 +366,7 @@ def _reason_for_empty_stores(snapshot: Snapshot) -> str:
 
 
 def _new_store_problems(snapshot: Snapshot, new_stores: Collection[int]) -> Iterator[Finding]:
-    empty = _without_replicas(snapshot, new_stores)
+    empty = _stores_without_replicas(snapshot, new_stores)
     for store_id in new_stores:
         store = snapshot.stores.get(store_id)
         if store is None:
@@ -373,14 +377,14 @@ def _new_store_problems(snapshot: Snapshot, new_stores: Collection[int]) -> Iter
             yield Finding("empty store", f"store {store_id} does not hold any Region yet", stores=(store_id,))
 
 
-def _scheduling_off(snapshot: Snapshot) -> Iterator[str]:
+def _scheduling_blockers(snapshot: Snapshot) -> Iterator[str]:
     """Yield the settings that stop PD from moving Regions. With any of them, an idle PD does not imply balance."""
     if "balance-region-scheduler" not in snapshot.schedulers:
         yield "PD does not balance Regions, because balance-region-scheduler was removed or paused"
     if not int(snapshot.schedule.get("region-schedule-limit", 1)):
         yield "region-schedule-limit is 0, so PD does not move Regions"
-    if _halted(snapshot):
-        yield HALTED
+    if _is_scheduling_halted(snapshot):
+        yield SCHEDULING_HALTED_MESSAGE
 
 
 def _low_space_hints(snapshot: Snapshot, stores: list[StoreFacts]) -> Iterator[str]:
@@ -400,10 +404,10 @@ def _balance_hints(snapshot: Snapshot, stores: list[StoreFacts], tolerance: floa
     slow = [f"{store}: {rate['add-peer']:g}" for store, rate in limits.items() if 0 < rate.get("add-peer", 0) <= 15]
     limits_apply = snapshot.schedule.get("store-limit-version", "v1") == "v1"
     if slow and limits_apply and snapshot.operators:
-        yield f"store limits allow only a few new replicas per minute ({', '.join(slow[:SHOWN])})"
-    empty = sum(region.size_mib <= EMPTY_MIB for region in snapshot.regions)
-    if empty and len(snapshot.regions) >= EMPTY_MOVES_BELOW:
-        rule = f"PD does not move empty Regions if a cluster has {EMPTY_MOVES_BELOW} Regions or more"
+        yield f"store limits allow only a few new replicas per minute ({', '.join(slow[:MAX_LISTED_IDS])})"
+    empty = sum(region.size_mib <= EMPTY_REGION_MIB for region in snapshot.regions)
+    if empty and len(snapshot.regions) >= EMPTY_REGION_BALANCE_LIMIT:
+        rule = f"PD does not move empty Regions if a cluster has {EMPTY_REGION_BALANCE_LIMIT} Regions or more"
         yield f"{empty} Regions are empty (at most 1 MiB); {rule}"
     if stores and len(snapshot.regions) * (snapshot.max_replicas or 1) < 2 * len(stores):
         count = len(snapshot.regions)

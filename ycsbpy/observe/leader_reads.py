@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from ycsbpy.observe.grpc_channel import call_problem, open_channel
+from ycsbpy.observe.grpc_channel import describe_rpc_error, open_channel
 from ycsbpy.observe.health import LeaderReads
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import metapb_pb2 as metapb
@@ -43,13 +43,13 @@ __all__ = ["read_regions"]
 
 READ_TIMEOUT_S = 20.0
 """The timeout for reading one group of Regions."""
-GROUP = 20_000
+REGIONS_PER_GROUP = 20_000
 """The number of adjacent Regions that are read as a group. This bounds the memory and the cost of a retry."""
-RETRY_S = 5.0
+RETRY_TIMEOUT_S = 5.0
 """How long Regions that split or change leaders are retried."""
-PAUSE_S = 0.3
-BATCH = 256
-FIRST_KEYS = (b"r\0\0\0", b"x\0\0\0", b"m", b"t")
+RETRY_PAUSE_S = 0.3
+READS_PER_BATCH = 256
+KEY_SPACE_STARTS = (b"r\0\0\0", b"x\0\0\0", b"m", b"t")
 """The first key of each key space with API V2: raw data, transactional data, and TiDB's metadata and tables."""
 API_MISMATCH = re.compile(r"api version in request does not match|ApiVersionNotMatched", re.IGNORECASE)
 
@@ -60,7 +60,7 @@ def read_regions(
     tls: TlsFiles | None = None,
     *,
     timeout_s: float = READ_TIMEOUT_S,
-    retry_s: float = RETRY_S,
+    retry_s: float = RETRY_TIMEOUT_S,
     notify: Callable[[str], None] = lambda _line: None,
 ) -> LeaderReads:
     """Read one key of each Region through its leader.
@@ -68,27 +68,27 @@ def read_regions(
     ``fetch_snapshot`` fetches a new snapshot of a key range, for retries. An unresponsive store ends the reads after the current
     group. Raises ``ClusterError`` if PD does not respond.
     """
-    reader, regions = _Reader(tls), iter(snapshot.regions)
+    reader, regions = _RegionReader(tls), iter(snapshot.regions)
     read, without_key, seconds, refused = 0, 0, 0.0, dict[int, str]()
-    while not reader.store_errors and (group := tuple(islice(regions, GROUP))):
+    while not reader.store_errors and (group := tuple(islice(regions, REGIONS_PER_GROUP))):
         if read:
             notify(f"read a key from {read:,} of {len(snapshot.regions):,} Regions")
         refetch = partial(fetch_snapshot, group[0].start, group[-1].end)
         seconds += reader.read_with_retries(replace(snapshot, regions=group), refetch, timeout_s, retry_s)
         read += len(reader.read_region_ids)
-        without_key += reader.without_key
+        without_key += reader.regions_without_key
         refused |= reader.region_errors
     return LeaderReads(read, without_key, seconds, reader.store_errors, refused)
 
 
-class _Reader:
+class _RegionReader:
     """Reads a key of each Region, and collects the errors by store (``store_errors``) and by Region (``region_errors``)."""
 
     def __init__(self, tls: TlsFiles | None) -> None:
         self._tls = tls
         self._api = kvrpcpb.V1
         self.read_region_ids: set[int] = set()
-        self.without_key = 0
+        self.regions_without_key = 0
         self.store_errors: dict[int, str] = {}
         self.region_errors: dict[int, str] = {}
 
@@ -104,15 +104,15 @@ class _Reader:
             seconds, deadline = seconds + now - began, min(deadline, now + retry_s)
             if self.store_errors or not self.region_errors or now >= deadline or seconds >= timeout_s:
                 return seconds
-            time.sleep(PAUSE_S)
+            time.sleep(RETRY_PAUSE_S)
             snapshot = fetch_snapshot()
 
     def read(self, snapshot: Snapshot, seconds: float) -> None:
         """Read the Regions that have not been read yet, from all stores in parallel."""
-        wanted, api = self._by_leader(snapshot), self._api
+        region_keys, api = self._group_by_leader(snapshot), self._api
         calls = [
             _StoreReads(store_id, some or [(snapshot.regions[0], b"\0")], self._api)
-            for store_id, some in wanted.items()
+            for store_id, some in region_keys.items()
         ]
         with ExitStack() as stack:
             pool = stack.enter_context(ThreadPoolExecutor(len(calls) or 1))
@@ -123,37 +123,37 @@ class _Reader:
                 pass
         self.store_errors = {call.store_id: call.problem for call in calls if call.problem}
         for call in calls:
-            if wanted[call.store_id]:
-                self._take(call.outcomes)
+            if region_keys[call.store_id]:
+                self._record_outcomes(call.outcomes)
         if self._api != api and not self.store_errors:
             self.read(snapshot, seconds)
 
-    def _by_leader(self, snapshot: Snapshot) -> dict[int, list[tuple[RegionFacts, bytes]]]:
+    def _group_by_leader(self, snapshot: Snapshot) -> dict[int, list[tuple[RegionFacts, bytes]]]:
         """Group the unread Regions, each with a key to read, by leader. Every store with a voter gets an entry."""
         voters = {peer.store_id for region in snapshot.regions for peer in region.peers if peer.role == "Voter"}
-        wanted: dict[int, list[tuple[RegionFacts, bytes]]] = {
+        region_keys: dict[int, list[tuple[RegionFacts, bytes]]] = {
             store_id: [] for store_id in voters if store_id in snapshot.stores
         }
-        self.region_errors, self.without_key = {}, 0
+        self.region_errors, self.regions_without_key = {}, 0
         for region in snapshot.regions:
-            key = self._key_in(region)
+            key = self._valid_key_in(region)
             if region.id in self.read_region_ids:
                 continue
             if key is None:
-                self.without_key += 1
-            elif region.leader in wanted:
-                wanted[region.leader].append((region, key))
+                self.regions_without_key += 1
+            elif region.leader in region_keys:
+                region_keys[region.leader].append((region, key))
             else:
                 self.region_errors[region.id] = "no leader"
-        return wanted
+        return region_keys
 
-    def _take(self, outcomes: Mapping[int, str]) -> None:
+    def _record_outcomes(self, outcomes: Mapping[int, str]) -> None:
         self.read_region_ids |= {region for region, problem in outcomes.items() if not problem}
         self.region_errors |= {region: problem for region, problem in outcomes.items() if problem}
         if any(API_MISMATCH.search(problem) for problem in self.region_errors.values()):
             self._api = kvrpcpb.V2
 
-    def _key_in(self, region: RegionFacts) -> bytes | None:
+    def _valid_key_in(self, region: RegionFacts) -> bytes | None:
         """Return a key in the Region that is valid for TiKV's API version, or ``None`` if there is none."""
         if self._api == kvrpcpb.V1:
             return region.start or b"\0"
@@ -161,7 +161,7 @@ class _Reader:
             start = from_memcomparable(region.start) if region.start else b""
         except ValueError:
             return None
-        for first in FIRST_KEYS:
+        for first in KEY_SPACE_STARTS:
             key = max(start, first)
             if key[:1] == first[:1] and (not region.end or memcomparable(key) < region.end):
                 return key
@@ -171,11 +171,13 @@ class _Reader:
 class _StoreReads:
     """Sends all reads for one store on one stream. ``outcomes`` maps each Region to its error, or an empty string."""
 
-    def __init__(self, store_id: int, wanted: Sequence[tuple[RegionFacts, bytes]], api: kvrpcpb.APIVersion) -> None:
+    def __init__(
+        self, store_id: int, region_keys: Sequence[tuple[RegionFacts, bytes]], api: kvrpcpb.APIVersion
+    ) -> None:
         self.store_id = store_id
         self.problem = ""
         self.outcomes: dict[int, str] = {}
-        self._wanted = wanted
+        self._region_keys = region_keys
         self._api = api
         self._probed = threading.Event()
         self._done = threading.Event()
@@ -190,8 +192,8 @@ class _StoreReads:
         try:
             for batch in method(self._messages(), timeout=seconds):
                 for region_id, response in zip(batch.request_ids, batch.responses, strict=True):
-                    self.outcomes[region_id] = _problem(getattr(response, response.WhichOneof("cmd")))
-                if len(self.outcomes) == len(self._wanted):
+                    self.outcomes[region_id] = _read_error(getattr(response, response.WhichOneof("cmd")))
+                if len(self.outcomes) == len(self._region_keys):
                     return
                 if self.outcomes and not self._probed.is_set():
                     if self._api == kvrpcpb.V1 and any(map(API_MISMATCH.search, self.outcomes.values())):
@@ -199,28 +201,28 @@ class _StoreReads:
                     self._probed.set()
             self.problem = "it closed the connection"
         except grpc.RpcError as error:
-            self.problem = call_problem(error, seconds, tls=tls is not None)
+            self.problem = describe_rpc_error(error, seconds, tls=tls is not None)
         finally:
             self._done.set()
             self._probed.set()
 
     def _messages(self) -> Iterator[tikvpb.BatchCommandsRequest]:
-        first, key = self._wanted[0]
-        probe = self._read(first, key)
+        first, key = self._region_keys[0]
+        probe = self._read_request(first, key)
         getattr(probe, str(probe.WhichOneof("cmd"))).context.priority = kvrpcpb.High
         yield tikvpb.BatchCommandsRequest(requests=[probe], request_ids=[first.id])
         self._probed.wait()
         if self._done.is_set():
             return
-        for at in range(1, len(self._wanted), BATCH):
-            group = self._wanted[at : at + BATCH]
+        for at in range(1, len(self._region_keys), READS_PER_BATCH):
+            group = self._region_keys[at : at + READS_PER_BATCH]
             yield tikvpb.BatchCommandsRequest(
-                requests=[self._read(region, key) for region, key in group],
+                requests=[self._read_request(region, key) for region, key in group],
                 request_ids=[region.id for region, _ in group],
             )
         self._done.wait()  # keep the request stream open: closing it would end the responses
 
-    def _read(self, region: RegionFacts, key: bytes) -> tikvpb.BatchCommandsRequest.Request:
+    def _read_request(self, region: RegionFacts, key: bytes) -> tikvpb.BatchCommandsRequest.Request:
         peer_id = next((peer.id for peer in region.peers if peer.store_id == self.store_id), 0)
         context = kvrpcpb.Context(
             region_id=region.id,
@@ -233,7 +235,7 @@ class _StoreReads:
         return tikvpb.BatchCommandsRequest.Request(get={"context": context, "key": key, "version": 1})
 
 
-def _problem(response: kvrpcpb.RawGetResponse | kvrpcpb.GetResponse) -> str:
+def _read_error(response: kvrpcpb.RawGetResponse | kvrpcpb.GetResponse) -> str:
     """Return the error message of a read response, or an empty string on success."""
     if response.HasField("region_error"):
         kinds = [

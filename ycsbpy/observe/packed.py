@@ -9,24 +9,24 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any, NamedTuple, TypeVar
 
-__all__ = ["PackedSequence", "Page"]
+__all__ = ["CompressedPage", "PackedSequence"]
 
 Item = TypeVar("Item")
 
 
-class Page(NamedTuple):
+class CompressedPage(NamedTuple):
     """A compressed list of rows. Rows may contain only built-in types."""
 
     length: int
     data: bytes
 
     @classmethod
-    def of(cls, rows: list[Any]) -> Page:
+    def from_rows(cls, rows: list[Any]) -> CompressedPage:
         return cls(len(rows), zlib.compress(marshal.dumps(rows, 2), 1))  # in version 2, equal rows give equal bytes
 
 
 @lru_cache(maxsize=1)
-def _rows(page: Page) -> Any:
+def _decompress(page: CompressedPage) -> Any:
     return marshal.loads(zlib.decompress(page.data))  # noqa: S302  this process wrote them
 
 
@@ -34,7 +34,7 @@ def _rows(page: Page) -> Any:
 class PackedSequence(Sequence[Item]):
     """A read-only sequence that is stored as compressed pages, and builds each item on access."""
 
-    pages: tuple[Page, ...] = field(repr=False)
+    pages: tuple[CompressedPage, ...] = field(repr=False)
     build: Callable[[Any], Item]
 
     def __len__(self) -> int:
@@ -42,7 +42,7 @@ class PackedSequence(Sequence[Item]):
 
     def __iter__(self) -> Iterator[Item]:
         for page in self.pages:
-            yield from map(self.build, _rows(page))
+            yield from map(self.build, _decompress(page))
 
     def __getitem__(self, index: int | slice) -> Any:
         offset = range(len(self))[index]
@@ -52,4 +52,4 @@ class PackedSequence(Sequence[Item]):
             if offset < page.length:
                 break
             offset -= page.length
-        return self.build(_rows(page)[offset])
+        return self.build(_decompress(page)[offset])

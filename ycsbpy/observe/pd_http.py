@@ -99,11 +99,11 @@ class PdHttp:
     def stores(self) -> list[StoreView]:
         """Fetch all stores except Tombstone ones."""
         response = self._request("GET", "/stores")
-        return [_view(store) for store in response.get("stores") or []]
+        return [_parse_store(store) for store in response.get("stores") or []]
 
     def store(self, store_id: int) -> StoreView:
         """Fetch a store in any state, including Tombstone. Raises ``ClusterError`` for an unknown store."""
-        return _view(self._request("GET", f"/store/{store_id}"))
+        return _parse_store(self._request("GET", f"/store/{store_id}"))
 
     def delete_store(self, store_id: int) -> None:
         """Start to remove a store. Raises ``ClusterError`` with PD's reason if it refuses."""
@@ -134,17 +134,17 @@ class PdHttp:
             request = urllib.request.Request(url, data, method=method)  # noqa: S310  http or https
             try:
                 with self._opener.open(request, timeout=self._timeout_s) as response:
-                    value = _value(response.read())
-                    self.date = _date(response.headers["Date"])
+                    value = _parse_body(response.read())
+                    self.date = _parse_date(response.headers["Date"])
                 self._endpoints = [endpoint, *(other for other in self._endpoints if other != endpoint)]
                 return value
             except urllib.error.HTTPError as error:
                 try:
                     with error:
-                        text = _value(error.read())
+                        text = _parse_body(error.read())
                 except (OSError, HTTPException):  # the connection was lost during the response
                     text = ""
-                http_error = ClusterError(f"PD at {endpoint}: {_line(text) or f'status {error.code}'}")
+                http_error = ClusterError(f"PD at {endpoint}: {_one_line(text) or f'status {error.code}'}")
                 if method != "GET" or error.code < SERVER_ERROR:
                     raise http_error from None
                 server_error = server_error or http_error
@@ -170,14 +170,14 @@ def ssl_context(tls: TlsFiles) -> ssl.SSLContext:
     return context
 
 
-def _date(header: str | None) -> datetime | None:
+def _parse_date(header: str | None) -> datetime | None:
     try:
         return parsedate_to_datetime(header) if header else None
     except ValueError:
         return None
 
 
-def _value(data: bytes) -> Any:
+def _parse_body(data: bytes) -> Any:
     text = data.decode(errors="replace")
     try:
         return json.loads(text)
@@ -185,11 +185,11 @@ def _value(data: bytes) -> Any:
         return text
 
 
-def _line(text: Any) -> str:
+def _one_line(text: Any) -> str:
     return " ".join(str(text).split())[:300]
 
 
-def _view(item: Any) -> StoreView:
+def _parse_store(item: Any) -> StoreView:
     store, status = item["store"], item.get("status") or {}
     return StoreView(
         id=int(store["id"]),

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.observe.pd_http import PdHttp
 
-__all__ = ["Rule", "common_voters", "read_rules", "rules_by_range"]
+__all__ = ["Rule", "read_rules", "rules_by_range", "uniform_voter_count"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +43,7 @@ class Rule:
         locations = [
             tuple(labels.get(key, "") for key in self.isolation)
             for role, labels in replicas
-            if (role == "Learner") == (self.role == "learner") and self._allows(labels)
+            if (role == "Learner") == (self.role == "learner") and self._matches_labels(labels)
         ]
         if len(set(locations)) >= min(self.count, len(locations)):
             return ""
@@ -53,7 +53,7 @@ class Rule:
             f"{locations.count(crowded)} replicas are in {where}, although the isolation level is {self.isolation[-1]}"
         )
 
-    def _allows(self, labels: Mapping[str, str]) -> bool:
+    def _matches_labels(self, labels: Mapping[str, str]) -> bool:
         return all(
             (labels.get(key) in values if operator in ("in", "notIn") else key in labels) != operator.startswith("not")
             for key, operator, values in self.constraints
@@ -68,20 +68,25 @@ def read_rules(pd: PdHttp) -> tuple[Rule, ...]:
     """
     settings = pd.get("/config/replicate")
     if str(settings.get("enable-placement-rules", "false")).lower() == "false":
-        isolation = _down_to(settings.get("isolation-level"), str(settings.get("location-labels", "")).split(","))
+        isolation = _isolation_labels(
+            settings.get("isolation-level"), str(settings.get("location-labels", "")).split(",")
+        )
         return (Rule(int(settings.get("max-replicas", 3)), isolation=isolation),)
-    shapes = pd.get("/config/rules")  # sorted by the group's id, then in the order of the group
+    raw_rules = pd.get("/config/rules")  # sorted by the group's id, then in the order of the group
     overriding = set()
-    if any(shape.get("isolation_level") for shape in shapes) and len({shape["group_id"] for shape in shapes}) > 1:
+    if (
+        any(raw_rule.get("isolation_level") for raw_rule in raw_rules)
+        and len({raw_rule["group_id"] for raw_rule in raw_rules}) > 1
+    ):
         groups = pd.get("/config/rule_groups")
         overriding = {group["id"] for group in groups if group.get("override")}
         indexes = {group["id"]: group.get("index", 0) for group in groups}
-        shapes = sorted(shapes, key=lambda shape: indexes.get(shape["group_id"], 0))
-    rules = (_rule(shape, overrides_groups=shape["group_id"] in overriding) for shape in shapes)
+        raw_rules = sorted(raw_rules, key=lambda raw_rule: indexes.get(raw_rule["group_id"], 0))
+    rules = (_parse_rule(raw_rule, overrides_groups=raw_rule["group_id"] in overriding) for raw_rule in raw_rules)
     return tuple(rule for rule in rules if not rule.is_for_tiflash)
 
 
-def common_voters(rules: Sequence[Rule]) -> int:
+def uniform_voter_count(rules: Sequence[Rule]) -> int:
     """Return the number of voters that every Region needs, or 0 if the rules do not reduce to one such number."""
     special = any(rule.start or rule.end or rule.overrides or rule.role == "learner" for rule in rules)
     return 0 if special or len({rule.group for rule in rules}) > 1 else sum(rule.count for rule in rules)
@@ -102,24 +107,24 @@ def rules_by_range(rules: Sequence[Rule]) -> Iterator[tuple[bytes, list[Rule]]]:
         yield key, applied
 
 
-def _rule(shape: Any, *, overrides_groups: bool) -> Rule:
+def _parse_rule(raw_rule: Any, *, overrides_groups: bool) -> Rule:
     return Rule(
-        count=int(shape["count"]),
-        role=str(shape["role"]),
-        start=bytes.fromhex(shape.get("start_key") or ""),
-        end=bytes.fromhex(shape.get("end_key") or ""),
-        group=str(shape["group_id"]),
-        overrides=bool(shape.get("override")),
+        count=int(raw_rule["count"]),
+        role=str(raw_rule["role"]),
+        start=bytes.fromhex(raw_rule.get("start_key") or ""),
+        end=bytes.fromhex(raw_rule.get("end_key") or ""),
+        group=str(raw_rule["group_id"]),
+        overrides=bool(raw_rule.get("override")),
         overrides_groups=overrides_groups,
         constraints=tuple(
             (one["key"].lower(), str(one["op"]), tuple(one.get("values") or ()))
-            for one in shape.get("label_constraints") or ()
+            for one in raw_rule.get("label_constraints") or ()
         ),
-        isolation=_down_to(shape.get("isolation_level"), shape.get("location_labels") or []),
+        isolation=_isolation_labels(raw_rule.get("isolation_level"), raw_rule.get("location_labels") or []),
     )
 
 
-def _down_to(level: str | None, labels: Sequence[str]) -> tuple[str, ...]:
+def _isolation_labels(level: str | None, labels: Sequence[str]) -> tuple[str, ...]:
     """Return the location labels down to the isolation level, in lower case. As in PD, an unknown level is the
     first."""
     if not level:

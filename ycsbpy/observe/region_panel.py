@@ -18,16 +18,16 @@ if TYPE_CHECKING:
     from ycsbpy.observe.snapshot import StoreFacts
     from ycsbpy.observe.timeline import Timeline
 
-__all__ = ["event_markers", "events", "leaders_panel", "region_charts", "region_panel", "regions_panel"]
+__all__ = ["event_markers", "leaders_panel", "region_charts", "region_panel", "regions_panel", "render_events"]
 
-QUIET_STATES = {"Up", "Tombstone"}
-JOINED = re.compile(r"store (\d+) joined")
-TOGETHER_S = 15.0
+NORMAL_STORE_STATES = {"Up", "Tombstone"}
+STORE_JOINED_PATTERN = re.compile(r"store (\d+) joined")
+JOIN_GROUPING_S = 15.0
 """Stores that join within this time are shown as one event."""
 
 
-def region_panel(timeline: Timeline, above: Sequence[Panel] = ()) -> str:
-    """Render the Region panel as HTML: totals, charts, stores and events. The charts in ``above`` come first."""
+def region_panel(timeline: Timeline, top_panels: Sequence[Panel] = ()) -> str:
+    """Render the Region panel as HTML: totals, charts, stores and events. The charts in ``top_panels`` come first."""
     samples = timeline.samples
     if not samples:
         return '<p class="soft">PD has not responded yet.</p>'
@@ -41,16 +41,24 @@ def region_panel(timeline: Timeline, above: Sequence[Panel] = ()) -> str:
         ("Operators", "operators", last.operators),
     ]
     listed = "".join(f'<li>{label} <b class="{name}">{value}</b></li>' for label, name, value in tiles)
-    parts = [f'<ul class="tiles">{listed}</ul>', region_charts(timeline, above), _stores(timeline), events(timeline)]
+    parts = [
+        f'<ul class="tiles">{listed}</ul>',
+        region_charts(timeline, top_panels),
+        _render_store_table(timeline),
+        render_events(timeline),
+    ]
     return "\n".join(parts)
 
 
-def region_charts(timeline: Timeline, above: Sequence[Panel] = ()) -> str:
+def region_charts(timeline: Timeline, top_panels: Sequence[Panel] = ()) -> str:
     """Render the charts of Regions and leaders per store as HTML; empty if nothing has changed yet."""
     samples = timeline.samples
     begin_s = samples[0].at_s if samples else 0.0  # PD was not running before the first sample
     end_s = max([samples[-1].at_s if samples else 0.0, *(event.at_s for event in timeline.events)])
-    panels = [*above, *(panel for panel in (regions_panel(timeline), leaders_panel(timeline)) if panel.has_variation)]
+    panels = [
+        *top_panels,
+        *(panel for panel in (regions_panel(timeline), leaders_panel(timeline)) if panel.has_variation),
+    ]
     if not panels:
         return ""
     return render_chart(
@@ -66,16 +74,16 @@ def region_charts(timeline: Timeline, above: Sequence[Panel] = ()) -> str:
 
 def regions_panel(timeline: Timeline) -> Panel:
     """Return a chart of the Region replicas on each store over time."""
-    return _panel(timeline, "Region replicas per store", lambda store: store.regions)
+    return _per_store_panel(timeline, "Region replicas per store", lambda store: store.regions)
 
 
 def leaders_panel(timeline: Timeline) -> Panel:
     """Return a chart of the Region leaders on each store over time."""
-    return _panel(timeline, "Leaders per store", lambda store: store.leaders)
+    return _per_store_panel(timeline, "Leaders per store", lambda store: store.leaders)
 
 
-def _panel(timeline: Timeline, title: str, value: Callable[[StoreFacts], int]) -> Panel:
-    colours = _colours(timeline)
+def _per_store_panel(timeline: Timeline, title: str, value: Callable[[StoreFacts], int]) -> Panel:
+    colours = _store_colours(timeline)
     samples = timeline.samples
     points: dict[int, list[tuple[float, float]]] = {store: [] for store in colours}
     for sample in samples:
@@ -95,10 +103,10 @@ def event_markers(timeline: Timeline) -> list[EventMarker]:
     result: list[EventMarker] = []
     joined: list[tuple[float, str]] = []
     for event in timeline.events:
-        store = JOINED.match(event.text)
+        store = STORE_JOINED_PATTERN.match(event.text)
         if store is None:
             result.append(EventMarker(event.at_s, event.text))
-        elif joined and event.at_s - joined[-1][0] <= TOGETHER_S:
+        elif joined and event.at_s - joined[-1][0] <= JOIN_GROUPING_S:
             joined[-1] = (joined[-1][0], f"{joined[-1][1]}, {store[1]}")
         else:
             joined.append((event.at_s, store[1]))
@@ -108,24 +116,24 @@ def event_markers(timeline: Timeline) -> list[EventMarker]:
     return result
 
 
-def _colours(timeline: Timeline) -> dict[int, int]:
+def _store_colours(timeline: Timeline) -> dict[int, int]:
     """Assign each store a colour by id order, so that all charts of a timeline use the same colours."""
     ids = {store.id for sample in timeline.samples for store in sample.stores}
     return {store: index for index, store in enumerate(sorted(ids))}
 
 
-def _stores(timeline: Timeline) -> str:
+def _render_store_table(timeline: Timeline) -> str:
     head = "".join(f'<th class="{kind}">{name}</th>' for name, kind in (
         ("Store", ""), ("Address", ""), ("State", ""), ("Regions", "number"), ("Leaders", "number"),
         ("Size, MiB", "number"), ("PD's score", "number rare"),
     ))  # fmt: skip
-    colours = _colours(timeline)
-    rows = "\n".join(_store(store, colours[store.id]) for store in timeline.samples[-1].stores)
+    colours = _store_colours(timeline)
+    rows = "\n".join(_render_store_row(store, colours[store.id]) for store in timeline.samples[-1].stores)
     return f'<div class="wide"><table class="stores"><tr>{head}</tr>\n{rows}\n</table></div>'
 
 
-def _store(store: StoreFacts, colour: int) -> str:
-    state = "" if store.state in QUIET_STATES else ' class="bad"'
+def _render_store_row(store: StoreFacts, colour: int) -> str:
+    state = "" if store.state in NORMAL_STORE_STATES else ' class="bad"'
     numbers = (("regions", store.regions), ("leaders", store.leaders), ("size", store.size_mib))
     cells = "".join(f'<td class="number {name}">{value:,}</td>' for name, value in numbers)
     return (
@@ -135,7 +143,7 @@ def _store(store: StoreFacts, colour: int) -> str:
     )
 
 
-def events(timeline: Timeline) -> str:
+def render_events(timeline: Timeline) -> str:
     """Render the timeline's events as an HTML list."""
     if not timeline.events:
         return '<h3>Events</h3>\n<p class="soft">No split, no new store and no moved Region yet.</p>'

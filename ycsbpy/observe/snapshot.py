@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.observe.packed import PackedSequence, Page
-from ycsbpy.observe.placement import Rule, common_voters, read_rules
+from ycsbpy.observe.packed import CompressedPage, PackedSequence
+from ycsbpy.observe.placement import Rule, read_rules, uniform_voter_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -34,9 +34,9 @@ __all__ = [
     "with_current_stores",
 ]
 
-PAGE = 5000
+REGIONS_PER_PAGE = 5000
 """The number of Regions to request at a time. PD allows 10,240."""
-MAX_UNPACKED = 50_000
+MAX_UNCOMPRESSED_REGIONS = 50_000
 MAX_REREADS = 20
 
 
@@ -89,9 +89,9 @@ class StoreFacts:
 
     def to_json(self) -> dict[str, Any]:
         """Return the fields that appear in reports and on the dashboard."""
-        shape = asdict(self)
-        del shape["tiflash"], shape["heartbeat_age_s"], shape["labels"], shape["_has_sent_heartbeat"], shape["_weight"]
-        return shape
+        data = asdict(self)
+        del data["tiflash"], data["heartbeat_age_s"], data["labels"], data["_has_sent_heartbeat"], data["_weight"]
+        return data
 
 
 @dataclass(frozen=True, slots=True)
@@ -170,7 +170,7 @@ def take_snapshot(pd: PdHttp, *, notify: Callable[[str], None] = lambda _line: N
     Raises ``ClusterError`` if PD does not respond, or its response is malformed.
     """
     rules = read_rules(pd)
-    voters = common_voters(rules)
+    voters = uniform_voter_count(rules)
     is_plain = voters and all(rule.role == "voter" and not rule.constraints for rule in rules)
     schedulers = {*(pd.get("/schedulers") or ())} - {*(pd.get("/schedulers?status=paused") or ())}
     snapshot = Snapshot(
@@ -194,22 +194,24 @@ def snapshot_of_range(pd: PdHttp, start: bytes, end: bytes) -> Snapshot:
 
 def _scan_regions(pd: PdHttp, start: bytes, end: bytes, notify: Callable[[str], None]) -> Sequence[RegionFacts]:
     """Read the Regions of a key range in pages, in the order of their keys. An empty ``end`` is the end of all keys."""
-    pages: dict[bytes, Page] = {}
+    pages: dict[bytes, CompressedPage] = {}
     rereads = 0
-    while shapes := pd.get(f"/regions/key?{urlencode({'key': start, 'end_key': end, 'limit': PAGE})}").get("regions"):
-        rows = list(map(_region_row, shapes))
-        first, last = _region(rows[0]), _region(rows[-1])
+    while raw_regions := pd.get(
+        f"/regions/key?{urlencode({'key': start, 'end_key': end, 'limit': REGIONS_PER_PAGE})}"
+    ).get("regions"):
+        rows = list(map(_region_row, raw_regions))
+        first, last = _region_from_row(rows[0]), _region_from_row(rows[-1])
         if pages and first.start < start and rereads < MAX_REREADS:  # a merge has outdated the previous page
             start, _ = pages.popitem()
             rereads += 1
             continue
-        pages[start] = Page.of(rows)
+        pages[start] = CompressedPage.from_rows(rows)
         if last.end <= start or b"" < end <= last.end:
             break
         start = last.end
         notify(f"read {sum(page.length for page in pages.values()):,} Regions from PD")
-    regions = PackedSequence(tuple(pages.values()), _region)
-    return regions if len(regions) > MAX_UNPACKED else tuple(regions)
+    regions = PackedSequence(tuple(pages.values()), _region_from_row)
+    return regions if len(regions) > MAX_UNCOMPRESSED_REGIONS else tuple(regions)
 
 
 @_wrap_parse_errors()
@@ -226,7 +228,7 @@ def wanted_voters(pd: PdHttp) -> int:
     If placement rules are enabled, PD uses their counts and ignores max-replicas. Raises ``ClusterError`` if PD does
     not respond, or its response is malformed.
     """
-    return common_voters(read_rules(pd))
+    return uniform_voter_count(read_rules(pd))
 
 
 @_wrap_parse_errors()
@@ -235,17 +237,19 @@ def stores_of(answer: Any, asked_at: datetime | None = None) -> tuple[StoreFacts
 
     ``asked_at`` is PD's time of the response. Raises ``ClusterError`` if the response is malformed.
     """
-    return tuple(sorted((_store(store, asked_at) for store in answer.get("stores") or []), key=lambda store: store.id))
+    return tuple(
+        sorted((_parse_store(store, asked_at) for store in answer.get("stores") or []), key=lambda store: store.id)
+    )
 
 
 @_wrap_parse_errors()
 def regions_of(answer: Any) -> tuple[RegionFacts, ...]:
     """Parse PD's ``/regions`` response. Raises ``ClusterError`` if it is malformed."""
-    return tuple(_region(_region_row(shape)) for shape in answer.get("regions") or [])
+    return tuple(_region_from_row(_region_row(data)) for data in answer.get("regions") or [])
 
 
-def _store(shape: Any, response_time: datetime | None) -> StoreFacts:
-    store, status = shape["store"], shape.get("status") or {}
+def _parse_store(data: Any, response_time: datetime | None) -> StoreFacts:
+    store, status = data["store"], data.get("status") or {}
     heartbeat = status.get("last_heartbeat_ts")
     age = (response_time - datetime.fromisoformat(heartbeat)).total_seconds() if response_time and heartbeat else None
     labels = {label["key"].lower(): label.get("value", "") for label in store.get("labels") or []}
@@ -265,29 +269,29 @@ def _store(shape: Any, response_time: datetime | None) -> StoreFacts:
     )
 
 
-def _region_row(shape: Any) -> tuple[Any, ...]:
+def _region_row(data: Any) -> tuple[Any, ...]:
     """Convert a Region's JSON into a tuple of the ``RegionFacts`` fields, for compressed storage."""
-    epoch = shape.get("epoch") or {}
+    epoch = data.get("epoch") or {}
     return (
-        int(shape["id"]),
-        bytes.fromhex(shape.get("start_key", "")),
-        bytes.fromhex(shape.get("end_key", "")),
+        int(data["id"]),
+        bytes.fromhex(data.get("start_key", "")),
+        bytes.fromhex(data.get("end_key", "")),
         int(epoch.get("conf_ver", 0)),
         int(epoch.get("version", 0)),
-        tuple(map(_peer_row, shape.get("peers") or [])),
-        int((shape.get("leader") or {}).get("store_id", 0)),
-        tuple(int(peer["id"]) for peer in shape.get("pending_peers") or []),
-        tuple(int(item["peer"]["id"]) for item in shape.get("down_peers") or []),
-        int(shape.get("approximate_size", 0)),
+        tuple(map(_peer_row, data.get("peers") or [])),
+        int((data.get("leader") or {}).get("store_id", 0)),
+        tuple(int(peer["id"]) for peer in data.get("pending_peers") or []),
+        tuple(int(item["peer"]["id"]) for item in data.get("down_peers") or []),
+        int(data.get("approximate_size", 0)),
     )
 
 
-def _peer_row(shape: Any) -> tuple[int, int, str, bool]:
-    role = shape.get("role_name") or ("Learner" if shape.get("is_learner") else "Voter")
-    return int(shape["id"]), int(shape["store_id"]), str(role), bool(shape.get("is_witness"))
+def _peer_row(data: Any) -> tuple[int, int, str, bool]:
+    role = data.get("role_name") or ("Learner" if data.get("is_learner") else "Voter")
+    return int(data["id"]), int(data["store_id"]), str(role), bool(data.get("is_witness"))
 
 
-def _region(row: tuple[Any, ...]) -> RegionFacts:
+def _region_from_row(row: tuple[Any, ...]) -> RegionFacts:
     region_id, start, end, conf_ver, version, peers, leader, pending, down, size_mib = row
     peers = tuple(starmap(PeerFacts, peers))
     return RegionFacts(

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TypeVar
 
-__all__ = ["Thinned"]
+__all__ = ["DownsampledList"]
 
 _Value = TypeVar("_Value")
 
 
-class Thinned(list[_Value]):
+class DownsampledList(list[_Value]):
     """A list that drops every second value when it gets too long. From then on, it also keeps only every second new
     value. The first and the newest value always stay."""
 
@@ -17,15 +17,15 @@ class Thinned(list[_Value]):
         super().__init__()
         self._max_length = max_length
         self._added = 0
-        self._step = 1
+        self._stride = 1
         """The sampling stride: only every n-th value is kept."""
 
     def add(self, value: _Value) -> None:
         """Append a value, and halve the resolution if the list has become too long."""
-        if (self._added - 1) % self._step:
+        if (self._added - 1) % self._stride:
             self.pop()
         self.append(value)
         self._added += 1
         if len(self) > self._max_length:
             del self[1:-1:2]
-            self._step *= 2
+            self._stride *= 2

@@ -1,7 +1,7 @@
 """The history of a cluster in memory: Regions and leaders of each store over time, and events such as splits.
 
 Samples are PD's counts. Events are derived from the differences between samples. A long history stays complete, but its
-samples get coarser. ``Sampling`` is a thread that queries PD regularly; everything else does no I/O.
+samples get coarser. ``PdSampler`` is a thread that queries PD regularly; everything else does no I/O.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.snapshot import StoreFacts, stores_of
-from ycsbpy.observe.thinned import Thinned
+from ycsbpy.observe.thinned import DownsampledList
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -26,11 +26,11 @@ if TYPE_CHECKING:
     from ycsbpy.observe.pd_http import PdHttp
     from ycsbpy.observe.snapshot import Snapshot
 
-__all__ = ["Event", "Sample", "Sampling", "Timeline", "fetch_sample"]
+__all__ = ["Event", "PdSampler", "Sample", "Timeline", "fetch_sample"]
 
 MAX_SAMPLES = 1_800
 MAX_EVENTS = 200
-REST_S = 10.0
+BALANCE_IDLE_S = 10.0
 """Balancing counts as finished once PD has moved nothing for this long."""
 SPLIT_GAP_S = 5.0
 """Splits that follow each other within this time are one event."""
@@ -50,7 +50,7 @@ class Sample:
     operators: int
 
     @classmethod
-    def of(cls, snapshot: Snapshot, at_s: float = 0.0) -> Sample:
+    def from_snapshot(cls, snapshot: Snapshot, at_s: float = 0.0) -> Sample:
         """Make a sample from a snapshot."""
         stores = tuple(sorted(snapshot.stores.values(), key=lambda store: store.id))
         return cls(at_s, stores, len(snapshot.regions), len(snapshot.operators))
@@ -95,12 +95,12 @@ class Timeline:
         self._began = now()
         self.started_at = wall()
         """The start of the timeline, in Unix seconds."""
-        self._samples = Thinned[Sample](MAX_SAMPLES)
+        self._samples = DownsampledList[Sample](MAX_SAMPLES)
         self._events: list[Event] = []
         self._lock = threading.Lock()
-        self._busy = False
+        self._is_balancing = False
         self._joining: set[int] = set()
-        self._rest_since: float | None = None
+        self._idle_since: float | None = None
         self._last_split_s = float("-inf")
 
     @property
@@ -122,13 +122,13 @@ class Timeline:
         sample = replace(sample, at_s=self.now_s())
         with self._lock:
             if self._samples:
-                self._compare(self._samples[-1], sample)
+                self._record_changes(self._samples[-1], sample)
             self._samples.add(sample)
 
     def mark(self, kind: str, text: str) -> None:
         """Add an event that does not come from PD, such as the start of a step."""
         with self._lock:
-            self._event(Event(self.now_s(), kind, text))
+            self._add_event(Event(self.now_s(), kind, text))
 
     def until(self, at_s: float) -> Timeline:
         """Return a copy of the timeline that ends at ``at_s``."""
@@ -148,24 +148,24 @@ class Timeline:
 
     # ---- events from differences between samples ----
 
-    def _compare(self, before: Sample, after: Sample) -> None:
+    def _record_changes(self, before: Sample, after: Sample) -> None:
         if before.regions and after.regions > before.regions:
-            self._split(before.regions, after)
+            self._record_split(before.regions, after)
         elif after.regions and after.regions < before.regions:
-            self._event(Event(after.at_s, "merge", f"{before.regions} Regions merged into {after.regions}"))
+            self._add_event(Event(after.at_s, "merge", f"{before.regions} Regions merged into {after.regions}"))
         previous = {store.id: store for store in before.stores}
         for store in after.stores:
             old = previous.pop(store.id, None)
             if old is None:
-                self._event(Event(after.at_s, "store", f"store {store.id} joined ({store.address})"))
+                self._add_event(Event(after.at_s, "store", f"store {store.id} joined ({store.address})"))
                 self._joining.add(store.id)
             elif store._has_changed_state(old):  # noqa: SLF001  ours
-                self._event(Event(after.at_s, "store", f"store {store.id} is {store.state}"))
+                self._add_event(Event(after.at_s, "store", f"store {store.id} is {store.state}"))
         for gone in previous.values():
-            self._event(Event(after.at_s, "store", f"store {gone.id} left the cluster"))
-        self._check_rest(before, after)
+            self._add_event(Event(after.at_s, "store", f"store {gone.id} left the cluster"))
+        self._detect_balance_end(before, after)
 
-    def _split(self, before: int, after: Sample) -> None:
+    def _record_split(self, before: int, after: Sample) -> None:
         """Record a split. Splits in quick succession extend the first event, which shows the latest number of
         Regions."""
         last = next((event for event in reversed(self._events) if event.kind == "split"), None)
@@ -173,10 +173,10 @@ class Timeline:
             words = last.text.rpartition(" ")[0]
             self._events[self._events.index(last)] = replace(last, text=f"{words} {after.regions}")
         else:
-            self._event(Event(after.at_s, "split", f"{counted(before, 'Region')} split into {after.regions}"))
+            self._add_event(Event(after.at_s, "split", f"{counted(before, 'Region')} split into {after.regions}"))
         self._last_split_s = after.at_s
 
-    def _check_rest(self, before: Sample, after: Sample) -> None:
+    def _detect_balance_end(self, before: Sample, after: Sample) -> None:
         """Record when PD has finished balancing. Moves are also detected by changed replica counts, because an operator
         may start and finish between two samples."""
         held = [{store.id: store.regions for store in sample.stores} for sample in (before, after)]
@@ -184,32 +184,32 @@ class Timeline:
         self._joining -= {store.id for store in after.stores if store.up} | (held[0].keys() - held[1].keys())
         moved = any(held[0][store] != count for store, count in held[1].items() if store in held[0])
         if after.operators or (before.regions == after.regions and moved):
-            self._busy, self._rest_since = True, None
+            self._is_balancing, self._idle_since = True, None
         elif joining:
-            self._rest_since = None
-        elif self._busy:
-            if self._rest_since is None:
-                self._rest_since = after.at_s
-            elif after.at_s - self._rest_since >= REST_S:
+            self._idle_since = None
+        elif self._is_balancing:
+            if self._idle_since is None:
+                self._idle_since = after.at_s
+            elif after.at_s - self._idle_since >= BALANCE_IDLE_S:
                 empty = sum(store._lacks_regions for store in after.stores)  # noqa: SLF001  ours
                 remark = f", with {counted(empty, 'store')} still empty" if empty else ""
-                self._event(Event(self._rest_since, "balance", f"PD has stopped moving Regions{remark}"))
-                self._busy, self._rest_since = False, None
+                self._add_event(Event(self._idle_since, "balance", f"PD has stopped moving Regions{remark}"))
+                self._is_balancing, self._idle_since = False, None
 
-    def _event(self, event: Event) -> None:
+    def _add_event(self, event: Event) -> None:
         self._events.append(event)
         self._events.sort(key=lambda event: event.at_s)
         del self._events[:-MAX_EVENTS]
 
 
-class Sampling:
-    """A thread that polls PD every ``every_s`` seconds, and adds the samples to a timeline. Failed polls are
+class PdSampler:
+    """A thread that polls PD every ``interval_s`` seconds, and adds the samples to a timeline. Failed polls are
     skipped."""
 
-    def __init__(self, pd: PdHttp, timeline: Timeline, every_s: float = 1.0) -> None:
+    def __init__(self, pd: PdHttp, timeline: Timeline, interval_s: float = 1.0) -> None:
         self._pd = pd
         self._timeline = timeline
-        self._every_s = every_s
+        self._interval_s = interval_s
         self._ended = threading.Event()
         self._thread = threading.Thread(target=self._run, name="PD sampling", daemon=True)
 
@@ -235,4 +235,4 @@ class Sampling:
         while not self._ended.is_set():
             with suppress(ClusterError):
                 self._timeline.add(fetch_sample(self._pd))
-            self._ended.wait(self._every_s)
+            self._ended.wait(self._interval_s)

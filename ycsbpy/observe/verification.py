@@ -53,7 +53,7 @@ def verify_replication(
     ``pd`` is a playground's ``endpoints`` or the addresses (host:port) of any PD. The check is repeated for up to
     ``timeout_s`` seconds until it passes; 0 checks once. ``notify`` receives the progress on a large cluster.
     """
-    http = _http(pd)
+    http = _pd_client(pd)
     fetch_snapshot = partial(take_snapshot, http, notify=notify)
 
     def judge(snapshot: Snapshot) -> Verdict:
@@ -85,7 +85,7 @@ def verify_balance(
     def judge(snapshot: Snapshot) -> Verdict:
         return balance(snapshot, new_stores=new_stores, tolerance=tolerance)
 
-    http = _http(pd)
+    http = _pd_client(pd)
     fetch_snapshot = partial(take_snapshot, http, notify=notify)
     result = wait_for(
         fetch_snapshot,
@@ -105,5 +105,5 @@ def _read_leaders(pd: PdHttp, snapshot: Snapshot, verdict: Verdict, notify: Call
     return with_reads(verdict, read_regions(snapshot, partial(snapshot_of_range, pd), pd.tls, notify=notify), snapshot)
 
 
-def _http(pd: PdHttp | Sequence[str]) -> PdHttp:
+def _pd_client(pd: PdHttp | Sequence[str]) -> PdHttp:
     return pd if isinstance(pd, PdHttp) else PdHttp(tuple(pd))

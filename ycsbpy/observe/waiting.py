@@ -88,7 +88,7 @@ def wait_for(
         problem: ClusterError | None = None
         ends_at = min(begun + timeout_s, moved_at + rest_s if good_since is None else good_since + stable_s)
         try:
-            snapshot, is_whole = poller.take(None if now() >= ends_at else last)
+            snapshot, is_whole = poller.poll(None if now() >= ends_at else last)
         except ClusterError as error:
             problem, good_since = error, None
         else:
@@ -124,36 +124,36 @@ class _SnapshotPoller:
     """Polls PD, choosing between a full snapshot and a cheap refresh of the stores and operators."""
 
     fetch_full: Callable[[], Snapshot]
-    glance: Callable[[Snapshot], Snapshot] | None
+    refresh_stores: Callable[[Snapshot], Snapshot] | None
     now: Callable[[], float]
-    looked_at: float = 0.0
-    took_s: float = 0.0
+    fetched_at: float = 0.0
+    fetch_duration_s: float = 0.0
     counts: list[tuple[int, int]] | None = None
 
-    def take(self, last: VerificationResult | None) -> tuple[Snapshot, bool]:
+    def poll(self, last: VerificationResult | None) -> tuple[Snapshot, bool]:
         """Return the next snapshot, and whether it is a full one. Passing ``None`` forces a full snapshot."""
         began = self.now()
-        if self.glance is not None and last is not None:
+        if self.refresh_stores is not None and last is not None:
             pause = max(
                 BUSY_SNAPSHOT_INTERVAL_S if last.snapshot.operators else SNAPSHOT_INTERVAL_S,
-                SNAPSHOT_PAUSE_FACTOR * self.took_s,
+                SNAPSHOT_PAUSE_FACTOR * self.fetch_duration_s,
             )
-            is_outdated = not last.verdict.good or _counts(last.snapshot) != self.counts
-            if not is_outdated or began - self.looked_at < pause:
-                return self.glance(last.snapshot), False
+            is_outdated = not last.verdict.good or _store_counts(last.snapshot) != self.counts
+            if not is_outdated or began - self.fetched_at < pause:
+                return self.refresh_stores(last.snapshot), False
         snapshot = self.fetch_full()
-        self.looked_at = self.now()
-        self.took_s, self.counts = self.looked_at - began, _counts(snapshot)
+        self.fetched_at = self.now()
+        self.fetch_duration_s, self.counts = self.fetched_at - began, _store_counts(snapshot)
         return snapshot, True
 
 
 def _fingerprint(snapshot: Snapshot) -> object:
     """Return a compact value that changes whenever a Region splits, moves or changes its leader."""
     hashes = array("q", (hash((each.id, each.conf_ver, each.version, each.leader)) for each in snapshot.regions))
-    return hashes, _counts(snapshot)
+    return hashes, _store_counts(snapshot)
 
 
-def _counts(snapshot: Snapshot) -> list[tuple[int, int]]:
+def _store_counts(snapshot: Snapshot) -> list[tuple[int, int]]:
     return [(store.regions, store.leaders) for store in snapshot.tikv_stores]
 
 

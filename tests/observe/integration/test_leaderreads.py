@@ -57,7 +57,7 @@ def test_regions_that_have_moved_or_split_are_read_again() -> None:
 
 
 def test_only_the_group_of_a_moved_region_is_looked_up_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(leader_reads, "GROUP", 2)
+    monkeypatch.setattr(leader_reads, "REGIONS_PER_GROUP", 2)
 
     async def test() -> None:
         async with ScriptedCluster(stores=2, splits=(b"b", b"c", b"d", b"e")) as cluster:
@@ -99,7 +99,7 @@ def test_the_time_that_pd_needs_is_not_taken_from_the_reads(monkeypatch: pytest.
         return Snapshot({}, (RegionFacts(7),))
 
     monkeypatch.setattr(leader_reads, "time", SimpleNamespace(monotonic=lambda: now[0], sleep=lambda _: None))
-    monkeypatch.setattr(leader_reads._Reader, "read", refuse_once)
+    monkeypatch.setattr(leader_reads._RegionReader, "read", refuse_once)
     assert read_regions(look(), look).seconds == 2.0
     assert limits == [20.0, 19.0]
 

@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_facts import RegionCounts
-from ycsbpy.observe.thinned import Thinned
+from ycsbpy.observe.thinned import DownsampledList
 from ycsbpy.proto.memcomparable import memcomparable
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ class RegionWatcher:
     """Polls PD for Region counts in a background thread until ``end``, and records each change."""
 
     def __init__(self, pd: PdHttp, table_ids: Collection[int]) -> None:
-        self._counts: Thinned[RegionCounts] = Thinned(_MAX_POINTS)
+        self._counts: DownsampledList[RegionCounts] = DownsampledList(_MAX_POINTS)
         self._ended = threading.Event()
         self._thread = threading.Thread(target=self._poll_loop, args=(pd, table_ids), name="regions", daemon=True)
         self._thread.start()
