@@ -87,7 +87,7 @@ class FakeSupervisor:
     def remove_on_exit(self, path: Path) -> None:
         self.removed_on_exit.add(path.name)
 
-    def ended(self, _child: object) -> None:
+    def untrack(self, _child: object) -> None:
         pass
 
 

@@ -22,7 +22,7 @@ def test_start_times_and_sessions_without_proc(tmp_path: Path, monkeypatch: pyte
     with subprocess.Popen([sys.executable, "-c", "input()"], stdin=subprocess.PIPE, start_new_session=True) as child:
         start = reaper.start_time(child.pid)
         assert start
-        assert reaper.session(child.pid) == [(child.pid, start)]
+        assert reaper.session_processes(child.pid) == [(child.pid, start)]
         child.kill()
         os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOWAIT)
         assert reaper.start_time(child.pid) == ""  # a zombie

@@ -259,7 +259,7 @@ def _slow_dns(rate: float, clients: int, hold_s: float) -> SlowDns:
             is_slow.value = True
             for path in list(Path("/proc/self/fd").iterdir()):
                 with contextlib.suppress(OSError):  # the one that has listed them is closed
-                    connections._cut(os.dup(int(path.name)))
+                    connections._shut_down_connection(os.dup(int(path.name)))
             cut = time.monotonic()
             try:
                 assert until(lambda: time.monotonic() > cut + hold_s and load.steady_from(cut, 0.6) is not None, 60.0)

@@ -180,7 +180,7 @@ class RealCluster:
     def kill_store(self, index: int) -> None:
         """Kill a store. Its files remain."""
         self.stores[index].process.kill()
-        self._supervisor.ended(self.stores[index].process)
+        self._supervisor.untrack(self.stores[index].process)
 
     def restart_store(self, index: int, *, port: int = 0) -> None:
         """Start a killed store again with its files, at the same address or at another port."""
@@ -191,5 +191,5 @@ class RealCluster:
         """Kill PD if it is running, and start it again with its files and address."""
         assert self.pd is not None
         self.pd.kill()
-        self._supervisor.ended(self.pd)
+        self._supervisor.untrack(self.pd)
         self._start_pd()

@@ -154,7 +154,7 @@ class Server(ABC):
         self._signal(signal.SIGKILL)
         for child in self._children:
             child.stop(0.0)
-            self._supervisor.ended(child)
+            self._supervisor.untrack(child)
         self._children = []
         assert until(lambda: not any(map(_is_alive, pids)))
 

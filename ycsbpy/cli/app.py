@@ -135,11 +135,11 @@ class LazyGroup(click.Group):
         return name, command, rest
 
     def invoke(self, ctx: click.Context) -> Any:
-        from ycsbpy.processes.memory_limit import memory_errors_in_one_line
+        from ycsbpy.processes.memory_limit import translate_memory_errors
 
         arguments = tuple(ctx.args)  # click empties the list
         try:
-            with memory_errors_in_one_line(), _translate_missing_native_module():
+            with translate_memory_errors(), _translate_missing_native_module():
                 return super().invoke(ctx)
         except YcsbpyError as error:
             raise CliError(error) from error

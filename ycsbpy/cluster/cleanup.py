@@ -50,7 +50,7 @@ def clean(
         if topology is not None:
             for instance in surviving_processes(topology):
                 notify(f"Kill instance of `{instance.role}`, pid: {instance.pid}")
-                reaper.end(instance.pid, instance.start)
+                reaper.signal_process(instance.pid, instance.start)
             _clean_backend(topology, notify)
             _clean_data(home, topology, notify)
         home.remove()
@@ -74,7 +74,7 @@ def _stop(home: statedir.PlaygroundDir, topology: Topology | None, stop_timeout_
     except ClusterError:
         if topology is None or topology.boot_id != statedir.boot_id():
             raise
-        reaper.end(topology.pid, topology.start)
+        reaper.signal_process(topology.pid, topology.start)
         deadline = time.monotonic() + KILL_TIMEOUT_S  # its reaper now kills the other processes
         while home.is_running() or surviving_processes(topology):
             if time.monotonic() > deadline:

@@ -24,7 +24,7 @@ from ycsbpy.measure.problems import (
 )
 from ycsbpy.measure.silences import total_stall_ns
 from ycsbpy.ops import OpKind
-from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, lack_of_memory
+from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, memory_shortage_message
 from ycsbpy.report.distinct_files import named
 from ycsbpy.runner.phase_runner import PhaseOrder, run_here
 from ycsbpy.runner.recorded_times import RecordedTimes
@@ -143,7 +143,7 @@ def _validate_options(config: Config, speed: float | None, *, keep_misses_withou
 
 def _check_memory(store: TraceStore, config: Config) -> None:
     in_flight = min(store.max_value_bytes * config.integer("threadcount"), store.size)
-    if lack := lack_of_memory("the values that so many clients send", in_flight * COPIES_IN_FLIGHT):
+    if lack := memory_shortage_message("the values that so many clients send", in_flight * COPIES_IN_FLIGHT):
         raise config.error("threadcount", lack)
 
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.drivers.access import AccessError, AutoCommit, Transaction, WriteOverlay, unsupported_call_error
 from ycsbpy.drivers.sorted_keys import SortedKeys
 from ycsbpy.ops import Outcome
-from ycsbpy.processes.memory_limit import Growth
+from ycsbpy.processes.memory_limit import MemoryGuard
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
@@ -26,7 +26,7 @@ __all__ = ["MemoryAccess", "MemoryPairs", "track_memory_use"]
 _ABSENT = (None, math.inf)
 _VALUE_OVERHEAD_BYTES = 150
 """The approximate Python object overhead per stored value, in bytes."""
-_growth = Growth("the database memory")
+_growth = MemoryGuard("the database memory")
 
 
 def track_memory_use(key_bytes: int, values: Collection[bytes]) -> None:

@@ -77,11 +77,11 @@ def _kill_if_running(process: subprocess.Popen[bytes]) -> None:
     Killing the process group is not enough, because programs such as ``timeout`` leave the group.
     """
     if process.poll() is None:
-        others = reaper.session(process.pid)
+        others = reaper.session_processes(process.pid)
         with suppress(OSError):
             os.killpg(process.pid, signal.SIGKILL)
         for pid, start in others:
-            reaper.end(pid, start)
+            reaper.signal_process(pid, start)
         process.wait()
 
 

@@ -25,7 +25,7 @@ from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.jobs.server_checks import JobResources, check_server, connect, find_or_start_database
 from ycsbpy.jobs.watchers import with_metrics, with_watcher
 from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
-from ycsbpy.processes.memory_limit import memory_errors_in_one_line
+from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.recording import Recording, recording
 from ycsbpy.runner.common_start import CommonStart, start_text
 from ycsbpy.runner.stop import StopSignal
@@ -82,7 +82,7 @@ async def run_job_async(
         job, observers, notify, stop or StopSignal(), start or _scheduled_start(job), is_worker=start is not None
     )
     reads = force_leader_reads() if job.needs_existing_data else nullcontext()  # a verification must see every write
-    with memory_errors_in_one_line(), use_connection_log(ConnectionLog()), reads:
+    with translate_memory_errors(), use_connection_log(ConnectionLog()), reads:
         async with AsyncExitStack() as stack:
             await _run_steps(running, workers, stack)
     return running.build_report()

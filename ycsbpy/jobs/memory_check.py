@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import conflict_error
 from ycsbpy.drivers.memory import MemoryDriver
-from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, free_memory, lack_of_memory
+from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, free_memory, memory_shortage_message
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.registry import DriverChoice
@@ -38,7 +38,7 @@ def check_memory(job: Job, choice: DriverChoice | None) -> None:
     in_flight = min(
         max(1, settings.shard.local_count(settings.threadcount)) * settings.batch, settings.operations or math.inf
     )
-    if lack := lack_of_memory("the records in flight", int(in_flight) * record * COPIES_IN_FLIGHT):
+    if lack := memory_shortage_message("the records in flight", int(in_flight) * record * COPIES_IN_FLIGHT):
         raise conflict_error(config, lack, "threadcount", "batch.size", "fieldlength", "fieldcount")
     _check_stored_records_fit(job, kept, record)
 
@@ -46,7 +46,7 @@ def check_memory(job: Job, choice: DriverChoice | None) -> None:
 def _check_stored_records_fit(job: Job, records: int, record_bytes: int) -> None:
     size = records * (record_bytes + _RECORD_OVERHEAD_BYTES + _FIELD_OVERHEAD_BYTES * job.config.integer("fieldcount"))
     what = f"{records:,} records in the database {job.database}"
-    if lack := lack_of_memory(what, size):
+    if lack := memory_shortage_message(what, size):
         raise job.config.error("recordcount", lack)
     if size > _NEGLIGIBLE_BYTES and size > (free_bytes := free_memory()):
         sizes = f"{size / 2**30:,.2f} GiB of memory, but only {max(0, free_bytes) / 2**30:,.2f} GiB are free"

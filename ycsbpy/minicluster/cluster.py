@@ -199,7 +199,7 @@ class MiniCluster:
         supervisor, _ = self._require_running()
         old = self.stores[index]
         old.process.stop()
-        supervisor.ended(old.process)
+        supervisor.untrack(old.process)
         child = self._start_store(supervisor, old.name, port or int(old.address.rpartition(":")[2]))
         self.stores[index] = self._wait_until_registered(child)
         return self.stores[index]
@@ -208,7 +208,7 @@ class MiniCluster:
         """Kill PD if it is running, and start it again with the same files and address."""
         supervisor, pd = self._require_running()
         pd.kill()
-        supervisor.ended(pd)
+        supervisor.untrack(pd)
         self._pd_port = int(self.pd_address.rpartition(":")[2])
         with self._listen() as listener:
             self.pd = self._start_pd(supervisor, listener)

@@ -35,7 +35,7 @@ __all__ = ["Child", "ProcessSupervisor", "log_tail", "python_environment"]
 LOG_TAIL_LINES = 10
 OWNER_FD = "{owner_fd}"
 READY_FD = "{ready_fd}"
-KEEP = b"k"
+KEEP_RUNNING = b"k"
 """Written to the owner's pipe to tell a child to keep running after its owner has ended."""
 
 
@@ -93,8 +93,8 @@ class ProcessSupervisor:
 
     def remove_on_exit(self, folder: Path) -> None:
         """Remove this existing folder or file on exit."""
-        there = folder.lstat()
-        identity = self._folders[str(folder)] = [there.st_dev, there.st_ino]
+        info = folder.lstat()
+        identity = self._folders[str(folder)] = [info.st_dev, info.st_ino]
         self._notify_reaper({"folder": str(folder), "id": identity})
 
     def keep_files(self) -> None:
@@ -123,15 +123,15 @@ class ProcessSupervisor:
                 **(environment if environment is not None else python_environment()),
                 reaper.MARKER_ENV_VAR: self._marker,
             }
-            self._write({"starting": True})  # this process may be killed before it can report the child
+            self._notify_reaper_locked({"starting": True})  # this process may be killed before it can report the child
             try:
                 child = Child(
                     name, command, log, environment=marked, pass_fds=pass_fds, stop_signal=stop_signal, group=group
                 )
                 self._children.append(child)
-                self._write(_watched(child.pid, stop_signal=stop_signal, group=group))
+                self._notify_reaper_locked(_watch_message(child.pid, stop_signal=stop_signal, group=group))
             finally:
-                self._write({"starting": False})
+                self._notify_reaper_locked({"starting": False})
         return child
 
     def watch(self, pid: int, *, session: bool = False) -> None:
@@ -139,9 +139,11 @@ class ProcessSupervisor:
 
         With ``session``, the process and the session that it leads are killed without a grace period.
         """
-        self._notify_reaper(_watched(pid, stop_signal=signal.SIGKILL, group=True) if session else _watched(pid))
+        self._notify_reaper(
+            _watch_message(pid, stop_signal=signal.SIGKILL, group=True) if session else _watch_message(pid)
+        )
 
-    def ended(self, child: Child) -> None:
+    def untrack(self, child: Child) -> None:
         """Stop tracking a child that has ended."""
         with self._lock:
             if child in self._children:
@@ -167,7 +169,7 @@ class ProcessSupervisor:
         for child in children:
             child.stop(max(0.0, deadline - time.monotonic()))
         if self._reaper is not None:
-            reaper.end_marked(self._marker)  # processes that children have left behind
+            reaper.kill_marked_processes(self._marker)  # processes that children have left behind
         for path, identity in self._folders.items():
             reaper.remove(path, identity)
         self._folders.clear()
@@ -181,9 +183,9 @@ class ProcessSupervisor:
 
     def _notify_reaper(self, message: dict[str, Any]) -> None:
         with self._lock:
-            self._write(message)
+            self._notify_reaper_locked(message)
 
-    def _write(self, message: dict[str, Any]) -> None:
+    def _notify_reaper_locked(self, message: dict[str, Any]) -> None:
         """Send a message to the reaper process, starting it if necessary. The caller must hold the lock."""
         if self._reaper is None:
             if "done" in message or self._closed:
@@ -208,7 +210,7 @@ class ProcessSupervisor:
         )
 
 
-def _watched(pid: int, *, stop_signal: int = 0, group: bool = False) -> dict[str, Any]:
+def _watch_message(pid: int, *, stop_signal: int = 0, group: bool = False) -> dict[str, Any]:
     """Build the message that registers a process with the reaper, which kills it if the owner dies."""
     return {"child": pid, "start": reaper.start_time(pid), "signal": stop_signal, "group": group}
 
@@ -241,11 +243,11 @@ class Child:
         self._stop_signal = stop_signal
         self._group = group
         self._stop_sent = False
-        self._owner = self._ready = -1
+        self._owner_fd = self._ready_fd = -1
         pipes: list[int] = []
         if not stop_signal:
-            owner_read, self._owner = os.pipe()
-            self._ready, ready_write = os.pipe()
+            owner_read, self._owner_fd = os.pipe()
+            self._ready_fd, ready_write = os.pipe()
             pipes = [owner_read, ready_write]
             numbers = {OWNER_FD: str(owner_read), READY_FD: str(ready_write)}
             command = [numbers.get(arg, arg) for arg in command]
@@ -261,7 +263,7 @@ class Child:
                     start_new_session=True,
                 )
         except OSError as error:
-            for fd in filter(lambda fd: fd >= 0, (self._owner, self._ready)):
+            for fd in filter(lambda fd: fd >= 0, (self._owner_fd, self._ready_fd)):
                 os.close(fd)
             raise ClusterError(f"{name} could not be started: {error}") from None
         finally:
@@ -297,21 +299,23 @@ class Child:
                 if on_message is not None:
                     on_message(line["message"])
             left = deadline - time.monotonic()
-            if self._ready < 0 or not select.select([self._ready], [], [], max(0.0, left))[0]:
-                raise ClusterError(f"{self.name} was not ready within {timeout_s:g} s{self._log_ending()}")
-            data = os.read(self._ready, 65536)
+            if self._ready_fd < 0 or not select.select([self._ready_fd], [], [], max(0.0, left))[0]:
+                raise ClusterError(f"{self.name} was not ready within {timeout_s:g} s{self._format_log_tail()}")
+            data = os.read(self._ready_fd, 65536)
             if not data:
                 with contextlib.suppress(subprocess.TimeoutExpired):
                     self._process.wait(1.0)
-                raise ClusterError(f"{self.name} ended before it was ready{self._status()}{self._log_ending()}")
+                raise ClusterError(
+                    f"{self.name} ended before it was ready{self._format_exit_status()}{self._format_log_tail()}"
+                )
             self._received += data
 
     def request_stop(self) -> None:
         """Ask the child to stop, by signal or by closing the owner's pipe. Does not wait."""
         with self._lock:
-            if self._owner >= 0:
-                os.close(self._owner)
-                self._owner = -1
+            if self._owner_fd >= 0:
+                os.close(self._owner_fd)
+                self._owner_fd = -1
             if self._stop_signal and not self._stop_sent and self._process.poll() is None:
                 self._stop_sent = True
                 self._signal(self._stop_signal)
@@ -319,58 +323,58 @@ class Child:
     def detach(self) -> None:
         """Let the child keep running after this process has ended."""
         with self._lock:
-            if self._owner >= 0:
+            if self._owner_fd >= 0:
                 with contextlib.suppress(OSError):
-                    os.write(self._owner, KEEP)
-                os.close(self._owner)
-                self._owner = -1
+                    os.write(self._owner_fd, KEEP_RUNNING)
+                os.close(self._owner_fd)
+                self._owner_fd = -1
             self._process.returncode = (
                 self._process.poll() or 0
             )  # otherwise Popen warns that the child is still running
-        self._close_ready()
+        self._close_ready_pipe()
 
     def stop(self, grace_s: float = 5.0) -> int:
         """Stop the child and return its exit status. It is killed if it has not ended after ``grace_s``."""
-        others = reaper.session(self.pid) if self._group and self.returncode is None else []
+        others = reaper.session_processes(self.pid) if self._group and self.returncode is None else []
         self.request_stop()
         try:
             status = self._process.wait(grace_s)
         except subprocess.TimeoutExpired:
             status = self.kill()
         for pid, start in others:
-            reaper.end(pid, start)
-        self._close_ready()
+            reaper.signal_process(pid, start)
+        self._close_ready_pipe()
         return status
 
-    def kill(self, number: int = signal.SIGKILL) -> int:
+    def kill(self, signum: int = signal.SIGKILL) -> int:
         """Send a signal (SIGKILL by default), wait for the end of the child and return its exit status."""
         with self._lock:
             if self._process.poll() is None:
-                self._process.send_signal(number)
+                self._process.send_signal(signum)
         status = self._process.wait()
         self.request_stop()
-        self._close_ready()
+        self._close_ready_pipe()
         return status
 
-    def _signal(self, number: int) -> None:
+    def _signal(self, signum: int) -> None:
         with contextlib.suppress(OSError):  # the child may have ended
             if self._group:
-                os.killpg(self._process.pid, number)
+                os.killpg(self._process.pid, signum)
             else:
-                self._process.send_signal(number)
+                self._process.send_signal(signum)
 
-    def _close_ready(self) -> None:
+    def _close_ready_pipe(self) -> None:
         with self._lock:
-            if self._ready >= 0:
-                os.close(self._ready)
-                self._ready = -1
+            if self._ready_fd >= 0:
+                os.close(self._ready_fd)
+                self._ready_fd = -1
 
-    def _status(self) -> str:
+    def _format_exit_status(self) -> str:
         status = self._process.returncode
         if status is None:
             return ""
         return f" (signal {-status})" if status < 0 else f" (exit status {status})"
 
-    def _log_ending(self) -> str:
+    def _format_log_tail(self) -> str:
         tail = log_tail(self.log)
         return f"; its log ends: {' | '.join(tail.splitlines())}" if tail else ""

@@ -31,7 +31,7 @@ def cut_connections(pid: int) -> int:
     try:
         process = _system_call(_PIDFD_OPEN, pid, 0)
         try:
-            return sum(_cut(copy) for copy in _copies(process, pid))
+            return sum(_shut_down_connection(copy) for copy in _copy_descriptors(process, pid))
         finally:
             os.close(process)
     except OSError as error:
@@ -46,7 +46,7 @@ def _system_call(number: int, *arguments: int) -> int:
     return result
 
 
-def _copies(process: int, pid: int) -> list[int]:
+def _copy_descriptors(process: int, pid: int) -> list[int]:
     """Copy all file descriptors of a process."""
     copies = []
     for number in list(Path(f"/proc/{pid}/fd").iterdir()):
@@ -58,7 +58,7 @@ def _copies(process: int, pid: int) -> list[int]:
     return copies
 
 
-def _cut(descriptor: int) -> bool:
+def _shut_down_connection(descriptor: int) -> bool:
     """Shut down a TCP connection and close its descriptor. Return False if the descriptor is not a TCP connection."""
     try:
         connection = socket.socket(fileno=descriptor)

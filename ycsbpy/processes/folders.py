@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 __all__ = ["make_writable"]
 
 
-_NEEDED = 64 * 1024
+_MIN_FREE_BYTES = 64 * 1024
 """The free space that a folder must have. Logs and state files soon need more than this."""
 
 
@@ -24,7 +24,7 @@ def make_writable(folder: Path) -> None:
     try:
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
         try:
-            probe.write_bytes(bytes(_NEEDED))
+            probe.write_bytes(bytes(_MIN_FREE_BYTES))
         finally:
             probe.unlink(missing_ok=True)
     except OSError as error:

@@ -14,13 +14,20 @@ from ycsbpy.errors import RunError
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["COPIES_IN_FLIGHT", "Growth", "free_memory", "lack_of_memory", "memory_errors_in_one_line", "memory_limit"]
+__all__ = [
+    "COPIES_IN_FLIGHT",
+    "MemoryGuard",
+    "free_memory",
+    "memory_limit",
+    "memory_shortage_message",
+    "translate_memory_errors",
+]
 
 COPIES_IN_FLIGHT = 4
 """The copies in memory of a record being written: its values, the row, the message, and the connection's buffer."""
 
-_CONTAINER_LIMITS = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
-_RESERVE = 256 * 2**20
+_CGROUP_LIMIT_FILES = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
+_RESERVE_BYTES = 256 * 2**20
 """Memory kept free for threads, operations in flight and the report. Libraries crash when memory is exhausted."""
 _CHECK_INTERVAL_BYTES = 8 * 2**20
 
@@ -29,7 +36,7 @@ def memory_limit() -> int:
     """Return the smallest of physical memory, the container's limit and ``ulimit``, in bytes."""
     limits = [os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")]
     limits += [resource.getrlimit(kind)[0] for kind in (resource.RLIMIT_AS, resource.RLIMIT_DATA)]
-    for file in _CONTAINER_LIMITS:
+    for file in _CGROUP_LIMIT_FILES:
         with suppress(OSError, ValueError):
             limits.append(int(Path(file).read_text(encoding="ascii")))
     return min(limit for limit in limits if limit > 0)
@@ -42,62 +49,62 @@ def free_memory() -> int:
         sizes = [int(pages) * os.sysconf("SC_PAGE_SIZE") for pages in Path("/proc/self/statm").read_bytes().split()]
     except OSError:
         peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * (1 if sys.platform == "darwin" else 1024)
-        rooms = [limit - peak]
+        free_bytes = [limit - peak]
     else:
         mapped, resident, data = sizes[0], sizes[1], sizes[5]
-        rooms = [limit - resident, *_available()]
+        free_bytes = [limit - resident, *_system_available_bytes()]
         for kind, used in ((resource.RLIMIT_AS, mapped), (resource.RLIMIT_DATA, data)):
             if (rlimit := resource.getrlimit(kind)[0]) > 0:
-                rooms.append(rlimit - used)
-    return min(rooms) - min(_RESERVE, limit // 8)
+                free_bytes.append(rlimit - used)
+    return min(free_bytes) - min(_RESERVE_BYTES, limit // 8)
 
 
-def _available() -> Iterator[int]:
+def _system_available_bytes() -> Iterator[int]:
     """Yield the system's available memory plus free swap, or nothing if ``/proc/meminfo`` is unavailable."""
     with suppress(OSError, KeyError, ValueError):
         sizes = {line.split()[0]: line.split()[1] for line in Path("/proc/meminfo").read_text("ascii").splitlines()}
         yield (int(sizes["MemAvailable:"]) + int(sizes["SwapFree:"])) * 1024
 
 
-class _Full(BaseException):
+class _MemoryExhausted(BaseException):
     """Aborts the job when memory is nearly exhausted. An ``Exception`` subclass would only fail one operation."""
 
 
-class Growth:
+class MemoryGuard:
     """Tracks a growing data structure, and aborts the job while enough memory remains for a clean shutdown."""
 
     def __init__(self, label: str) -> None:
-        self._what = label
-        self._unchecked = 0
+        self._label = label
+        self._unchecked_bytes = 0
 
     def add(self, size: int) -> None:
         """Account for about ``size`` more bytes, and periodically check the free memory."""
-        self._unchecked += size
-        if self._unchecked >= _CHECK_INTERVAL_BYTES:
-            self._unchecked = 0
+        self._unchecked_bytes += size
+        if self._unchecked_bytes >= _CHECK_INTERVAL_BYTES:
+            self._unchecked_bytes = 0
             if free_memory() < size:
-                raise _Full(f"{self._what} is full")
+                raise _MemoryExhausted(f"{self._label} is full")
 
 
 @contextmanager
-def memory_errors_in_one_line() -> Iterator[None]:
-    """Convert ``MemoryError`` and ``_Full`` into a one-line ``RunError``."""
+def translate_memory_errors() -> Iterator[None]:
+    """Convert ``MemoryError`` and ``_MemoryExhausted`` into a one-line ``RunError``."""
     limit = f"the limit here is {memory_limit() / 2**30:,.1f} GiB"  # computed now, while memory is available
     try:
         yield
-    except (_Full, MemoryError, BaseExceptionGroup) as error:  # a scenario's TaskGroup wraps them
+    except (_MemoryExhausted, MemoryError, BaseExceptionGroup) as error:  # a scenario's TaskGroup wraps them
         first: BaseException | None = error
         if isinstance(error, BaseExceptionGroup):
-            first = error.subgroup((_Full, MemoryError))
+            first = error.subgroup((_MemoryExhausted, MemoryError))
         while isinstance(first, BaseExceptionGroup):
             first = first.exceptions[0]
         if first is None:
             raise
-        reason = f": {first}" if isinstance(first, _Full) else ""
+        reason = f": {first}" if isinstance(first, _MemoryExhausted) else ""
         raise RunError(f"out of memory{reason}; {limit}") from None
 
 
-def lack_of_memory(label: str, size: int) -> str:
+def memory_shortage_message(label: str, size: int) -> str:
     """Return an error message if ``size`` bytes exceed the memory limit, or else an empty string."""
     if size <= (limit := memory_limit()):
         return ""

@@ -7,7 +7,7 @@ import resource
 
 __all__ = ["raise_file_limit"]
 
-_MANY = 10_240
+_MACOS_MAX_OPEN_FILES = 10_240
 """The highest open-file limit that macOS accepts when the hard limit is infinite."""
 
 
@@ -18,7 +18,7 @@ def raise_file_limit(max_files: int | None = None) -> None:
     if max_files is not None and (hard == resource.RLIM_INFINITY or hard > max_files):
         limit = max_files
     if limit == resource.RLIM_INFINITY:
-        limit = _MANY  # macOS refuses an infinite number
+        limit = _MACOS_MAX_OPEN_FILES  # macOS refuses an infinite number
     if soft != resource.RLIM_INFINITY and soft < limit:
         with contextlib.suppress(ValueError, OSError):
             resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard))

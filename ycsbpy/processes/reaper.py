@@ -40,7 +40,17 @@ import time
 from pathlib import Path
 from typing import Any
 
-__all__ = ["MARKER_ENV_VAR", "Reaper", "end", "end_marked", "main", "marked", "remove", "session", "start_time"]
+__all__ = [
+    "MARKER_ENV_VAR",
+    "Reaper",
+    "find_marked_processes",
+    "kill_marked_processes",
+    "main",
+    "remove",
+    "session_processes",
+    "signal_process",
+    "start_time",
+]
 
 MARKER_ENV_VAR = "YCSBPY_SUPERVISOR"
 PROC = Path("/proc")
@@ -67,7 +77,7 @@ def _ps(*arguments: str) -> str:
     return subprocess.run(["ps", *arguments], capture_output=True, text=True, check=False).stdout.strip()
 
 
-def session(leader: int) -> list[tuple[int, str]]:
+def session_processes(leader: int) -> list[tuple[int, str]]:
     """Return the pid and start time of each process in a session.
 
     Call this only while a process of the session is alive. After that, the id may belong to another session.
@@ -86,7 +96,7 @@ def session(leader: int) -> list[tuple[int, str]]:
     return members
 
 
-def marked(marker: str) -> list[tuple[int, str]]:
+def find_marked_processes(marker: str) -> list[tuple[int, str]]:
     """Return the pid and start time of each process whose environment has the marker; empty without ``/proc``."""
     processes = []
     wanted = f"{MARKER_ENV_VAR}={marker}".encode()
@@ -100,7 +110,7 @@ def marked(marker: str) -> list[tuple[int, str]]:
     return processes
 
 
-def end(pid: int, start: str, number: int = signal.SIGKILL, *, group: bool = False) -> None:
+def signal_process(pid: int, start: str, signum: int = signal.SIGKILL, *, group: bool = False) -> None:
     """Send a signal to the process with this pid and start time, or to its group. Does nothing if it has ended."""
     handle = None
     if hasattr(os, "pidfd_open"):
@@ -114,11 +124,11 @@ def end(pid: int, start: str, number: int = signal.SIGKILL, *, group: bool = Fal
         if start_time(pid) != start:
             return
         if group:
-            os.killpg(pid, number)
+            os.killpg(pid, signum)
         elif handle is not None:
-            signal.pidfd_send_signal(handle, number)
+            signal.pidfd_send_signal(handle, signum)
         else:
-            os.kill(pid, number)
+            os.kill(pid, signum)
     except OSError:
         pass
     finally:
@@ -126,15 +136,15 @@ def end(pid: int, start: str, number: int = signal.SIGKILL, *, group: bool = Fal
             os.close(handle)
 
 
-def end_marked(marker: str, wait_s: float = GRACE_S, *, expected: bool = False) -> None:
+def kill_marked_processes(marker: str, wait_s: float = GRACE_S, *, expected: bool = False) -> None:
     """Kill all processes whose environment has the marker, including any that they start meanwhile.
 
     With ``expected``, wait for a process to appear: one that is just starting does not have its environment yet.
     """
     deadline = time.monotonic() + wait_s
-    while (found := marked(marker)) or expected:
+    while (found := find_marked_processes(marker)) or expected:
         for pid, start in found:
-            end(pid, start)
+            signal_process(pid, start)
         expected = expected and not found
         if time.monotonic() > deadline:
             return
@@ -144,10 +154,10 @@ def end_marked(marker: str, wait_s: float = GRACE_S, *, expected: bool = False) 
 def remove(path: str, identity: list[int]) -> None:
     """Remove a folder or file if it still has this device and inode."""
     try:
-        there = os.lstat(path)
-        if [there.st_dev, there.st_ino] != identity:
+        info = os.lstat(path)
+        if [info.st_dev, info.st_ino] != identity:
             return
-        if stat.S_ISDIR(there.st_mode):
+        if stat.S_ISDIR(info.st_mode):
             shutil.rmtree(path, ignore_errors=True)
         else:
             Path(path).unlink()
@@ -166,7 +176,7 @@ class Reaper:
         self.starting = False
         self.done = False
 
-    def take(self, line: bytes) -> None:
+    def handle_message(self, line: bytes) -> None:
         """Handle one JSON message from the owner process. Invalid lines are ignored."""
         try:
             message: Any = json.loads(line)
@@ -191,28 +201,28 @@ class Reaper:
         """Kill the children and remove the folders."""
         self._send_stop_signals()
         deadline = time.monotonic() + grace_s
-        while self._alive() and time.monotonic() < deadline:
+        while self._live_children() and time.monotonic() < deadline:
             time.sleep(POLL_S)
-        for pid, start in self._alive():
-            end(pid, start)
+        for pid, start in self._live_children():
+            signal_process(pid, start)
         if self.marker:
-            end_marked(self.marker, grace_s, expected=self.starting)
+            kill_marked_processes(self.marker, grace_s, expected=self.starting)
         deadline = time.monotonic() + grace_s
-        while self._alive() and time.monotonic() < deadline:
+        while self._live_children() and time.monotonic() < deadline:
             time.sleep(POLL_S)
         for path, identity in self.folders.items():
             remove(path, identity)
 
     def _send_stop_signals(self) -> None:
         """Send the stop signals. Record the other members of a session while its leader is still alive."""
-        for pid, start in self._alive():
-            number, group = self.signals.get(pid, (0, False))
+        for pid, start in self._live_children():
+            signum, group = self.signals.get(pid, (0, False))
             if group:
-                self.children |= dict(session(pid))
-            if number:
-                end(pid, start, number, group=group)
+                self.children |= dict(session_processes(pid))
+            if signum:
+                signal_process(pid, start, signum, group=group)
 
-    def _alive(self) -> list[tuple[int, str]]:
+    def _live_children(self) -> list[tuple[int, str]]:
         return [(pid, start) for pid, start in self.children.items() if start_time(pid) == start]
 
 
@@ -233,7 +243,7 @@ def wait_for_owner(reaper: Reaper, owner: int, owner_start: str) -> None:
             return
         *lines, rest = (rest + data).split(b"\n")
         for line in lines:
-            reaper.take(line)
+            reaper.handle_message(line)
 
 
 def main() -> int:
@@ -244,8 +254,8 @@ def main() -> int:
     parser.add_argument("--grace", type=float, default=GRACE_S)
     parser.add_argument("--mark", default="")
     arguments = parser.parse_args()
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.SIG_IGN)  # such signals are meant for the owner
+    for signum in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(signum, signal.SIG_IGN)  # such signals are meant for the owner
     reaper = Reaper(arguments.mark)
     wait_for_owner(reaper, arguments.owner, arguments.owner_start)
     if not reaper.done:

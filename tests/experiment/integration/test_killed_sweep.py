@@ -31,4 +31,4 @@ def test_the_command_ends_with_the_sweep(tmp_path, end):
         finally:
             sweep.kill()
             for pid, start in started.items():
-                reaper.end(pid, start)
+                reaper.signal_process(pid, start)

@@ -66,7 +66,7 @@ def test_a_child_can_be_killed_as_a_test_would(supervisor: ProcessSupervisor, tm
     child = start(supervisor, GOOD, tmp_path)
     child.wait_ready(20.0)
     assert child.kill() == -signal.SIGKILL
-    supervisor.ended(child)
+    supervisor.untrack(child)
 
 
 @pytest.mark.parametrize(
@@ -217,18 +217,18 @@ def test_the_reaper_outlives_signals_meant_for_its_owner(number: int) -> None:
 def test_a_pid_that_now_means_another_process_is_left_alone() -> None:
     lives_on = Script("print(1, flush=True); import sys; sys.stdin.read()")
     made = reaper.Reaper()
-    made.take(b'{"child": %d, "start": "long ago"}' % lives_on.process.pid)
+    made.handle_message(b'{"child": %d, "start": "long ago"}' % lives_on.process.pid)
     made.clean_up(0.0)
-    reaper.end(lives_on.process.pid, "long ago")
+    reaper.signal_process(lives_on.process.pid, "long ago")
     assert lives_on.process.poll() is None
-    reaper.end(lives_on.process.pid, reaper.start_time(lives_on.process.pid))
+    reaper.signal_process(lives_on.process.pid, reaper.start_time(lives_on.process.pid))
     assert lives_on.end()[0] == -signal.SIGKILL
 
 
 @pytest.mark.skipif(not Path("/proc/self/environ").exists(), reason="needs /proc, which is Linux's")
 def test_a_child_that_the_owner_could_not_report_is_killed() -> None:
     made = reaper.Reaper(marker="a-test")
-    made.take(b'{"starting": true}')
+    made.handle_message(b'{"starting": true}')
     ending = threading.Thread(target=made.clean_up, args=(20.0,))
     ending.start()
     command = [sys.executable, "-c", "import time; time.sleep(1000)"]
@@ -257,28 +257,28 @@ def test_a_folder_that_is_now_another_is_left_alone(tmp_path: Path) -> None:
     found = tmp_path.lstat()
     inside = tmp_path / "inside"
     inside.mkdir()
-    made.take(b'{"folder": "%s", "id": [%d, %d]}' % (str(inside).encode(), found.st_dev, found.st_ino))
-    made.take(b'{"folder": "%s", "id": [1, 2]}' % str(tmp_path / "gone").encode())
-    made.take(b"this is no JSON")
-    made.take(b'{"something": "else"}')
+    made.handle_message(b'{"folder": "%s", "id": [%d, %d]}' % (str(inside).encode(), found.st_dev, found.st_ino))
+    made.handle_message(b'{"folder": "%s", "id": [1, 2]}' % str(tmp_path / "gone").encode())
+    made.handle_message(b"this is no JSON")
+    made.handle_message(b'{"something": "else"}')
     made.clean_up(0.0)
     assert inside.exists()
     identity = inside.lstat()
-    made.take(b'{"folder": "%s", "id": [%d, %d]}' % (str(inside).encode(), identity.st_dev, identity.st_ino))
+    made.handle_message(b'{"folder": "%s", "id": [%d, %d]}' % (str(inside).encode(), identity.st_dev, identity.st_ino))
     made.clean_up(0.0)
     assert not inside.exists()
 
 
 def test_children_that_ended_are_forgotten() -> None:
     made = reaper.Reaper()
-    made.take(b'{"child": 7, "start": "x"}')
-    made.take(b'{"gone": 7}')
+    made.handle_message(b'{"child": 7, "start": "x"}')
+    made.handle_message(b'{"gone": 7}')
     assert made.children == {}
-    made.take(b'{"done": true}')
+    made.handle_message(b'{"done": true}')
     assert made.done
 
 
 def test_processes_that_are_not_there() -> None:
     assert reaper.start_time(2**22 + 1) == ""
-    reaper.end(2**22 + 1, "")
+    reaper.signal_process(2**22 + 1, "")
     assert reaper.start_time(os.getpid()) == reaper.start_time(os.getpid()) != ""

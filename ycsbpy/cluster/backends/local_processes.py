@@ -166,7 +166,7 @@ class ProcessBackend(ABC):
         killed = self._stores[index]
         killed.exit_reported = True
         killed.child.kill()
-        self._context.supervisor.ended(killed.child)
+        self._context.supervisor.untrack(killed.child)
         self._context.stopping.wait(down_s)
         self._stores[index] = running = self._start_server(killed.layout, Role.TIKV)
         self._wait_for_stores_up([running], time.monotonic() + self._context.spec.wait_s)
@@ -200,7 +200,7 @@ class ProcessBackend(ABC):
                 running.child.request_stop()
             for running in group:
                 running.child.stop(max(0.0, deadline - time.monotonic()))
-                self._context.supervisor.ended(running.child)
+                self._context.supervisor.untrack(running.child)
             for running in here:
                 self._context.notify(f"{running.instance.name} quit")
 
@@ -348,7 +348,7 @@ class ProcessBackend(ABC):
     def _discard_store(self, running: _ServerProcess) -> None:
         """Stop a store that is not part of the cluster, and remove its data."""
         running.child.stop()
-        self._context.supervisor.ended(running.child)
+        self._context.supervisor.untrack(running.child)
         if self._never_joined(running):  # it may have joined just before it ended
             self._stores.remove(running)
             self._context.remove_store_folder(running.layout.folder)

@@ -243,8 +243,8 @@ class TiupBackend:
         self._context.notify(f"Wait tiup({self._child.pid}) to quit...")
         self._child.stop(grace_s + COMMAND_TIMEOUT_S / 6)  # TiUP waits up to 10 s for each process
         for instance in self._instances.values():
-            reaper.end(instance.pid, instance.start)
-        self._context.supervisor.ended(self._child)
+            reaper.signal_process(instance.pid, instance.start)
+        self._context.supervisor.untrack(self._child)
         self._context.notify("tiup quit")
         spec = self._context.spec
         if not spec.tag and spec.data_dir is None:
