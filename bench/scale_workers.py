@@ -43,7 +43,7 @@ from ycsbpy.measure.summary import Accounting, ErrorCount, Series
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import StoreWindow, Window
 from ycsbpy.ops import Phase
-from ycsbpy.report.screen import Result, as_text
+from ycsbpy.report.screen import ResultView, as_text
 from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.stop import StopSignal
 
@@ -148,7 +148,7 @@ def _simulate(folder: str, workers: int, seconds: int, stores: int) -> Cost:
     began_s, began_cpu_s = time.monotonic(), time.process_time()
     running.phases += crew._merge_results(plan).phases
     document, _ = finalize_report(job, running.build_report(), is_printed_later=True)
-    assert "Recovery" in as_text(Result(document.phases[0], document.headlines))
+    assert "Recovery" in as_text(ResultView(document.phases[0], document.headlines))
     times_s = time.monotonic() - began_s, time.process_time() - began_cpu_s
     cost = Cost(*times_s, _bytes_in_open_files(folder) / 1e6, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1e3)
     job.journal.remove()

@@ -42,8 +42,8 @@ from ycsbpy.jobs.described_job import LoadComplete, build_job, build_resume_job
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
-from ycsbpy.report.document import other_warnings
-from ycsbpy.report.file_names import misleading_ending
+from ycsbpy.report.document import non_problem_warnings
+from ycsbpy.report.file_names import extension_warning
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import configured
 from ycsbpy.scenario.definition import Scenario
@@ -305,9 +305,9 @@ def drop(
 
 def table(summary: Summary) -> str:
     """Format a summary as on the command line, without colours."""
-    from ycsbpy.report.screen import Result, as_text
+    from ycsbpy.report.screen import ResultView, as_text
 
-    return as_text(Result(summary, summary.problems))
+    return as_text(ResultView(summary, summary.problems))
 
 
 @dataclass(frozen=True, slots=True)
@@ -423,7 +423,7 @@ def _has_event_loop() -> bool:
 
 def _concluded(job: Job, document: Document) -> Document:
     own = {**document.environment, "arguments": []}  # sys.argv belongs to the program that uses the library
-    if warning := misleading_ending(job.json_file, "JSON"):
+    if warning := extension_warning(job.json_file, "JSON"):
         document = replace(document, warnings=(*document.warnings, f"save={warning}"))
     return finalize_report(job, replace(document, environment=own))[0]
 
@@ -435,7 +435,7 @@ def _summary(document: Document) -> Summary:
     problems = list(document.headlines)
     if document.is_embedded:
         problems.append(make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones"))
-    problems += [make_problem(ProblemKind.WARNING, text) for text in other_warnings(document)]
+    problems += [make_problem(ProblemKind.WARNING, text) for text in non_problem_warnings(document)]
     return replace(document.phases[-1], problems=tuple(problems))
 
 

@@ -11,7 +11,7 @@ from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.jobs import opening
 from ycsbpy.jobs.database import Database
 from ycsbpy.jobs.job import Job
-from ycsbpy.report.details import details
+from ycsbpy.report.details import phase_details
 
 
 @pytest.mark.parametrize("how", ["waits", "waits for a thread", "blocks", "raises"])
@@ -46,4 +46,6 @@ def test_a_random_seed_survives_tools_that_read_numbers_as_floats():
 
 def test_the_operations_are_those_that_ran():
     summary = ycsbpy.run("workloadc", database="memory", operationcount=2**31 - 1, duration="20ms")
-    assert dict(details(summary))["Operations"].startswith(f"2,147,483,647 planned, {summary.accounting.done:,} ended ")
+    assert dict(phase_details(summary))["Operations"].startswith(
+        f"2,147,483,647 planned, {summary.accounting.done:,} ended "
+    )

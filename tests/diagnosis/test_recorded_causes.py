@@ -17,7 +17,7 @@ from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.measured import NamedDocument
 from ycsbpy.report.page.run_report import run_report
-from ycsbpy.report.screen import Result, as_text
+from ycsbpy.report.screen import ResultView, as_text
 
 CAUSES = {
     "light": [],
@@ -116,7 +116,7 @@ def test_the_metrics_tell_the_queue_of_merged_gets():
 
 
 def test_the_terminal_ends_with_the_cause():
-    why = " ".join(as_text(Result(phase("slow-sync"))).partition("  Why ")[2].split())
+    why = " ".join(as_text(ResultView(phase("slow-sync"))).partition("  Why ")[2].split())
     assert why.startswith("UPDATE takes 40 ms on average: 39 ms in the stores.")
     assert "CPU is not the bottleneck (0.8 of 2 cores)" in why
     assert "Slow disks: syncing the Raft log takes 21 ms on all 3 stores" in why

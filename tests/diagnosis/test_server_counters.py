@@ -14,8 +14,8 @@ from ycsbpy.measure.diagnosis import Diagnosis, counters_of
 from ycsbpy.measure.server_facts import ServerCounters, Setup
 from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.report.why import shown_gap
-from ycsbpy.report.write_cost import write_text
+from ycsbpy.report.why import describe_measurement_gap
+from ycsbpy.report.write_cost import describe_durability
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
 
@@ -105,7 +105,10 @@ def test_counters_that_cannot_be_compared_cost_one_note(last, reason):
     ],
 )
 def test_the_line_about_writes_holds_for_the_whole_phase(first, last, text):
-    assert write_text(watched(ServerReading(setup=first), ServerReading(setup=last)).setup) == f"acknowledged {text}"
+    assert (
+        describe_durability(watched(ServerReading(setup=first), ServerReading(setup=last)).setup)
+        == f"acknowledged {text}"
+    )
 
 
 def run_of(read_ms, write_ms, target=None):
@@ -162,7 +165,7 @@ def test_counters_of_time_divide_it_without_samples():
     ("write_ms", "facts", "is_shown"), [(20, {}, True), (0.3, {}, False), (20, {"round_trip_s": 0.019}, False)]
 )
 def test_a_gap_is_shown_only_if_it_could_explain_the_time(write_ms, facts, is_shown):
-    assert bool(shown_gap(diagnosed(run_of(0, write_ms), gap="the counters", **facts))) == is_shown
+    assert bool(describe_measurement_gap(diagnosed(run_of(0, write_ms), gap="the counters", **facts))) == is_shown
 
 
 def test_a_run_without_a_success_gets_no_advice():

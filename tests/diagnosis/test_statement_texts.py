@@ -15,9 +15,9 @@ from ycsbpy.measure.diagnosis import counters_of, dominant_call_of
 from ycsbpy.measure.problems import ProblemCause
 from ycsbpy.report.document import Document
 from ycsbpy.report.page.run_report import run_report
-from ycsbpy.report.page.why_section import sessions_section, why_section
-from ycsbpy.report.statement_changes import Side, largest_change
-from ycsbpy.report.why import where_time_went, why_lines
+from ycsbpy.report.page.why_section import diagnosis_section, sessions_section
+from ycsbpy.report.statement_changes import RunGroupCalls, describe_largest_change
+from ycsbpy.report.why import describe_latency_breakdown, diagnosis_lines
 from ycsbpy.runner.client_estimate import _needs_diagnosis
 from ycsbpy.runner.run_problems import _find_missed_target
 
@@ -35,7 +35,7 @@ def diagnosed(name, *, is_whole=True, **changed_waits):
 
 @pytest.mark.parametrize("name", [ONE_BRANCH, "one_branch_with_workers-postgresql-untimed"])
 def test_why_begins_with_the_statement_and_its_line(name):
-    lead, statement, finding = (text for _, text in why_lines(diagnosed(name)))
+    lead, statement, finding = (text for _, text in diagnosis_lines(diagnosed(name)))
     assert re.fullmatch(
         r"pay takes \d+ ms on average: \d+ ms waiting in the server for locks.* is this statement \(tpcb.py:\d+\):",
         lead,
@@ -49,7 +49,7 @@ def test_on_redis_the_cause_is_named_and_not_its_victim():
     times = {name: counts.statements for name, counts in summary.calls.items()}
     assert times["get"]["GET"].sum_ns > times["find"]["KEYS"].sum_ns
     assert dominant_call_of(summary.diagnosis).operation == "find"
-    assert why_lines(summary)[0][1].startswith("find takes")
+    assert diagnosis_lines(summary)[0][1].startswith("find takes")
 
 
 @pytest.mark.parametrize("name", ["no_index_with_a_target", "one_branch_with_a_target"])
@@ -92,7 +92,7 @@ def test_the_time_in_a_pooler_is_not_the_servers():
 def test_the_page_has_the_statement_as_text_and_the_waits_as_layers():
     summary = diagnosed(ONE_BRANCH)
     subject = replace(dominant_call_of(summary.diagnosis), text="SELECT '<b>'")
-    page = why_section(replace(summary, diagnosis=replace(summary.diagnosis, _subject=subject)))
+    page = diagnosis_section(replace(summary, diagnosis=replace(summary.diagnosis, _subject=subject)))
     assert "<code>SELECT &#x27;&lt;b&gt;&#x27;</code>" in page
     (panel,) = json.loads(re.search(r'json">(.*?)</script>', sessions_section(summary))[1])["panels"]
     assert panel["stacked"]
@@ -110,7 +110,9 @@ def test_the_page_has_the_statement_as_text_and_the_waits_as_layers():
     ],
 )
 def test_the_statement_whose_time_differs_most(old, new, ending):
-    text = largest_change([Side.of("before", [recorded(old)]), Side.of("now", [recorded(new)])], min_factor=1.5)
+    text = describe_largest_change(
+        [RunGroupCalls.of("before", [recorded(old)]), RunGroupCalls.of("now", [recorded(new)])], min_factor=1.5
+    )
     assert text.endswith(ending)
     assert bool(text) == bool(ending)
 
@@ -136,7 +138,7 @@ def test_on_a_busy_machine_the_only_statement_is_named_if_the_server_works_long(
     time = replace(time, parts_ns={"running": running_ms * 10**6, "core": (9 - running_ms) * 10**6})
     busy = replace(summary.findings[0], rule="other_programs")
     summary = replace(summary, diagnosis=replace(summary.diagnosis, breakdowns=(time,), findings=(busy,)))
-    assert bool(where_time_went(summary).statement) == is_named
+    assert bool(describe_latency_breakdown(summary).statement) == is_named
 
 
 def test_throughput_and_latency_come_before_the_chart_of_sessions():

@@ -17,7 +17,7 @@ from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.problems import Problem, ProblemCause
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import TOTAL, Phase
-from ycsbpy.report.capacity_curve import search_lines
+from ycsbpy.report.capacity_curve import capacity_report_lines
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.measured import NamedDocument
 from ycsbpy.runner.plan import PhasePlan
@@ -113,4 +113,6 @@ def test_searches_and_comparisons_of_embedded_stores_are_no_benchmarks():
     for document in (real, embedded):
         comparison = compare_documents([NamedDocument("a", real)], [NamedDocument("b", document)])
         assert ("not a benchmark" in " ".join(comparison.warnings)) == (document is embedded)
-        assert ("not a benchmark" in search_lines(replace(document, capacity=capacity))[0]) == (document is embedded)
+        assert ("not a benchmark" in capacity_report_lines(replace(document, capacity=capacity))[0]) == (
+            document is embedded
+        )

@@ -10,7 +10,7 @@ from ycsbpy.databases.tidb.summary import parse_rows, row_deltas
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.diagnosis import counters_of, dominant_call_of
 from ycsbpy.measure.statement_words import normalize_statement
-from ycsbpy.report.details import details
+from ycsbpy.report.details import phase_details
 from ycsbpy.report.document import from_json, to_json
 from ycsbpy.report.page.run_report import run_report
 
@@ -145,7 +145,7 @@ def test_words_are_those_of_the_normalised_statement(ours, normalised):
 @pytest.mark.parametrize(("name", "titles"), [("healthy_b", {"Stores"}), ("healthy_b_pd", {"Regions"})])
 def test_one_line_has_the_regions_or_says_how_to_get_them(name, titles):
     summary = from_json(json.loads(json.dumps(to_json(recorded(name))))).phases[0]
-    assert {title for title, _ in details(summary)} & {"Stores", "Regions", "Writes"} == {*titles, "Writes"}
+    assert {title for title, _ in phase_details(summary)} & {"Stores", "Regions", "Writes"} == {*titles, "Writes"}
     assert (summary.diagnosis.setup.copies, summary.diagnosis.setup.replicas) == ((2, 3) if "pd" in name else (0, 0))
 
 

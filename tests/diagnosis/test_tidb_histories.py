@@ -16,9 +16,9 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.statement_words import normalize_statement, statement_name
 from ycsbpy.observe.events import with_ddl_jobs
-from ycsbpy.report.details import details
+from ycsbpy.report.details import phase_details
 from ycsbpy.report.document import from_json, to_json
-from ycsbpy.report.page.why_section import why_section
+from ycsbpy.report.page.why_section import diagnosis_section
 
 SCAN, DIGEST = "SELECT id FROM item WHERE code = $1", "select `id` from `item` where `code` = ?"
 
@@ -131,5 +131,7 @@ def test_only_a_low_hit_rate_of_the_plan_cache_is_shown(executions, misses, unca
     summary = replace(summary, diagnosis=diagnose_recorded(summary, replace(summary.diagnosis, _counters=counters)))
     (stored,) = from_json(json.loads(json.dumps(to_json(replace(recorded("full_scan"), phases=(summary,)))))).phases
     assert [(low.hit_rate, low.reason) for low in counters_of(stored.diagnosis).low_plan_cache] == expected
-    assert ("Plan cache" in dict(details(stored))) == ("Plan cache" in why_section(stored)) == bool(expected)
-    assert "<why>" not in why_section(stored)
+    assert (
+        ("Plan cache" in dict(phase_details(stored))) == ("Plan cache" in diagnosis_section(stored)) == bool(expected)
+    )
+    assert "<why>" not in diagnosis_section(stored)

@@ -14,8 +14,8 @@ from ycsbpy.measure.summary import ClientLoad, LoadGenerator
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery
-from ycsbpy.report.details import details
-from ycsbpy.report.screen import Result, as_text
+from ycsbpy.report.details import phase_details
+from ycsbpy.report.screen import ResultView, as_text
 
 
 @pytest.mark.parametrize(
@@ -30,7 +30,7 @@ from ycsbpy.report.screen import Result, as_text
 def test_only_a_worker_that_stands_out_has_its_own_line(clients, change, stands_out):
     *others, last = (LoadGenerator(f"{number}/24", "host", 1000, 0.5) for number in range(24))
     summary = replace(reportkit.summary(10), clients=clients, load_generators=(*others, replace(last, **change)))
-    lines = [text.split()[0] for title, text in details(summary) if title.startswith("Shard")]
+    lines = [text.split()[0] for title, text in phase_details(summary) if title.startswith("Shard")]
     assert lines == ["24", *["23/24"] * stands_out]
 
 
@@ -57,5 +57,5 @@ def test_a_result_reads_only_a_few_windows_of_an_indexed_log(monkeypatch):
     summary, read, from_json = replace(summary, windows=WindowLog(summary.windows)), [], Window.from_json
     index_windows(summary.windows)
     monkeypatch.setattr(Window, "from_json", lambda data: read.append(data) or from_json(data))
-    assert "Recovery" in as_text(Result(with_recovery(replace(summary, diagnosis=diagnose(summary)), ())))
+    assert "Recovery" in as_text(ResultView(with_recovery(replace(summary, diagnosis=diagnose(summary)), ())))
     assert len(read) < 30

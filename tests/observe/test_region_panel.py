@@ -11,7 +11,7 @@ from ycsbpy.cli.top_screen import SPARKLINE_WIDTH, live_cluster_view, sparkline
 from ycsbpy.observe.region_panel import region_panel
 from ycsbpy.observe.snapshot import StoreFacts
 from ycsbpy.observe.timeline import Sample, Timeline
-from ycsbpy.report.page.template import file_page, page
+from ycsbpy.report.page.template import page, standalone_page
 
 
 def timeline(*counts: tuple[int, ...], address: str = "h:1", state: str = "Up") -> Timeline:
@@ -53,7 +53,7 @@ def test_what_pd_says_is_no_markup() -> None:
 
 
 def test_nothing_is_fetched_from_elsewhere() -> None:
-    whole = file_page("t", region_panel(timeline((1, 2), (2, 2))))
+    whole = standalone_page("t", region_panel(timeline((1, 2), (2, 2))))
     assert not re.search(r"https?://|url\(|@import|src=", whole)
 
 

@@ -4,11 +4,16 @@ from __future__ import annotations
 
 from reportkit import data_of
 
-from ycsbpy.report.chart import Band, EventMarker, Level, Line, Panel, bars, render_chart
+from ycsbpy.report.chart import AxisBand, ChartLine, EventMarker, Panel, ReferenceLine, render_chart, sparkline
 
 
 def test_lines_with_the_same_times_store_them_once() -> None:
-    lines = [Line("a", [(0, 1), (1, 2)]), Line("b", [(0, 5), (1, None)], 9), Line("c", [(1, 2)], "p99"), Line("d", [])]
+    lines = [
+        ChartLine("a", [(0, 1), (1, 2)]),
+        ChartLine("b", [(0, 5), (1, None)], 9),
+        ChartLine("c", [(1, 2)], "p99"),
+        ChartLine("d", []),
+    ]
     data = data_of(render_chart("f", "F", [Panel("P", lines, stepped=True)], begin=0, end=10))
     assert data["axes"] == [[0, 1], [1]]
     assert [(line["x"], line["y"], line["colour"]) for line in data["panels"][0]["lines"]] == [
@@ -19,7 +24,10 @@ def test_lines_with_the_same_times_store_them_once() -> None:
 
 def test_latencies_have_three_digits_and_counts_all() -> None:
     points = [(0.123, 123_456.7)]
-    panels = [Panel("P", [Line("a", points)]), Panel("Q", [Line("a", points, whole=9.87654)], unit="us")]
+    panels = [
+        Panel("P", [ChartLine("a", points)]),
+        Panel("Q", [ChartLine("a", points, summary_value=9.87654)], unit="us"),
+    ]
     counts, latencies = data_of(render_chart("f", "F", panels, begin=0, end=10))["panels"]
     assert counts["lines"][0]["y"] == [123_456.7]
     assert latencies["lines"][0]["y"] == [123_000]
@@ -27,7 +35,7 @@ def test_latencies_have_three_digits_and_counts_all() -> None:
 
 
 def test_percentiles_near_100_differ() -> None:
-    line = Line("a", [(99.9, 1), (99.99, 2), (99.999, 3)])
+    line = ChartLine("a", [(99.9, 1), (99.99, 2), (99.999, 3)])
     assert data_of(render_chart("f", "F", [Panel("P", [line])], begin=0, end=100, axis="percentile"))["axes"] == [
         [99.9, 99.99, 99.999]
     ]
@@ -42,9 +50,9 @@ def test_marks_are_in_order_and_within_the_chart() -> None:
 
 
 def test_intervals_limits_and_estimates() -> None:
-    line = Line("a", [(1, 2), (2, 3)], intervals=[(1, 3), (2, 4)], hollow=[False, True])
-    panel = Panel("P", [line], dots=True, levels=[Level(5, "limit")])
-    data = data_of(render_chart("f", "F", [panel], begin=0, end=3, axis="rate", bands=[Band(1, 2, "answer")]))
+    line = ChartLine("a", [(1, 2), (2, 3)], intervals=[(1, 3), (2, 4)], hollow=[False, True])
+    panel = Panel("P", [line], dots=True, levels=[ReferenceLine(5, "limit")])
+    data = data_of(render_chart("f", "F", [panel], begin=0, end=3, axis="rate", bands=[AxisBand(1, 2, "answer")]))
     assert data["bands"] == [[1, 2, "answer"]]
     assert data["panels"][0]["levels"] == [[5, "limit"]]
     shown = data["panels"][0]["lines"][0]
@@ -52,18 +60,18 @@ def test_intervals_limits_and_estimates() -> None:
 
 
 def test_names_cannot_end_the_data() -> None:
-    html = render_chart('"f', "F & G", [Panel("</script><b>", [Line("<!--", [(0, 1)])])], begin=0, end=1)
+    html = render_chart('"f', "F & G", [Panel("</script><b>", [ChartLine("<!--", [(0, 1)])])], begin=0, end=1)
     assert html.count("</script>") == 1
     assert "<b>" not in html
     assert data_of(html)["panels"][0]["title"] == "</script><b>"
 
 
 def test_a_constant_line_says_nothing() -> None:
-    assert not Panel("", [Line("a", [(0, 1), (9, 1)]), Line("b", [])]).has_variation
-    assert Panel("", [Line("a", [(0, 1), (9, 2)])]).has_variation
+    assert not Panel("", [ChartLine("a", [(0, 1), (9, 1)]), ChartLine("b", [])]).has_variation
+    assert Panel("", [ChartLine("a", [(0, 1), (9, 2)])]).has_variation
 
 
 def test_bars_are_as_high_as_their_values() -> None:
-    assert bars([0, 50, 100, None], 100) == "▁▄█·"
-    assert bars([5, 5, 5]) == "▄▄▄"
-    assert bars([]) == ""
+    assert sparkline([0, 50, 100, None], 100) == "▁▄█·"
+    assert sparkline([5, 5, 5]) == "▄▄▄"
+    assert sparkline([]) == ""

@@ -12,7 +12,7 @@ import pytest
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import TOTAL, Accounting, Series, Summary
-from ycsbpy.report.exporters import ExportEntry, exported, ordinal, rendered
+from ycsbpy.report.exporters import ExportEntry, export_summary, format_entries, ordinal
 
 SAMPLES = Path(__file__).parents[1] / "samples"
 RANKS = (50.0, 95.0, 99.0)
@@ -53,8 +53,8 @@ def parsed(text: str) -> list[dict[str, Any]]:
 
 def test_json_to_the_letter() -> None:
     objects, array = json_samples()
-    assert rendered("json", figures(parsed(objects))).rstrip("\n") == objects
-    assert rendered("jsonarray", figures(json.loads(array))).rstrip("\n") == array
+    assert format_entries("json", figures(parsed(objects))).rstrip("\n") == objects
+    assert format_entries("jsonarray", figures(json.loads(array))).rstrip("\n") == array
 
 
 def test_text_to_the_letter() -> None:
@@ -64,7 +64,7 @@ def test_text_to_the_letter() -> None:
     for line in lines:
         metric, measurement, value = line.split(", ")
         found.append((metric.strip("[]"), measurement, float(value) if "." in value else int(value)))
-    assert rendered("text", found).splitlines() == lines
+    assert format_entries("text", found).splitlines() == lines
 
 
 def counted(*values_us: int) -> LatencyCounts:
@@ -96,7 +96,7 @@ def summary(**changes: Any) -> Summary:
 def test_the_figures_are_javas_in_javas_order() -> None:
     """Names, order and types of the figures are the same. Only figures about the Java virtual machine are missing."""
     theirs = [one for one in figures(parsed(json_samples()[0])) if not JAVAS_OWN.match(one[0])]
-    ours = figures(parsed(exported("json", summary(), Latency.OP, RANKS)))
+    ours = figures(parsed(export_summary("json", summary(), Latency.OP, RANKS)))
     assert [one[:2] for one in ours] == [one[:2] for one in theirs]
     assert [type(one[2]) for one in ours] == [type(one[2]) for one in theirs]
     values = {one[:2]: one[2] for one in ours}
@@ -106,11 +106,11 @@ def test_the_figures_are_javas_in_javas_order() -> None:
     assert values["READ", "MaxLatency(us)"] == 300
     assert values["READ", "50thPercentileLatency(us)"] == 200
     assert values["READ", "Return=OK"] == 3
-    assert figures(json.loads(exported("jsonarray", summary(), Latency.OP, RANKS))) == ours
+    assert figures(json.loads(export_summary("jsonarray", summary(), Latency.OP, RANKS))) == ours
 
 
 def test_what_went_wrong_is_under_the_name_of_its_kind() -> None:
-    text = exported(
+    text = export_summary(
         "text",
         summary(
             series={
@@ -136,7 +136,7 @@ def test_what_went_wrong_is_under_the_name_of_its_kind() -> None:
 
 def test_both_latencies_of_a_paced_run() -> None:
     series = {"READ": Series(counted(1), counted(5))}
-    text = exported("text", summary(series=series, by_kind={"READ": Accounting(1, 1)}), Latency.BOTH, (99.9,))
+    text = export_summary("text", summary(series=series, by_kind={"READ": Accounting(1, 1)}), Latency.BOTH, (99.9,))
     assert "[Intended-READ], MaxLatency(us), 5" in text
     assert "[READ], MaxLatency(us), 1" in text
     assert "[READ], 99.9PercentileLatency(us), 1" in text
@@ -144,7 +144,7 @@ def test_both_latencies_of_a_paced_run() -> None:
 
 def test_intended_latencies_alone_have_the_names_of_the_operations() -> None:
     series = {"READ": Series(counted(1), counted(5))}
-    text = exported("text", summary(series=series), Latency.INTENDED, (99.9,))
+    text = export_summary("text", summary(series=series), Latency.INTENDED, (99.9,))
     assert "[READ], MaxLatency(us), 5\n" in text
     assert text.endswith("[READ], Return=OK, 1\n")
     assert "Intended" not in text

@@ -12,7 +12,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import Latency, OutputSettings
 from ycsbpy.errors import RunError
 from ycsbpy.report.files import write_whole
-from ycsbpy.report.recording import recording
+from ycsbpy.report.recording import open_measurement_writers
 
 FILES = {"measurement.hlog": "h", "history": "c", "measurement.raw.output_file": "r", "exportfile": "e"}
 
@@ -53,7 +53,7 @@ def test_the_files_of_a_phase_replace_earlier_ones_at_its_end(tmp_path, monkeypa
         Path(name).write_text("earlier")
     config = make_config({**FILES, "measurementtype": "hdrhistogram+raw", "hdrhistogram.fileoutput": True})
     summary = reportkit.summary(1)
-    with recording(OutputSettings.from_config(config), Latency.OP) as files:
+    with open_measurement_writers(OutputSettings.from_config(config), Latency.OP) as files:
         for sink in files.sinks.windows:
             sink.window(0, 10**9, {"READ": Series(summary.series["READ"].service)}, {})
         assert contents(tmp_path).items() >= earlier.items()

@@ -15,7 +15,7 @@ from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.summary import LostStore
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.ops import Phase
-from ycsbpy.report.live import LiveLine, format_progress, live_line, stores_line
+from ycsbpy.report.live import LiveProgress, format_progress, make_live_progress, stores_line
 
 if TYPE_CHECKING:
     import pytest
@@ -70,13 +70,13 @@ def test_without_an_end_there_is_no_time_left() -> None:
 
 
 def test_nothing_is_drawn_in_a_pipe() -> None:
-    assert live_line(io.StringIO()) is None
+    assert make_live_progress(io.StringIO()) is None
 
 
 def test_the_line_is_drawn_and_gone_at_the_end() -> None:
     terminal = Terminal()
-    line = live_line(terminal)
-    assert isinstance(line, LiveLine)
+    line = make_live_progress(terminal)
+    assert isinstance(line, LiveProgress)
     with line:
         line.progress(progress())
         line.print("READ - Takes(s): 1.0")
@@ -102,7 +102,7 @@ def test_a_warning_is_above_the_line(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_cleared_line_does_not_show_the_figures_of_the_run_before(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TERM", "xterm")
     terminal = Terminal()
-    with LiveLine(terminal) as line:
+    with LiveProgress(terminal) as line:
         line.progress(progress())
         line.clear()
         line.print("the next run")

@@ -24,7 +24,7 @@ from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.ops import Phase
-from ycsbpy.report.metrics import Metrics, serving
+from ycsbpy.report.metrics import PrometheusMetrics, serve_metrics
 
 if TYPE_CHECKING:
     from ycsbpy._native.recording import CoarseCounts
@@ -50,7 +50,7 @@ def progress(second: int, phase: Phase = Phase.RUN) -> Progress:
     return Progress(phase, 3, None, second * 10**9, None, 1, window, target=100.0)
 
 
-def samples(metrics: Metrics) -> dict[tuple[str, str], float]:
+def samples(metrics: PrometheusMetrics) -> dict[tuple[str, str], float]:
     """Name and labels, without the phase → value."""
     registry = CollectorRegistry()
     registry.register(metrics)
@@ -62,8 +62,8 @@ def samples(metrics: Metrics) -> dict[tuple[str, str], float]:
     }
 
 
-def observed() -> Metrics:
-    metrics = Metrics([Objective.parse("READ.p99<10ms"), Objective.parse("READ.p50<10ms")])
+def observed() -> PrometheusMetrics:
+    metrics = PrometheusMetrics([Objective.parse("READ.p99<10ms"), Objective.parse("READ.p50<10ms")])
     metrics.progress(progress(1))
     metrics.progress(progress(2))
     return metrics
@@ -82,7 +82,7 @@ def test_windows_are_added_up() -> None:
 
 
 def test_each_count_of_a_scenario_is_a_counter() -> None:
-    metrics = Metrics()
+    metrics = PrometheusMetrics()
     metrics.progress(
         replace(
             progress(1),
@@ -109,7 +109,7 @@ def test_objectives_are_judged_until_now() -> None:
 )
 def test_a_rate_is_that_of_records(batch, steps) -> None:
     """Two reads a second, of batches of 50 records."""
-    metrics = Metrics([Objective.parse(text) for text in ("rate>=100%", "rate>=100", "rate>=101")])
+    metrics = PrometheusMetrics([Objective.parse(text) for text in ("rate>=100%", "rate>=100", "rate>=101")])
     metrics.progress(replace(progress(1), batch=batch, steps=steps))
     shown = samples(metrics)
     assert [shown["ycsbpy_objective_met", f"rate >= {limit}"] for limit in ("100%", "100", "101")] == [1, 1, 0]
@@ -117,13 +117,13 @@ def test_a_rate_is_that_of_records(batch, steps) -> None:
 
 
 def test_the_rate_of_a_load_has_only_the_records_that_it_has_written():
-    metrics = Metrics([Objective.parse(text) for text in ("rate>=60", "rate>=61")])
+    metrics = PrometheusMetrics([Objective.parse(text) for text in ("rate>=60", "rate>=61")])
     metrics.progress(replace(progress(1), batch=50, counts=PhaseCounts(records_by_kind={"READ": 60})))
     assert [samples(metrics)["ycsbpy_objective_met", f"rate >= {limit}"] for limit in (60, 61)] == [1, 0]
 
 
 def test_each_phase_starts_from_zero() -> None:
-    metrics = Metrics()
+    metrics = PrometheusMetrics()
     assert {name for name, _ in samples(metrics)} == {"ycsbpy_info"}
     metrics.progress(progress(5, Phase.WARMUP))
     metrics.progress(progress(1))
@@ -141,7 +141,7 @@ def test_grafanas_queries_use_metrics_that_exist() -> None:
 def test_the_server_answers_only_under_local_names() -> None:
     async def ask() -> None:
         fetch = AsyncHTTPClient().fetch
-        async with serving(observed(), "127.0.0.1", 0) as address:
+        async with serve_metrics(observed(), "127.0.0.1", 0) as address:
             assert b"ycsbpy_operations_total" in (await fetch(address)).body
             assert (await fetch(address, headers={"Host": "evil.example"}, raise_error=False)).code == 403
 
@@ -150,7 +150,7 @@ def test_the_server_answers_only_under_local_names() -> None:
 
 def test_an_address_in_use_is_one_clear_line() -> None:
     async def serve(port: int) -> None:
-        async with serving(Metrics(), "127.0.0.1", port):
+        async with serve_metrics(PrometheusMetrics(), "127.0.0.1", port):
             pass
 
     with create_server(("127.0.0.1", 0)) as taken:

@@ -20,7 +20,7 @@ from ycsbpy.report.document import Document, from_json, to_json
 from ycsbpy.report.measured import NamedDocument
 from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.server_changes import change_table, server_changes
-from ycsbpy.report.sweep_result import SweepResult, with_names_of_servers
+from ycsbpy.report.sweep_result import SweepResult, with_server_names
 from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.report.variants import Point, Variant
 from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES
@@ -191,7 +191,7 @@ def test_runs_that_miss_more_rows_do_different_work(old, new, is_fair):
 )
 def test_servers_of_one_version_are_named_by_their_urls(urls, names):
     result = SweepResult(tuple(variant(report(), database=f"tidb://{url}") for url in urls))
-    assert [each.name for each in with_names_of_servers(result).variants] == names
+    assert [each.name for each in with_server_names(result).variants] == names
 
 
 @pytest.mark.parametrize("name", ["threadcount", "recordcount", "fieldlength", "workload", "weight.buy"])

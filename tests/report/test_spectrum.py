@@ -14,7 +14,7 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.errors import RunError
 from ycsbpy.measure.histogram import to_hdr
 from ycsbpy.measure.summary import Series
-from ycsbpy.report.spectrum import go_ycsb_spectrum, hgrm, write_spectra
+from ycsbpy.report.spectrum import format_go_ycsb_percentiles, format_hgrm, write_percentile_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -52,7 +52,7 @@ def test_hgrm_is_what_the_package_writes() -> None:
     theirs = io.BytesIO()
     to_hdr(counts).output_percentile_distribution(theirs, 1_000_000)
     other = theirs.getvalue().decode().splitlines()
-    ours = hgrm(counts).splitlines()
+    ours = format_hgrm(counts).splitlines()
     assert len(ours) == len(other)
     assert ours[:2] == other[:2]
     assert ours[-1] == other[-1]
@@ -63,7 +63,7 @@ def test_hgrm_is_what_the_package_writes() -> None:
 
 def test_percentiles_of_hgrm_are_those_of_the_histogram() -> None:
     counts = lognormal()
-    lines = table(hgrm(counts))
+    lines = table(format_hgrm(counts))
     assert lines[-1][1] == 1
     assert len(lines) > 50
     for value, share, total, *_ in lines:
@@ -79,7 +79,7 @@ def test_go_ycsbs_file_field_by_field(operation: str) -> None:
     values: list[int] = []
     for value, _, total, _ in table(sample):
         values += [int(value) * 1000] * (int(total) - len(values))
-    ours = go_ycsb_spectrum(counted(values))
+    ours = format_go_ycsb_percentiles(counted(values))
     assert ours.splitlines()[:2] == sample.splitlines()[:2]
     mine, theirs = table(ours), table(sample)
     assert [line[1:] for line in mine] == [line[1:] for line in theirs]
@@ -93,17 +93,17 @@ def test_go_ycsbs_file_field_by_field(operation: str) -> None:
 
 def test_a_file_for_each_series(tmp_path: Path) -> None:
     series = {"READ": Series(counted([1]), counted([2])), "TOTAL": Series(counted([1]))}
-    written = write_spectra(series, f"{tmp_path}/x-", ".hgrm", hgrm)
+    written = write_percentile_files(series, f"{tmp_path}/x-", ".hgrm", format_hgrm)
     assert [name for name, _ in written] == ["READ", "Intended-READ", "TOTAL"]
     assert {Path(path).name for _, path in written} == {"x-READ.hgrm", "x-Intended-READ.hgrm", "x-TOTAL.hgrm"}
-    assert (tmp_path / "x-TOTAL.hgrm").read_text() == hgrm(counted([1]))
+    assert (tmp_path / "x-TOTAL.hgrm").read_text() == format_hgrm(counted([1]))
 
 
 def test_one_that_cannot_be_written(tmp_path: Path) -> None:
     with pytest.raises(RunError, match="cannot be written: No such file"):
-        write_spectra({"READ": Series(counted([1]))}, f"{tmp_path}/none/", ".hgrm", hgrm)
+        write_percentile_files({"READ": Series(counted([1]))}, f"{tmp_path}/none/", ".hgrm", format_hgrm)
 
 
 def test_nothing_at_all() -> None:
-    assert table(hgrm(LatencyCounts())) == []
-    assert "Total count    =            0" in go_ycsb_spectrum(LatencyCounts())
+    assert table(format_hgrm(LatencyCounts())) == []
+    assert "Total count    =            0" in format_go_ycsb_percentiles(LatencyCounts())

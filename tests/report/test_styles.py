@@ -11,7 +11,7 @@ import pytest
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import LatencyStats, Series
-from ycsbpy.report.styles import Row, as_go_ycsb_names, rows, styled
+from ycsbpy.report.styles import SeriesRow, as_go_ycsb_names, format_rows, series_rows
 
 SAMPLES = Path(__file__).parents[1] / "samples"
 RANKS = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)
@@ -22,12 +22,12 @@ def sample(name: str) -> list[str]:
     return (SAMPLES / f"{name}.txt").read_text().splitlines()
 
 
-def row(fields: dict[str, str]) -> Row:
+def row(fields: dict[str, str]) -> SeriesRow:
     """The row for a line that go-ycsb printed. The seconds are calculated from its rate."""
     count, rate = int(fields["Count"]), float(fields["OPS"])
     mean, lowest, highest = (int(fields[name]) * US for name in ("Avg(us)", "Min(us)", "Max(us)"))
     ranks = {rank: int(fields[f"{rank:g}th(us)"]) * US for rank in RANKS}
-    return Row(fields["Operation"], count / rate, LatencyStats(count, mean, lowest, highest, ranks))
+    return SeriesRow(fields["Operation"], count / rate, LatencyStats(count, mean, lowest, highest, ranks))
 
 
 def json_samples() -> list[str]:
@@ -39,7 +39,7 @@ def test_json_is_go_ycsbs_to_the_letter() -> None:
     assert len(texts) == 2
     for text in texts:
         found = [row(fields) for fields in json.loads(text)]
-        assert styled("json", found, RANKS, as_go_ycsb=True) == [text]
+        assert format_rows("json", found, RANKS, as_go_ycsb=True) == [text]
 
 
 def test_a_table_is_go_ycsbs_to_the_letter() -> None:
@@ -59,7 +59,7 @@ def test_a_table_is_go_ycsbs_to_the_letter() -> None:
         )
         for line in table[3:-1]
     ]
-    assert styled("table", found, RANKS) == table
+    assert format_rows("table", found, RANKS) == table
 
 
 def test_lines_are_go_ycsbs_to_the_letter() -> None:
@@ -68,12 +68,12 @@ def test_lines_are_go_ycsbs_to_the_letter() -> None:
     for line in lines:
         name, _, rest = line.partition(" - ")
         fields = {"Operation": name.strip(), **dict(pair.split(": ") for pair in rest.split(", "))}
-        assert styled("plain", [row(fields)], RANKS, as_go_ycsb=True) == [line]
+        assert format_rows("plain", [row(fields)], RANKS, as_go_ycsb=True) == [line]
 
 
 def test_our_json_has_go_ycsbs_columns_and_numbers() -> None:
     theirs = json.loads(json_samples()[0])
-    [text] = styled("json", [row(fields) for fields in theirs], RANKS)
+    [text] = format_rows("json", [row(fields) for fields in theirs], RANKS)
     ours = json.loads(text)
     assert [set(one) for one in ours] == [set(one) for one in theirs]
     for one, other in zip(ours, theirs, strict=True):
@@ -92,7 +92,7 @@ def counted(*values: int) -> LatencyCounts:
 
 
 def test_json_keeps_nanoseconds() -> None:
-    [text] = styled("json", rows({"READ": Series(counted(1234))}, 2.0, Latency.OP, (50.0,)), (50.0,))
+    [text] = format_rows("json", series_rows({"READ": Series(counted(1234))}, 2.0, Latency.OP, (50.0,)), (50.0,))
     assert json.loads(text) == [
         {
             "Operation": "READ", "Takes(s)": 2.0, "Count": 1, "OPS": 0.5, "Avg(us)": 1.234, "Min(us)": 1.234,
@@ -118,8 +118,8 @@ def test_what_went_wrong_is_one_series_to_go_ycsb() -> None:
 @pytest.mark.parametrize("style", ["plain", "table", "json"])
 def test_each_percentile_that_is_asked_for_is_shown(style: str) -> None:
     ranks = (1.0, 99.999, 100.0)
-    found = rows({"READ": Series(counted(*range(1000, 9000)))}, 1.0, Latency.OP, ranks)
-    text = "\n".join(styled(style, found, ranks))
+    found = series_rows({"READ": Series(counted(*range(1000, 9000)))}, 1.0, Latency.OP, ranks)
+    text = "\n".join(format_rows(style, found, ranks))
     assert re.findall(r"[\d.]+th(?=\(us\))", text, re.IGNORECASE)[0].lower() == "1th"
     for title in ("99.999th(us)", "100th(us)"):
         assert title in text.lower()
@@ -127,15 +127,15 @@ def test_each_percentile_that_is_asked_for_is_shown(style: str) -> None:
 
 
 def test_a_table_without_rows() -> None:
-    assert styled("plain", [], RANKS) == []
-    assert styled("json", [], RANKS) == ["[]"]
-    assert len(styled("table", [], RANKS)) == 4
+    assert format_rows("plain", [], RANKS) == []
+    assert format_rows("json", [], RANKS) == ["[]"]
+    assert len(format_rows("table", [], RANKS)) == 4
 
 
 def test_a_table_that_is_wider_than_the_terminal_is_turned() -> None:
-    found = rows({"READ": Series(counted(1000, 2000))}, 1.0, Latency.OP, RANKS)
-    wide, turned = styled("table", found, RANKS, width=200), styled("table", found, RANKS, width=80)
-    assert styled("table", found, RANKS) == wide
+    found = series_rows({"READ": Series(counted(1000, 2000))}, 1.0, Latency.OP, RANKS)
+    wide, turned = format_rows("table", found, RANKS, width=200), format_rows("table", found, RANKS, width=80)
+    assert format_rows("table", found, RANKS) == wide
     assert max(map(len, turned)) <= 80
     cells = [{cell.strip().lower() for cell in " ".join(lines).split("|")} for lines in (wide, turned)]
     assert {cell for cell in cells[0] ^ cells[1] if cell and "+" not in cell} == set()

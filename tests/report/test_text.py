@@ -11,8 +11,8 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import TOTAL, Accounting, Attempts, ClientLoad, ErrorCount, Interval, Series, Summary
-from ycsbpy.report.details import details
-from ycsbpy.report.text import headlines, interval_lines, properties_lines, summary_table
+from ycsbpy.report.details import phase_details
+from ycsbpy.report.text import finished_banner, interval_lines, properties_lines, summary_table
 from ycsbpy.wording import go_duration
 
 US = 1000
@@ -68,7 +68,7 @@ def test_the_table_is_read_by_those_who_read_go_ycsb() -> None:
     assert [row["name"] for row in rows] == ["READ", "TOTAL", "UPDATE"]
     read = rows[0]
     assert (read["takes"], read["count"], read["ops"], read["avg"], read["min"]) == ("2.0", "3", "1.5", "200", "100")
-    assert headlines(summary())[1] == headlines(summary(phase="load"))[1] == "Run finished, takes 2s"
+    assert finished_banner(summary())[1] == finished_banner(summary(phase="load"))[1] == "Run finished, takes 2s"
 
 
 @pytest.mark.parametrize(
@@ -100,7 +100,7 @@ def test_service_and_response_time_have_their_own_lines() -> None:
         assert [row["name"] for row in table_rows(paced, show)] == names
     as_go_ycsb = summary_table(paced, Latency.BOTH, OutputSettings(as_go_ycsb=True))
     assert [line.split()[0] for line in as_go_ycsb] == ["READ", "TOTAL"]
-    assert dict(details(paced))["Latency"] == (
+    assert dict(phase_details(paced))["Latency"] == (
         "from the time at which an operation was due, at 100 per second; from sending it: p50 100 µs, p99 100 µs"
     )
 
@@ -120,7 +120,7 @@ def test_an_interval_in_plain_lines_has_the_figures_since_the_start_and_elsewher
 
 
 def test_details_tell_how_operations_ended() -> None:
-    told = details(
+    told = phase_details(
         summary(
             accounting=Accounting(10, 4, 1, 2, 1, 1, 1),
             by_kind={"READ": Accounting(2, failed=2), "UPDATE": Accounting(6, 4, 1, unknown=1)},

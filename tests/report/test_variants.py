@@ -13,13 +13,13 @@ from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
 from ycsbpy.report.compare_documents import compare_documents
-from ycsbpy.report.details import details
+from ycsbpy.report.details import phase_details
 from ycsbpy.report.document import Document
 from ycsbpy.report.measured import NamedDocument
 from ycsbpy.report.page.run_report import run_report
 from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.sweep_result import SweepResult
-from ycsbpy.report.variants import Point, grouped
+from ycsbpy.report.variants import Point, group_into_variants
 from ycsbpy.statistics.comparison import Estimate
 
 
@@ -29,7 +29,7 @@ def point(rate, p99=5e6, label="", day=1, **settings):
 
 
 def result(*points):
-    return SweepResult(grouped(points), is_sweep=False)
+    return SweepResult(group_into_variants(points), is_sweep=False)
 
 
 def test_the_best_variant_must_beat_all_others() -> None:
@@ -97,7 +97,7 @@ def test_a_busy_client_is_no_limit_of_a_short_run(seconds, is_short, limit) -> N
         diagnosis=Diagnosis(1000.0, (), (), (), None, is_short=is_short),
     )
     assert Point.of(NamedDocument("run.json", Document("run", "tikv", "", 0, {}, {}, {}, {}, (run,)))).limit == limit
-    blaming = [title for title, text in details(run) if "which limited" in text]
+    blaming = [title for title, text in phase_details(run) if "which limited" in text]
     assert blaming == (["Client", "Shard"] if limit == "This client" else [])
 
 
@@ -112,7 +112,7 @@ def measured(rate, name="threadcount", value=8, driver=None, environment=None, *
 
 
 def swept(*reports):
-    return SweepResult(grouped([Point.of(each) for each in reports]))
+    return SweepResult(group_into_variants([Point.of(each) for each in reports]))
 
 
 def words(text):
@@ -226,7 +226,7 @@ def test_the_hit_ratio_and_the_megabytes_of_a_scenario_are_shown() -> None:
     calls = {"get": CallCounts(keys_found=9999, keys_absent=1, bytes_read=75_000_000, bytes_written=9_000_000)}
     report = measured(1, calls=calls, elapsed_ns=6 * 10**9)
     text = "hit ratio 99.9%, 12.5 MB/s read, 1.5 MB/s written"
-    assert ("Data", f"get: {text}") in details(report.run)
+    assert ("Data", f"get: {text}") in phase_details(report.run)
     assert all(cell in run_report(report.document) for cell in (">hit ratio<", ">99.9%<", ">MB/s read<", ">12.5<"))
     sweep = swept(report, report, measured(1, value=9))
     assert f"threadcount=8: {text}" in words(sweep)
@@ -253,7 +253,7 @@ def test_only_keys_have_a_hit_ratio_and_few_megabytes_are_left_out(statement, ke
         key_calls=dict.fromkeys(key_calls, sent),
     )
     report = measured(1, calls={"get": counts})
-    assert dict(details(report.run)).get("Data") == ("get: hit ratio 75.0%" if has_keys else None)
+    assert dict(phase_details(report.run)).get("Data") == ("get: hit ratio 75.0%" if has_keys else None)
     page = run_report(report.document)
     assert (">keys found<" in page) == (">hit ratio<" in page) == (">rows returned<" not in page) == has_keys
     assert "MB/s" not in page

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.report.why import why_lines
+from ycsbpy.report.why import diagnosis_lines
 from ycsbpy.runner.run_problems import with_diagnosis
 
 
@@ -14,4 +14,4 @@ def explained(summary, *objectives):
 
 
 def why(summary):
-    return " ".join(text for _, text in why_lines(summary))
+    return " ".join(text for _, text in diagnosis_lines(summary))

@@ -17,7 +17,7 @@ from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.chaos_plan import ChaosPlan
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job_files import playground_files
-from ycsbpy.report.distinct_files import check_files, named, report_files
+from ycsbpy.report.distinct_files import check_files, files_with_role, report_files
 
 __all__ = ["chaos"]
 
@@ -65,8 +65,8 @@ def chaos(
     """
     spec = Spec(**{field.name: flags.pop(field.name) for field in fields(Spec) if field.name in flags})
     check_files(
-        [*named("the scenario", scenario), *playground_files(spec)],
-        [*report_files(json_file, html_file), *named("the history", history)],
+        [*files_with_role("the scenario", scenario), *playground_files(spec)],
+        [*report_files(json_file, html_file), *files_with_role("the history", history)],
     )
     plan = ChaosPlan(spec, seconds, threads, seed, transactions, records, history)
     outputs = BenchArguments(json_file=json_file or "", html_file=html_file or "")

@@ -10,7 +10,7 @@ from ycsbpy.cli import echo
 from ycsbpy.cli.options import FILE_TYPE, fail_on_option, report_option
 from ycsbpy.commands import compare_reports
 from ycsbpy.errors import UsageError
-from ycsbpy.report.file_names import written_line
+from ycsbpy.report.file_names import files_written_message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -72,7 +72,7 @@ def compare(files: tuple[str, ...], old: tuple[str, ...], new: tuple[str, ...], 
     comparison = compare_reports.compare(old, new, **rest)
     stdout_is_data = "/dev/stdout" in (rest["json_file"], rest["junit_file"], rest["html_file"])
     click.echo(comparison.to_markdown() if markdown else str(comparison), err=stdout_is_data)
-    if line := written_line([rest["html_file"], rest["json_file"], rest["junit_file"]]):
+    if line := files_written_message([rest["html_file"], rest["json_file"], rest["junit_file"]]):
         echo.notify(line)
     problems = comparison.problems
     for problem in problems:

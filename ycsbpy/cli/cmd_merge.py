@@ -26,17 +26,17 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     """
     from ycsbpy.fleet.merge_files import merge_files
     from ycsbpy.report.details import document_details
-    from ycsbpy.report.distinct_files import check_files, named
-    from ycsbpy.report.document import other_warnings, write_document
-    from ycsbpy.report.screen import Result, notices, show
+    from ycsbpy.report.distinct_files import check_files, files_with_role
+    from ycsbpy.report.document import non_problem_warnings, write_document
+    from ycsbpy.report.screen import ResultView, render_notices, show
 
-    check_files(named("the JSON report", *files), named("the merged report", output))
+    check_files(files_with_role("the JSON report", *files), files_with_role("the merged report", output))
     document = merge_files(files)
     if output:
         write_document(document, output)
-    problems, warnings = document.headlines, other_warnings(document)
+    problems, warnings = document.headlines, non_problem_warnings(document)
     for phase in document.phases:
-        show(Result(phase, problems, warnings, document_details(document)))
+        show(ResultView(phase, problems, warnings, document_details(document)))
     if not document.phases:
-        show(notices(problems, warnings))
+        show(render_notices(problems, warnings))
     raise click.exceptions.Exit(document.exit_code)

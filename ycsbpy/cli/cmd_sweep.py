@@ -23,7 +23,7 @@ from ycsbpy.experiment.sweeping import run_sweep
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.report.live import live_line
+from ycsbpy.report.live import make_live_progress
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE
 from ycsbpy.runner.stop import StopSignal
 
@@ -43,7 +43,7 @@ class _SweepProgressPrinter(NullObserver):
     """Prints a sweep's progress to standard error."""
 
     def __init__(self) -> None:
-        self.line = live_line()
+        self.line = make_live_progress()
         self._printed_warnings: set[str] = set()
 
     def notify(self, text: str) -> None:

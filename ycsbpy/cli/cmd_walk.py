@@ -25,7 +25,7 @@ from ycsbpy.commands.walk_page import walk_report
 from ycsbpy.errors import Interrupted, of_exit_code
 from ycsbpy.jobs.job_files import playground_files
 from ycsbpy.report.distinct_files import check_files, report_files
-from ycsbpy.report.file_names import written_line
+from ycsbpy.report.file_names import files_written_message
 from ycsbpy.report.files import write_files
 
 if TYPE_CHECKING:
@@ -110,7 +110,7 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
         raise Interrupted(f"walk: {where}interrupted") from None
     texts = {json_file: json.dumps(proof.to_json(), indent=1) + "\n"} if json_file else {}
     write_files(texts | ({html_file: walk_report(proof)} if html_file else {}))
-    if line := written_line([html_file, json_file]):
+    if line := files_written_message([html_file, json_file]):
         notify(line)
     if proof.error is not None:
         raise of_exit_code(proof.error.exit_code, f"walk: {proof.steps[-1].name}: {proof.error}")

@@ -20,8 +20,8 @@ from ycsbpy.jobs.described_job import LoadComplete, build_job, build_resume_job
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import ProblemKind, has_problem
-from ycsbpy.report.file_names import written_line
-from ycsbpy.report.live import live_line
+from ycsbpy.report.file_names import files_written_message
+from ycsbpy.report.live import make_live_progress
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
@@ -100,7 +100,7 @@ def _announce_written_files(job: Job, document: Document, notify: Callable[[str]
     are_elsewhere = any(
         problem.kind in (ProblemKind.FILE_NOT_WRITTEN, ProblemKind.BASELINE_KEPT) for problem in document.headlines
     )
-    if not are_elsewhere and (line := written_line([job.html_file, job.json_file, job.junit_file])):
+    if not are_elsewhere and (line := files_written_message([job.html_file, job.json_file, job.junit_file])):
         notify(line)
 
 
@@ -151,7 +151,7 @@ def run_and_report(
     Raises the job's most severe problem, which may be a regression against ``baseline``.
     """
     job = with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
-    line = live_line()
+    line = make_live_progress()
     printer = printer_for(job, line, verbose=arguments.verbose, summary=arguments.summary)
 
     unprinted_warnings = list(job.config.warnings)

@@ -222,9 +222,9 @@ def _reject_workload_as_database(name: str) -> None:
 
 def warn_of_wrong_extension(content: str, ctx: click.Context, option: click.Parameter, file: str | None) -> str | None:
     """Warn if an output file's extension does not match its ``content``. This is a click callback."""
-    from ycsbpy.report.file_names import misleading_ending
+    from ycsbpy.report.file_names import extension_warning
 
-    if file and not ctx.resilient_parsing and (warning := misleading_ending(file, content)):
+    if file and not ctx.resilient_parsing and (warning := extension_warning(file, content)):
         echo.notify(f"warning: {option.opts[0]} {warning}")
     return file
 

@@ -57,7 +57,7 @@ class GuardedOutput(BufferedWriter):
         """Flush the buffer, and handle a closed pipe or an error from the background writer."""
         try:
             if self.background_writer is not None and (
-                problem := self.background_writer.problem or _detect_broken_pipe(self)
+                problem := self.background_writer.error or _detect_broken_pipe(self)
             ):
                 self.background_writer = None
                 raise problem
@@ -190,13 +190,13 @@ def _write_in_background(*outputs: GuardedOutput) -> Iterator[None]:
     try:
         yield
     except (KeyboardInterrupt, GeneratorExit):  # Ctrl-C at the very end of the block arrives as GeneratorExit
-        writer.give_up()
+        writer.stop_waiting()
         raise
     finally:
         try:
             complete = writer.finish()
         except KeyboardInterrupt:
-            writer.give_up()
+            writer.stop_waiting()
             complete = writer.finish()  # a paused terminal shows the rest after Ctrl-C
             raise
         finally:

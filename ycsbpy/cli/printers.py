@@ -18,13 +18,13 @@ from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import (
     ProblemKind,
 )
-from ycsbpy.report.capacity_curve import search_lines
-from ycsbpy.report.details import details, document_details
-from ycsbpy.report.document import other_warnings
+from ycsbpy.report.capacity_curve import capacity_report_lines
+from ycsbpy.report.details import document_details, phase_details
+from ycsbpy.report.document import non_problem_warnings
 from ycsbpy.report.recording import format_final_metrics
 from ycsbpy.report.stages import stage_lines
-from ycsbpy.report.text import headlines, interval_lines, properties_lines
-from ycsbpy.report.why import why_lines
+from ycsbpy.report.text import finished_banner, interval_lines, properties_lines
+from ycsbpy.report.why import diagnosis_lines
 from ycsbpy.runner.run_problems import after_early_warning
 from ycsbpy.runner.stop import MISTAKE
 from ycsbpy.wording import per_second
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Interval, Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.report.live import LiveLine
+    from ycsbpy.report.live import LiveProgress
 
 __all__ = ["HumanReadablePrinter", "MachineReadablePrinter", "ResultPrinter", "printer_for"]
 
@@ -43,7 +43,7 @@ _WARNING_PREFIX = "warning: "
 _VISIBLE_LINES = 20
 
 
-def printer_for(job: Job, line: LiveLine | None, *, verbose: bool, summary: bool = False) -> ResultPrinter:
+def printer_for(job: Job, line: LiveProgress | None, *, verbose: bool, summary: bool = False) -> ResultPrinter:
     """Create the result printer for a job.
 
     The output is human-readable with ``summary``, or on a terminal if no other format is set. Raises ``UsageError`` if
@@ -66,7 +66,7 @@ class ResultPrinter(ABC):
     shows_problems = False
     """Whether ``print_result`` shows why the command failed. Otherwise the command must raise an error."""
 
-    def __init__(self, job: Job, line: LiveLine | None, *, verbose: bool) -> None:
+    def __init__(self, job: Job, line: LiveProgress | None, *, verbose: bool) -> None:
         self._job = job
         self._live_line = line
         self._verbose = verbose
@@ -117,7 +117,7 @@ class ResultPrinter(ABC):
         problems = document.headlines[1:] if document.exit_code else document.headlines
         for text in (
             *(str(self._reword_after_warning(problem, document)) for problem in problems),
-            *other_warnings(document),
+            *non_problem_warnings(document),
         ):
             if text not in self._printed_messages:
                 self.notify(f"{_WARNING_PREFIX}{text}")
@@ -155,7 +155,7 @@ class HumanReadablePrinter(ResultPrinter):
 
     shows_problems = True
 
-    def __init__(self, job: Job, line: LiveLine | None, *, verbose: bool) -> None:
+    def __init__(self, job: Job, line: LiveProgress | None, *, verbose: bool) -> None:
         super().__init__(job, line, verbose=verbose)
         self._lines_since_message: dict[str, int] = {}
         """The number of interval lines printed since each message."""
@@ -172,24 +172,26 @@ class HumanReadablePrinter(ResultPrinter):
         return text in self._printed_messages and self._lines_since_message.get(text, 0) < _VISIBLE_LINES
 
     def print_result(self, document: Document) -> None:
-        from ycsbpy.report.screen import Result, notices, show
+        from ycsbpy.report.screen import ResultView, render_notices, show
 
         if self._verbose:
             properties = properties_lines(self._job.display_properties(include_defaults=True))
             click.echo("\n".join(properties))
         problems = [one for one in document.headlines if one.exit_code or not self._is_on_screen(one)]
         known = set(map(safe_text, self._job.warnings))
-        warnings = [text for text in other_warnings(document) if text not in known and not self._is_on_screen(text)]
+        warnings = [
+            text for text in non_problem_warnings(document) if text not in known and not self._is_on_screen(text)
+        ]
         problems = [self._reword_after_warning(one, document) for one in problems]
         if document.capacity is not None:
-            show(notices(problems, warnings))
-            click.echo("\n" * bool(problems) + "\n".join(search_lines(document)))
+            show(render_notices(problems, warnings))
+            click.echo("\n" * bool(problems) + "\n".join(capacity_report_lines(document)))
             return
         click.echo()
         for phase in document.phases:
-            show(Result(phase, problems, warnings, document_details(document), self._job.settings.shown_latency))
+            show(ResultView(phase, problems, warnings, document_details(document), self._job.settings.shown_latency))
         if not document.phases:
-            show(notices(problems, warnings))
+            show(render_notices(problems, warnings))
 
 
 class MachineReadablePrinter(ResultPrinter):
@@ -199,7 +201,7 @@ class MachineReadablePrinter(ResultPrinter):
     only one error line.
     """
 
-    def __init__(self, job: Job, line: LiveLine | None, *, verbose: bool) -> None:
+    def __init__(self, job: Job, line: LiveProgress | None, *, verbose: bool) -> None:
         super().__init__(job, line, verbose=verbose)
         width = shutil.get_terminal_size().columns if sys.stdout.isatty() else None
         self._outputs = replace(job.outputs, width=width)
@@ -239,20 +241,20 @@ class MachineReadablePrinter(ResultPrinter):
         show = self._job.settings.shown_latency
         self._print_header_once()
         if document.capacity is not None:
-            self._echo(search_lines(document))
+            self._echo(capacity_report_lines(document))
             return
         for phase in document.phases:
             self._print_metrics(phase)
             for line in stage_lines(phase, service=show is Latency.OP):
                 click.echo(line, err=True)
-            for title, text in [*details(phase, show), *document_details(document)]:
+            for title, text in [*phase_details(phase, show), *document_details(document)]:
                 click.echo(wrap_for_terminal(f"{title}: {text}", sys.stderr), err=True)
-            for index, (title, text) in enumerate(why_lines(phase)):
+            for index, (title, text) in enumerate(diagnosis_lines(phase)):
                 label = f"{title}:" if index == 0 else ""
                 click.echo(wrap_for_terminal(f"{label:{len(title) + 1}} {text}", sys.stderr), err=True)
 
     def _print_metrics(self, phase: Summary) -> None:
-        self._echo(headlines(phase))
+        self._echo(finished_banner(phase))
         if self._outputs.summary and not self._outputs.tables_file:
             click.echo(format_final_metrics(self._outputs, phase, self._job.settings.shown_latency), nl=False)
 

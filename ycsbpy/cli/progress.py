@@ -16,7 +16,7 @@ import click
 
 from ycsbpy.cli.echo import notify, wrap_for_terminal
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.report.live import format_progress, live_line
+from ycsbpy.report.live import format_progress, make_live_progress
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import Observer, Progress
     from ycsbpy.observe.health import Verdict
-    from ycsbpy.report.live import LiveLine
+    from ycsbpy.report.live import LiveProgress
 
 __all__ = ["MessageThrottle", "ProgressLine", "progress_observer"]
 
@@ -78,7 +78,7 @@ class ProgressLine:
 @contextmanager
 def progress_observer() -> Iterator[Observer]:
     """Yield an observer that shows the progress of a load or run."""
-    live = live_line()
+    live = make_live_progress()
     if live is None:
         yield LogProgressObserver()
         return
@@ -105,7 +105,7 @@ class LogProgressObserver(NullObserver):
 class _LiveProgressObserver(NullObserver):
     """Shows a job's progress on the terminal's live status line."""
 
-    def __init__(self, line: LiveLine) -> None:
+    def __init__(self, line: LiveProgress) -> None:
         self._line = line
 
     def progress(self, progress: Progress) -> None:

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import UsageError
 from ycsbpy.report.compare_documents import Comparison, compare_documents
-from ycsbpy.report.compared_runs import conditions_of, distinct, old_runs
+from ycsbpy.report.compared_runs import distinct_runs, parse_conditions, select_baseline_runs
 from ycsbpy.report.comparison_text import comparison_json, comparison_lines, comparison_markdown
-from ycsbpy.report.distinct_files import check_files, named, report_files
+from ycsbpy.report.distinct_files import check_files, files_with_role, report_files
 from ycsbpy.report.files import write_whole
 from ycsbpy.report.junit import comparison_junit
 from ycsbpy.report.page.comparison_report import comparison_report
@@ -64,13 +64,13 @@ def compare(
 
     Raises ``UsageError`` if the runs cannot be compared.
     """
-    conditions = conditions_of(fail_on)
+    conditions = parse_conditions(fail_on)
     old_reports, new_reports = list(read_reports(old, "old")), list(read_reports(new, "new"))
-    documents = named("the JSON report", *(each.name for each in (*old_reports, *new_reports)))
+    documents = files_with_role("the JSON report", *(each.name for each in (*old_reports, *new_reports)))
     check_files(documents, report_files(json_file, html_file, junit_file))
     if not old_reports or not new_reports:
         raise UsageError("a comparison needs an old run and a new one")
-    old_reports, new_reports = old_runs(old_reports, new_reports, last), distinct(new_reports)
+    old_reports, new_reports = select_baseline_runs(old_reports, new_reports, last), distinct_runs(new_reports)
     found = compare_documents(old_reports, new_reports, conditions, fail_inconclusive=fail_inconclusive)
     private = any(each.document.is_private for each in (*old_reports, *new_reports))
     if json_file:

@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.distinct_files import check_distinct, named
+from ycsbpy.report.distinct_files import check_distinct, files_with_role
 from ycsbpy.report.document import read_document
 from ycsbpy.report.files import write_file
 from ycsbpy.report.page.run_report import write_page
@@ -14,8 +14,8 @@ from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.sources import read_reports
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.report.sweep_state import PAGE_FILE, STATE_FILE, SweepState
-from ycsbpy.report.unfinished import recovered
-from ycsbpy.report.variants import Point, grouped
+from ycsbpy.report.unfinished import recover_report
+from ycsbpy.report.variants import Point, group_into_variants
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -30,22 +30,22 @@ _REPORTS_PER_PROGRESS_MESSAGE = 50
 
 def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: Notify) -> str:
     """Write the HTML report and return its path. Killed runs are recovered first. Raises ``YcsbpyError``."""
-    names = [recovered(name, notify) for name in dict.fromkeys(names or [""])]
+    names = [recover_report(name, notify) for name in dict.fromkeys(names or [""])]
     folder = Path(names[0]) if len(names) == 1 and os.path.isdir(names[0]) else None  # noqa: PTH112  it raises nothing
     if len(names) == 1 and folder is None and not csv_file:
         document = read_document(names[0])
         output = output or str(Path(names[0]).with_suffix(".html"))
-        check_distinct(named("the JSON report", *names), named("the HTML report", output))
+        check_distinct(files_with_role("the JSON report", *names), files_with_role("the HTML report", output))
         write_page(document, output)
         return output
     if folder is not None and (folder / STATE_FILE).exists():
         result, output = SweepResult.read(folder, SweepState.read(folder)), output or str(folder / PAGE_FILE)
     else:
         result, output = _collect_reports(names, notify), output or str((folder or Path()) / "report.html")
-    documents = named(
+    documents = files_with_role(
         "the JSON report", *names, *(point.file for point in result.points), folder and folder / STATE_FILE
     )
-    check_distinct(documents, [*named("the HTML report", output), *named("the CSV file", csv_file)])
+    check_distinct(documents, [*files_with_role("the HTML report", output), *files_with_role("the CSV file", csv_file)])
     notify(str(result))
     write_sweep_reports(result, output, csv_file)
     return output
@@ -66,4 +66,4 @@ def _collect_reports(names: Sequence[str], notify: Notify) -> SweepResult:
         points[os.path.realpath(report.name)] = Point.of(report)
         if not number % _REPORTS_PER_PROGRESS_MESSAGE:
             notify(f"read {number:,} reports …")
-    return SweepResult(grouped(list(points.values())), is_sweep=False)
+    return SweepResult(group_into_variants(list(points.values())), is_sweep=False)

@@ -25,7 +25,7 @@ from ycsbpy.measure.problems import (
 from ycsbpy.measure.silences import total_stall_ns
 from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, memory_shortage_message
-from ycsbpy.report.distinct_files import named
+from ycsbpy.report.distinct_files import files_with_role
 from ycsbpy.runner.phase_runner import PhaseOrder, run_here
 from ycsbpy.runner.recorded_times import RecordedTimes
 from ycsbpy.runner.run_problems import client_is_limit, target_missed
@@ -120,7 +120,7 @@ def replay_job(
         job = Job.from_config("run", database, config, driver=driver, workload=workload)
         truncated_at = None if streams or reader.is_at_end else store.count
         runner = partial(_run_replay, times, stream, truncated_at, _explain_missing_records(store, preload=preload))
-        yield replace(job, preload=records, phase_runner=runner, inputs=tuple(named("the trace", *files)))
+        yield replace(job, preload=records, phase_runner=runner, inputs=tuple(files_with_role("the trace", *files)))
 
 
 def _explicit_rate_property(config: Config) -> str:

@@ -15,7 +15,7 @@ from ycsbpy.jobs.existing_table import fetch_expected_records, fetch_table_confi
 from ycsbpy.jobs.job import Job, Notify
 from ycsbpy.jobs.strict_checks import RecordMismatch, strict_result, workload_from_write_logs
 from ycsbpy.measure.problems import ProblemKind
-from ycsbpy.report.distinct_files import named
+from ycsbpy.report.distinct_files import files_with_role
 from ycsbpy.tables.extent import Undeleted
 from ycsbpy.tables.loaded_records import check_finished
 from ycsbpy.wording import counted
@@ -137,7 +137,10 @@ def _verify_range(
     config = config.with_value("operationcount", str(count), "verify data")
     job = Job.from_config("run", database, config, driver=driver, workload=workload)
     job = replace(
-        job, needs_existing_data=True, skipped_records=excluded, inputs=tuple(named("the log of writes", *logs))
+        job,
+        needs_existing_data=True,
+        skipped_records=excluded,
+        inputs=tuple(files_with_role("the log of writes", *logs)),
     )
     document, count = execute_job(job), job.settings.shard.local_count(count)
     if workload is None or workload.strict_data is None:

@@ -9,9 +9,9 @@ from html import escape
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.observe.region_panel import event_markers, leaders_panel, region_charts, regions_panel, render_events
-from ycsbpy.report.chart import Line, Panel, render_chart
+from ycsbpy.report.chart import ChartLine, Panel, render_chart
 from ycsbpy.report.document import environment
-from ycsbpy.report.page.template import file_page
+from ycsbpy.report.page.template import standalone_page
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ def walk_report(result: Proof) -> str:
         _render_regions(result, with_chart=not (during and during["seconds"])),
         _render_footer(),
     ]
-    return file_page(_title(result), "\n".join(parts))
+    return standalone_page(_title(result), "\n".join(parts))
 
 
 def _title(result: Proof) -> str:
@@ -98,9 +98,10 @@ def _render_scale_out(metrics: dict[str, Any], timeline: Timeline) -> str:
     seconds = metrics["seconds"]
     if seconds:
         latency = [
-            Line(name, [(second["at_s"], second[f"{name}_us"]) for second in seconds], name) for name in ("p50", "p99")
+            ChartLine(name, [(second["at_s"], second[f"{name}_us"]) for second in seconds], name)
+            for name in ("p50", "p99")
         ]
-        rate = [Line("successful", [(second["at_s"], second["per_second"]) for second in seconds], "rate")]
+        rate = [ChartLine("successful", [(second["at_s"], second["per_second"]) for second in seconds], "rate")]
         panels = [
             Panel("Operations per second", rate, filled=True),
             Panel("Latency", latency, unit="us", log=True),

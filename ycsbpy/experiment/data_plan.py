@@ -18,9 +18,9 @@ from ycsbpy.experiment.plan import checksum
 from ycsbpy.experiment.users_data import ExistingData, check_table_names_unused, find_existing_data
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
-from ycsbpy.report.comparable import DATA_SIZE
-from ycsbpy.report.measured import differing
-from ycsbpy.report.variants import name_of
+from ycsbpy.report.comparable import DATA_SIZE_PROPERTIES
+from ycsbpy.report.measured import differing_settings
+from ycsbpy.report.variants import variant_name
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.model_identity import CHECKSUM
 from ycsbpy.tables.description import Manifest
@@ -160,11 +160,11 @@ class DataPlan:
         pair = next(each for each in (*found, case) if found[each].properties is not None or each is case), case
         settings = [self.with_table_size(each, each.config).everything() for each in pair]
         taken = {name for each in pair for name in found[each].properties or ()}
-        taken -= PROPERTY_TABLE.keys() - DATA_SIZE
+        taken -= PROPERTY_TABLE.keys() - DATA_SIZE_PROPERTIES
         if isinstance(case.config, ScenarioConfig):  # for loads by earlier releases, the result has a warning instead
             taken -= case.config.added_table_properties().keys()
-        if names := [name for name in differing(settings) if name in taken]:
-            sizes = [name_of({name: values[name] for name in names}) for values in settings]
+        if names := [name for name in differing_settings(settings) if name in taken]:
+            sizes = [variant_name({name: values[name] for name in names}) for values in settings]
             first, second = _distinguishing_names(*pair)
             remedy = "load them alike, or run ycsbpy drop on one of them"
             if case.has_external_tables or not found[case].has_fixed_names:
@@ -243,8 +243,8 @@ def config_for_load(config: Config) -> Config:
 
 def _distinguishing_names(*cases: SweepCase) -> list[str]:
     """Name variants by the values in which they differ."""
-    names = differing([case.masked_values for case in cases])
-    return [name_of({name: case.masked_values[name] for name in names}) for case in cases]
+    names = differing_settings([case.masked_values for case in cases])
+    return [variant_name({name: case.masked_values[name] for name in names}) for case in cases]
 
 
 def _table_location(case: SweepCase) -> list[object]:

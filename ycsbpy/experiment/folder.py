@@ -14,7 +14,7 @@ from ycsbpy.experiment.other_settings import describe_changed_settings
 from ycsbpy.experiment.plan import SweepRun
 from ycsbpy.experiment.released_sweeps import legacy_checksums
 from ycsbpy.jobs.job_files import input_files, measurement_files
-from ycsbpy.report.distinct_files import SWEEP_STATE, check_distinct, named
+from ycsbpy.report.distinct_files import SWEEP_STATE_ROLE, check_distinct, files_with_role
 from ycsbpy.report.files import check_writable
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE, STATE_FILE, PlannedVariant, SweepState
 from ycsbpy.tables.which_life import lifecycle_for
@@ -95,8 +95,8 @@ def _check_files(path: Path, plan: SweepPlan) -> None:
     inputs = list(dict.fromkeys(file for case in plan.cases for file in input_files(case.config)))
     names = (CSV_FILE, PAGE_FILE, *(run.file for run in plan.runs))
     outputs = [
-        *named(SWEEP_STATE, path / STATE_FILE),
-        *named("a result of the sweep", *(path / name for name in names)),
+        *files_with_role(SWEEP_STATE_ROLE, path / STATE_FILE),
+        *files_with_role("a result of the sweep", *(path / name for name in names)),
     ]
     for measurements in dict.fromkeys(tuple(measurement_files(case.job)) for case in plan.cases):
         check_distinct(inputs, [*outputs, *measurements])

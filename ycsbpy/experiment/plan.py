@@ -29,7 +29,7 @@ from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_files import measurement_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
-from ycsbpy.report.variants import WORKLOAD, name_of
+from ycsbpy.report.variants import WORKLOAD_VARIABLE, variant_name
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.model_identity import CHECKSUM, Identity, identity_of
@@ -121,7 +121,7 @@ class SweepCase:
 
     @property
     def name(self) -> str:
-        return name_of(self.masked_values)
+        return variant_name(self.masked_values)
 
     @property
     def database(self) -> str:
@@ -278,8 +278,8 @@ class SweepPlan:
         suite: bool = False,
     ) -> SweepPlan:
         """Build the plan from all combinations of the varied values. Raises ``UsageError`` for an invalid variant."""
-        variables = _resolve_variables([*[(WORKLOAD, _SUITE_WORKLOADS)] * suite, *vary], options)
-        if WORKLOAD in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
+        variables = _resolve_variables([*[(WORKLOAD_VARIABLE, _SUITE_WORKLOADS)] * suite, *vary], options)
+        if WORKLOAD_VARIABLE in variables and (own := [file for file in files if find_builtin_workload(str(file))]):
             raise UsageError(f"-P {own[0]} would override each of the varied workloads; leave it out")
         combinations = (dict(zip(variables, values, strict=True)) for values in product(*variables.values()))
         databases = [split_database(_format_value(value))[0] for value in variables.get(_DATABASE_VARIABLE, ())]
@@ -304,7 +304,7 @@ class SweepPlan:
         """
         rivals: dict[str, list[SweepCase]] = {}
         for case in self.cases:
-            rivals.setdefault(name_of({**case.masked_values, _DATABASE_VARIABLE: ""}), []).append(case)
+            rivals.setdefault(variant_name({**case.masked_values, _DATABASE_VARIABLE: ""}), []).append(case)
         cases = [case for group in rivals.values() for case in group]
         return [SweepRun(case, number) for number in range(1, self.options.repeat + 1) for case in cases]
 
@@ -363,7 +363,7 @@ def checksum(*parts: object) -> str:
 def _resolve_variables(vary: Iterable[tuple[str, Sequence[Any]]], options: SweepOptions) -> dict[str, Sequence[Any]]:
     variables: dict[str, Sequence[Any]] = {}
     for written, values in vary:
-        name = WORKLOAD if written == "script" else _ALIASES.get(written.lower(), written.lower())
+        name = WORKLOAD_VARIABLE if written == "script" else _ALIASES.get(written.lower(), written.lower())
         if name in variables or not values:
             raise UsageError(f"--vary {printable(name)}: {'is varied twice' if values else 'has no values'}")
         if name.startswith(_ENV_PREFIX) and not options.before:
@@ -394,9 +394,9 @@ def _build_case(
         for name, text in texts.items()
         if name not in (_DATABASE_VARIABLE, _FILE_VARIABLE) and not name.startswith(_ENV_PREFIX)
     }
-    if WORKLOAD in values and (file := _workload_file(values[WORKLOAD])) is not None:
+    if WORKLOAD_VARIABLE in values and (file := _workload_file(values[WORKLOAD_VARIABLE])) is not None:
         files = [file, *files]
-        del flags[WORKLOAD]
+        del flags[WORKLOAD_VARIABLE]
     database, in_url = split_database(texts.get(_DATABASE_VARIABLE, options.database))
     flags = {**in_url, **flags}
     config = configure(
@@ -409,7 +409,7 @@ def _build_case(
     try:
         return SweepCase(texts, shown, config, _build_validated_job(database, config, options))
     except UsageError as error:
-        raise UsageError(f"{name_of(shown)}: {error}") from error
+        raise UsageError(f"{variant_name(shown)}: {error}") from error
 
 
 def _number_masked_duplicates(cases: Sequence[SweepCase]) -> list[SweepCase]:

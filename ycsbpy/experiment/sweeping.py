@@ -25,7 +25,7 @@ from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
 from ycsbpy.report.capacity_curve import describe_capacity
 from ycsbpy.report.document import write_document
-from ycsbpy.report.files import write_somewhere
+from ycsbpy.report.files import write_with_fallback
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE
 from ycsbpy.runner.stop import StopSignal
@@ -135,7 +135,7 @@ class _SweepRunner:
                     "label": "it needs --before",
                 }
             document = replace(document, environment=environment)
-            write_somewhere(str(self._folder.path / run.file), lambda path: write_document(document, path))
+            write_with_fallback(str(self._folder.path / run.file), lambda path: write_document(document, path))
             self._has_report = True
             self._notify_indented(_format_outcome(document))
 

@@ -19,7 +19,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
-from ycsbpy.report.variants import name_of
+from ycsbpy.report.variants import variant_name
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.given_table import with_default_table
@@ -105,7 +105,7 @@ class SweepTables:
         if size := {
             name: text for name, text in config.everything().items() if config.origin(name) == USER_TABLES_ORIGIN
         }:
-            line += f" with {printable(name_of(size), 400)}"
+            line += f" with {printable(variant_name(size), 400)}"
         self._notify(
             f"{line}; each run finds the changes of those before it" if names or case.may_change_size else line
         )

@@ -21,7 +21,7 @@ from ycsbpy.fleet.member import WorkerMetrics, WorkerState
 from ycsbpy.fleet.merge import merge_shards
 from ycsbpy.ops import Phase
 from ycsbpy.processes.shared_limits import MAX_LOGINS
-from ycsbpy.report.document import revised
+from ycsbpy.report.document import revise_document
 from ycsbpy.runner.stop import INTERRUPT
 
 if TYPE_CHECKING:
@@ -120,7 +120,7 @@ class WorkerPool:
             if worker.error is not None and not isinstance(worker.error, Interrupted):
                 self._running.problems.append(worker.lost_worker_problem())
         empty = self._running.job.build_report(())
-        return merge_shards({one.shard: revised(one.document or empty, phases=()) for one in self._workers})
+        return merge_shards({one.shard: revise_document(one.document or empty, phases=()) for one in self._workers})
 
     async def close(self) -> None:
         """Force any workers that are still running to stop, for example after an error."""

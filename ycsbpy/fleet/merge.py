@@ -26,7 +26,7 @@ from ycsbpy.measure.summary import LoadGenerator, counts_of, summary_of
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery
 from ycsbpy.ops import Phase
-from ycsbpy.report.document import other_warnings, revised
+from ycsbpy.report.document import non_problem_warnings, revise_document
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, problems_of
 from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
@@ -85,13 +85,13 @@ def merge_shards(documents: Mapping[Shard, Document], timeline: WindowLog | None
         {event for document in documents.values() for event in document.events}, key=lambda event: event.wall_ns
     )
     phases = tuple(_merge_phase(title, documents, timeline if title == first.command else None) for title in titles)
-    return revised(
+    return revise_document(
         first,
         config={name: value for name, value in first.config.items() if name != "shard"},
         everything={**first.everything, "shard": ""},
         phases=phases,
         events=tuple(events),
-        warnings=tuple(line for document in documents.values() for line in other_warnings(document)),
+        warnings=tuple(line for document in documents.values() for line in non_problem_warnings(document)),
         problems=tuple(_merge_problems({shard: document.problems for shard, document in documents.items()})),
         written_at=datetime.now(UTC).isoformat(timespec="seconds"),
     )

@@ -15,7 +15,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
-from ycsbpy.report.document import other_warnings, revised
+from ycsbpy.report.document import non_problem_warnings, revise_document
 from ycsbpy.runner.native_choice import not_native
 from ycsbpy.runner.processes import processes_beside_server, useful_processes
 from ycsbpy.scenario.workers_property import AUTO, WORKERS, workers_of
@@ -58,7 +58,7 @@ def make_worker_executor(workers_spec: str | None) -> JobExecutor:
             notify("warning: several processes could not begin, so one tries")
             warning = f"--workers auto: one process ran all clients, because several could not begin: {error}"
         document = await run_job_async(job, notify=notify, **options)
-        return revised(document, warnings=(*other_warnings(document), warning))
+        return revise_document(document, warnings=(*non_problem_warnings(document), warning))
 
     return run_job
 

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_documents, condition_problems
-from ycsbpy.report.compared_runs import conditions_of, name_for_failed, old_runs
+from ycsbpy.report.compared_runs import failed_report_path, parse_conditions, select_baseline_runs
 from ycsbpy.report.comparison_text import comparison_lines
-from ycsbpy.report.distinct_files import NamedFile, is_same_file, named
-from ycsbpy.report.document import revised
+from ycsbpy.report.distinct_files import NamedFile, files_with_role, is_same_file
+from ycsbpy.report.document import revise_document
 from ycsbpy.report.sources import folders_in, read_reports
 from ycsbpy.runner.run_problems import without_more_clients
 from ycsbpy.statistics.comparison import Speed
@@ -43,11 +43,11 @@ class Baseline:
         """Read the earlier reports. Raises ``UsageError`` if they have no results to compare with, or if a condition in
         ``fail_on`` is invalid."""
         reports = list(read_reports(paths, "baseline"))
-        old, conditions = old_runs(reports), conditions_of(fail_on)
+        old, conditions = select_baseline_runs(reports), parse_conditions(fail_on)
         compare_documents(
             old, old[-1:], conditions, fail_inconclusive=fail_inconclusive
         )  # validate the conditions before the run
-        files = named("the baseline", *(report.name for report in reports))
+        files = files_with_role("the baseline", *(report.name for report in reports))
         return cls(tuple(old), conditions, fail_inconclusive, tuple(files), folders_in(paths))
 
     def compare(self, document: Document) -> tuple[Document, list[str]]:
@@ -73,7 +73,7 @@ class Baseline:
         """
         if not document.exit_code or not json_file or not self._contains_path(json_file):
             return document, json_file
-        beside = name_for_failed(json_file)
+        beside = failed_report_path(json_file)
         kept = make_problem(
             ProblemKind.BASELINE_KEPT, f"this run has failed, so it is saved as {beside} instead of {json_file}"
         )
@@ -86,7 +86,7 @@ class Baseline:
             return document
         *earlier, run = document.phases
         run = without_more_clients(run, "the baseline was faster without more clients")
-        return revised(document, phases=(*earlier, run))
+        return revise_document(document, phases=(*earlier, run))
 
     def _contains_path(self, path: str) -> bool:
         if any(is_same_file(file.path, path) for file in self.files):

@@ -26,7 +26,7 @@ from ycsbpy.jobs.server_checks import JobResources, check_server, connect, find_
 from ycsbpy.jobs.watchers import with_metrics, with_watcher
 from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
 from ycsbpy.processes.memory_limit import translate_memory_errors
-from ycsbpy.report.recording import Recording, recording
+from ycsbpy.report.recording import MeasurementWriters, open_measurement_writers
 from ycsbpy.runner.common_start import CommonStart, start_text
 from ycsbpy.runner.stop import StopSignal
 
@@ -133,11 +133,11 @@ async def _prepare_and_run(running: RunningJob, database: Database, resources: J
 
 
 @contextmanager
-def _open_outputs(running: RunningJob, database: Database) -> Iterator[Recording]:
+def _open_outputs(running: RunningJob, database: Database) -> Iterator[MeasurementWriters]:
     """Open the output files of the measured phase, and attach the database's live dashboard if it has one."""
     job = running.job
     with (
-        recording(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
+        open_measurement_writers(job.outputs, job.settings.shown_latency, job.workload.kind_names) as files,
         nullcontext(running.observer)
         if running.is_worker
         else database.with_dashboard(running.observer) as running.observer,

@@ -15,7 +15,7 @@ from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.distinct_files import check_distinct, report_files
 from ycsbpy.report.document import write_document
-from ycsbpy.report.files import SavedElsewhereError, check_writable, write_somewhere
+from ycsbpy.report.files import SavedElsewhereError, check_writable, write_with_fallback
 from ycsbpy.report.recording import check_outputs
 from ycsbpy.tables.which_life import lifecycle_for
 
@@ -139,7 +139,7 @@ def _save_with_fallback(document: Document, path: str, write: Callable[[Document
     Return the report, with a problem added if ``path`` failed, and whether it was written anywhere.
     """
     try:
-        write_somewhere(path, lambda place: write(document, place))
+        write_with_fallback(path, lambda place: write(document, place))
     except RunError as error:
         problems = (*document.problems, file_write_problem(str(error)))
         return replace(document, problems=problems), isinstance(error, SavedElsewhereError)

@@ -12,7 +12,7 @@ from ycsbpy.config.values import Kind
 from ycsbpy.drivers.registry import login_files
 from ycsbpy.measure.summary import INTENDED
 from ycsbpy.ops import TOTAL, Outcome
-from ycsbpy.report.distinct_files import NamedFile, named
+from ycsbpy.report.distinct_files import NamedFile, files_with_role
 from ycsbpy.report.styles import go_ycsb_name, java_name
 
 if TYPE_CHECKING:
@@ -36,14 +36,14 @@ _CREDENTIAL_FILE_VARIABLES = (
 
 def input_files(config: Config) -> list[NamedFile]:
     """Return a job's input files: its property files, and the files named by properties or environment variables."""
-    files = named("the file of the settings", *config.files)
+    files = files_with_role("the file of the settings", *config.files)
     for role, path in login_files():
-        files += named(role, path)
+        files += files_with_role(role, path)
     for variable in _CREDENTIAL_FILE_VARIABLES:
-        files += named(f"the file of {variable}", os.environ.get(variable, "").removeprefix("FILE:"))
+        files += files_with_role(f"the file of {variable}", os.environ.get(variable, "").removeprefix("FILE:"))
     for name, entry in config.properties.items():
         if entry.kind is Kind.PATH and entry.section is not Section.MEASUREMENT and _is_path_used(config, name):
-            files += named(f"the file of {name}", config.text(name))
+            files += files_with_role(f"the file of {name}", config.text(name))
         elif entry.section is Section.DRIVER and isinstance(text := config.value(name), str):
             files += _possible_files(name, text)
     for name, text in config.unknown.items():  # such as those of another database
@@ -55,7 +55,7 @@ def _possible_files(name: str, text: str) -> list[NamedFile]:
     """Return the possible file paths in a free-text property, including those in the options of a URL."""
     values = [(name, text), *((option, unquote(value)) for option, value in _OPTION_IN_URL.findall(text))]
     paths = [value for key, value in values if _FILE_OPTION_PATTERN.search(key) or "." in value or "/" in value]
-    return named(f"the file of {name}", *(path for path in paths if path != "-"))
+    return files_with_role(f"the file of {name}", *(path for path in paths if path != "-"))
 
 
 def _is_path_used(config: Config, name: str) -> bool:
@@ -68,22 +68,22 @@ def playground_files(spec: Spec) -> list[NamedFile]:
     """Return the programs, configuration files and state file of a playground that the command starts."""
     from ycsbpy.cluster.marker import MARKER_FILE
 
-    programs = named("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
+    programs = files_with_role("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
     if spec.bin_dir:
-        programs += named("a program", spec.bin_dir / "pd-server", spec.bin_dir / "tikv-server")
-    state = named("the state of the playground", spec.data_dir and spec.data_dir / MARKER_FILE)
-    return [*named("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
+        programs += files_with_role("a program", spec.bin_dir / "pd-server", spec.bin_dir / "tikv-server")
+    state = files_with_role("the state of the playground", spec.data_dir and spec.data_dir / MARKER_FILE)
+    return [*files_with_role("a server's configuration", spec.pd_config, spec.kv_config), *programs, *state]
 
 
 def measurement_files(job: Job) -> list[NamedFile]:
     """Return the measurement files that a job may write. A file name prefix is expanded to all possible names."""
     outputs = job.outputs
     files = [
-        *named("the final results", outputs.tables_file),
-        *named("the raw lines", outputs.raw_file),
-        *named("the interval log", outputs.hlog),
-        *named("the history", outputs.history),
-        *named("the log of writes", outputs.write_log),
+        *files_with_role("the final results", outputs.tables_file),
+        *files_with_role("the raw lines", outputs.raw_file),
+        *files_with_role("the interval log", outputs.hlog),
+        *files_with_role("the history", outputs.history),
+        *files_with_role("the log of writes", outputs.write_log),
     ]
     for role, prefix, suffix in (
         ("a percentile file", outputs.percentile_files, "-percentiles.txt"),
@@ -91,7 +91,9 @@ def measurement_files(job: Job) -> list[NamedFile]:
         ("an interval log", outputs.logs, ".hdr"),
     ):
         if prefix is not None:
-            files += named(role, *(f"{prefix}{name}{suffix}" for name in _series_names(job.workload.kind_names)))
+            files += files_with_role(
+                role, *(f"{prefix}{name}{suffix}" for name in _series_names(job.workload.kind_names))
+            )
     return files
 
 

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.report.recording import Recording
+    from ycsbpy.report.recording import MeasurementWriters
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.tables.load_progress import Checkpointer
     from ycsbpy.tables.table import Table
@@ -51,7 +51,7 @@ async def run_phases(
     workload: Workload,
     driver: Driver | SyncDriver,
     table: Table | None,
-    files: Recording,
+    files: MeasurementWriters,
     *,
     is_new: bool,
 ) -> None:
@@ -188,12 +188,12 @@ async def _rewrite_lost_records(
             await _run_unmeasured(running, plan, load.workload, driver, clock)
 
 
-async def finish_files(running: RunningJob, files: Recording, summary: Summary) -> None:
+async def finish_files(running: RunningJob, files: MeasurementWriters, summary: Summary) -> None:
     """Finish writing the output files of a phase. Errors are reported after the results.
 
     A second stop request abandons a pipe that nobody reads.
     """
-    with running.stop.listening(lambda: files.give_up() if running.stop.forced else None):
+    with running.stop.listening(lambda: files.stop_waiting() if running.stop.forced else None):
         finished = await asyncio.to_thread(files.finish, summary)
     for line in finished.written:
         running.notify(line)

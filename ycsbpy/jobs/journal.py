@@ -13,7 +13,7 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_fi
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_stream
-from ycsbpy.report.unfinished import Unfinished, journal_path_prefixes
+from ycsbpy.report.unfinished import JournalFolder, journal_path_prefixes
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, problems_of
 from ycsbpy.wording import seconds
@@ -51,7 +51,7 @@ class RecoveryJournal(NullObserver):
     def __init__(self, report: str | None = None) -> None:
         file = report if report and not is_stream(report) else ""
         self._candidate_paths = [] if report is None else journal_path_prefixes(file)
-        self._folders: list[Unfinished] = []
+        self._folders: list[JournalFolder] = []
         self._is_open = False
         """Whether the current journal folder is writable."""
         self._thread: ThreadPoolExecutor | None = None
@@ -131,7 +131,7 @@ class RecoveryJournal(NullObserver):
         while self._is_open or self._candidate_paths:
             try:
                 if not self._is_open:
-                    self._folders.append(Unfinished(self._candidate_paths.pop(0)))
+                    self._folders.append(JournalFolder(self._candidate_paths.pop(0)))
                     self._folders[-1].copy_windows(self._folders[0])
                 self._folders[-1].save(document, counts.windows)
             except (OSError, RunError) as error:

@@ -17,7 +17,7 @@ from ycsbpy.jobs.job_phases import finish_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
 from ycsbpy.jobs.server_checks import check_server, connect
-from ycsbpy.report.document import other_warnings
+from ycsbpy.report.document import non_problem_warnings
 from ycsbpy.runner.phase_runner import PhaseOrder
 from ycsbpy.runner.phases import try_clients
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.server_checks import JobResources
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.report.recording import Recording
+    from ycsbpy.report.recording import MeasurementWriters
 
 __all__ = ["StartedWorkers", "WorkerLauncher", "connect_if_possible", "prepare_for_workers", "run_on_workers"]
 
@@ -91,7 +91,7 @@ async def prepare_for_workers(
         )
 
 
-async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Recording) -> None:
+async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: MeasurementWriters) -> None:
     """Run the job's phases on the workers, and collect their results in ``running``."""
     job = replace(running.job, phase_runner=workers.run_phase)
     plan = phase_plans(job, load_first=False)[-1]
@@ -103,7 +103,7 @@ async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Re
     shards = await workers.finish()
     running.cluster = {**shards.cluster, **running.cluster}
     running.driver = dict(shards.driver)
-    running.warnings += other_warnings(shards)
+    running.warnings += non_problem_warnings(shards)
     running.problems += shards.problems
     running.passed_checks += shards.proofs
     running.events += shards.events

@@ -12,7 +12,7 @@ from ycsbpy.errors import (
 )
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.observe.events import with_ddl_jobs, with_recovery
-from ycsbpy.report.document import revised
+from ycsbpy.report.document import revise_document
 from ycsbpy.runner.stop import LOW_DISK, TABLE_LOST
 from ycsbpy.version import __version__
 
@@ -113,4 +113,4 @@ class RunningJob:
             problems=problems,
             events=with_ddl_jobs(self.events, phases),
         )
-        return revised(document, proofs=tuple(self.passed_checks))
+        return revise_document(document, proofs=tuple(self.passed_checks))

@@ -13,7 +13,7 @@ from ycsbpy._native.workload import StrictData
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, RunError, UsageError
 from ycsbpy.formats import Format
-from ycsbpy.report.files import replacing, write_somewhere
+from ycsbpy.report.files import replace_atomically, write_with_fallback
 from ycsbpy.wording import counted
 from ycsbpy.workload.core import CoreWorkload
 
@@ -34,14 +34,14 @@ def save_write_log(workload: Workload, path: str, began_ns: int) -> list[str]:
     assert data is not None
 
     def write(target: str) -> None:
-        with replacing(target) as new:
+        with replace_atomically(target) as new:
             try:
                 data.save_log(os.fsencode(new), began_ns=began_ns, ended_ns=ended_ns)
             except RuntimeError as error:
                 raise OSError(0, str(error)) from error
 
     try:
-        write_somewhere(path, write)
+        write_with_fallback(path, write)
     except RunError as error:
         return [str(error)]
     return []

@@ -39,11 +39,11 @@ async def with_metrics(observer: Observer, job: Job, notify: Notify) -> AsyncIte
     if job.outputs.metrics is None:
         yield observer
         return
-    from ycsbpy.report.metrics import Metrics, serving
+    from ycsbpy.report.metrics import PrometheusMetrics, serve_metrics
 
     host, port = job.outputs.metrics
-    metrics = Metrics(job.slos)
-    async with serving(metrics, host, port) as address:
+    metrics = PrometheusMetrics(job.slos)
+    async with serve_metrics(metrics, host, port) as address:
         notify(f"metrics: {address}")
         yield ObserverGroup(observer, metrics)
 

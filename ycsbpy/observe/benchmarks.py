@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import UsageError
 from ycsbpy.observe.thinned import DownsampledList
-from ycsbpy.report.chart import COLOURS, Line, Panel
+from ycsbpy.report.chart import COLOUR_COUNT, ChartLine, Panel
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -87,9 +87,9 @@ class BenchmarkMetrics:
             values = [[(time, second[place] if second else None) for time, second in zip(at, seconds, strict=True)]
                       for place in (1, 2, 3)]  # fmt: skip
             rate, p50, p99 = now[1:] if now else (None, None, None)
-            rates.append(Line(name, values[0], colour, rate))
-            latencies.append(Line(f"{name} p99", values[2], colour, p99))
-            latencies.append(Line(f"{name} p50", values[1], f"c{colour % COLOURS} dashed", p50))
+            rates.append(ChartLine(name, values[0], colour, rate))
+            latencies.append(ChartLine(f"{name} p99", values[2], colour, p99))
+            latencies.append(ChartLine(f"{name} p50", values[1], f"c{colour % COLOUR_COUNT} dashed", p50))
         if not lines:
             return []
         return [Panel("Operations per second", rates), Panel("Latency", latencies, unit="us", log=True)]

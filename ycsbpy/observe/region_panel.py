@@ -9,7 +9,7 @@ import re
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.chart import EventMarker, Line, Panel, render_chart
+from ycsbpy.report.chart import ChartLine, EventMarker, Panel, render_chart
 from ycsbpy.wording import clock
 
 if TYPE_CHECKING:
@@ -94,7 +94,7 @@ def _per_store_panel(timeline: Timeline, title: str, value: Callable[[StoreFacts
     for past in points.values():
         if past and past[-1][0] == samples[-1].at_s < end_s:  # the last known value still applies
             past.append((end_s, past[-1][1]))
-    lines = [Line(f"store {store}", points[store], colour) for store, colour in colours.items()]
+    lines = [ChartLine(f"store {store}", points[store], colour) for store, colour in colours.items()]
     return Panel(title, lines, stepped=True)
 
 

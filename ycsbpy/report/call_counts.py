@@ -8,7 +8,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, first_attempts, reads_rows
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.statement_groups import sum_statement_groups
-from ycsbpy.report.topics import Topic
+from ycsbpy.report.topics import DetailTitle
 from ycsbpy.report.why import shown_breakdowns
 from ycsbpy.wording import counted, duration, per_second
 
@@ -18,7 +18,15 @@ if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import CallCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["call_lines", "call_rows", "event_rows", "flow_lines", "flow_text", "statement_rows", "traffic_metrics"]
+__all__ = [
+    "call_lines",
+    "call_rows",
+    "event_rows",
+    "format_traffic",
+    "statement_rows",
+    "traffic_lines",
+    "traffic_metrics",
+]
 
 _NOTABLE_CONFLICT_FRACTION = 0.05
 """Failed compare-and-swaps and transaction retries are mentioned only above this fraction."""
@@ -26,9 +34,9 @@ _NOTABLE_SCENARIO_TIME_FRACTION = 0.2
 _NOTABLE_SCENARIO_TIME_NS = 1_000_000
 _NOTABLE_MB_S = 1.0
 """Data rates below this many MB/s are not shown, because they limit neither a network nor a disk."""
-_SHOWN_EVENTS = 5
+_MAX_EVENTS_SHOWN = 5
 _HIT_RATIO = "hit ratio"
-_FLOW_TITLES = {"hit_ratio": _HIT_RATIO, "read_mb_s": "MB/s read", "written_mb_s": "MB/s written"}
+_TRAFFIC_TITLES = {"hit_ratio": _HIT_RATIO, "read_mb_s": "MB/s read", "written_mb_s": "MB/s written"}
 
 
 def call_lines(summary: Summary) -> list[tuple[str, str]]:
@@ -36,17 +44,17 @@ def call_lines(summary: Summary) -> list[tuple[str, str]]:
     lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
         if remarks := "; ".join(_remarks(summary, name, counts)):
-            lines.append((Topic.CALLS, f"{name}: {remarks}"))
+            lines.append((DetailTitle.CALLS, f"{name}: {remarks}"))
     for name, counts in sorted(summary.calls.items()):
         if outcomes := ", ".join(f"{count:,} x {outcome}" for outcome, count in sorted(counts.expected.items())):
             operations = counted(summary.by_kind[name].done if name in summary.by_kind else 0, "operation")
-            lines.append((Topic.EXPECTED, f"{name}: {outcomes} in {operations}"))
+            lines.append((DetailTitle.EXPECTED, f"{name}: {outcomes} in {operations}"))
     for name, counts in sorted(summary.calls.items()):
         events = [f"{count:,} x {event}" for event, count in _events_by_count(counts)]
-        if len(events) > _SHOWN_EVENTS:
-            events[_SHOWN_EVENTS:] = [f"and {len(events) - _SHOWN_EVENTS} more"]
+        if len(events) > _MAX_EVENTS_SHOWN:
+            events[_MAX_EVENTS_SHOWN:] = [f"and {len(events) - _MAX_EVENTS_SHOWN} more"]
         if events:
-            lines.append((Topic.EVENTS, f"{name}: {', '.join(events)}"))
+            lines.append((DetailTitle.EVENTS, f"{name}: {', '.join(events)}"))
     return lines
 
 
@@ -71,8 +79,8 @@ def call_rows(summary: Summary) -> list[list[str]]:
     }
     columns = {"Operation": names}
     columns |= {title: [f"{number:,}" for number in numbers] for title, numbers in sums.items() if any(numbers)}
-    flows = [_flow_cells(one, summary.seconds) for one in counts]
-    for title in _FLOW_TITLES.values():
+    flows = [_traffic_cells(one, summary.seconds) for one in counts]
+    for title in _TRAFFIC_TITLES.values():
         if any(title in flow for flow in flows):
             columns[title] = [flow.get(title, "-") for flow in flows]
     columns["scenario time, mean"] = [duration(_mean_scenario_time_ns(summary, name)) for name in names]
@@ -105,15 +113,15 @@ def statement_rows(summary: Summary) -> list[list[str]]:
     return [["Operation", "Statement", "sent", "failed", "mean", "max", "share"], *rows]
 
 
-def flow_lines(summary: Summary) -> list[tuple[str, str]]:
+def traffic_lines(summary: Summary) -> list[tuple[str, str]]:
     """Return a (title, text) pair with each operation's hit ratio and data rates. A hit ratio of 100 % is omitted."""
     lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
-        cells = _flow_cells(counts, summary.seconds)
+        cells = _traffic_cells(counts, summary.seconds)
         if not counts.keys_absent:
             cells.pop(_HIT_RATIO, None)
         if cells:
-            lines.append((Topic.DATA, f"{name}: {_join_traffic_cells(cells)}"))
+            lines.append((DetailTitle.DATA, f"{name}: {_join_traffic_cells(cells)}"))
     return lines
 
 
@@ -129,22 +137,22 @@ def traffic_metrics(counts: CallCounts, seconds: float) -> dict[str, float]:
     return metrics
 
 
-def flow_text(counts: CallCounts, seconds: float) -> str:
+def format_traffic(counts: CallCounts, seconds: float) -> str:
     """Format the hit ratio and any significant data rates: ``hit ratio 93.1%, 12.5 MB/s read``."""
-    return _join_traffic_cells(_flow_cells(counts, seconds))
+    return _join_traffic_cells(_traffic_cells(counts, seconds))
 
 
 def _join_traffic_cells(cells: dict[str, str]) -> str:
     return ", ".join(f"{title} {cell}" if title == _HIT_RATIO else f"{cell} {title}" for title, cell in cells.items())
 
 
-def _flow_cells(counts: CallCounts, seconds: float) -> dict[str, str]:
+def _traffic_cells(counts: CallCounts, seconds: float) -> dict[str, str]:
     cells = {}
     for name, value in traffic_metrics(counts, seconds).items():
         if name == "hit_ratio":  # rounded down, so that only a run without a miss has 100 %
             cells[_HIT_RATIO] = f"{1000 * counts.keys_found // (counts.keys_found + counts.keys_absent) / 10:.1f}%"
         elif value >= _NOTABLE_MB_S:
-            cells[_FLOW_TITLES[name]] = per_second(value)
+            cells[_TRAFFIC_TITLES[name]] = per_second(value)
     return cells
 
 

@@ -6,9 +6,9 @@ import math
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.capacity import Limit
-from ycsbpy.report.text_table import pair_lines, wrapped
-from ycsbpy.report.why import why_lines
-from ycsbpy.report.write_cost import has_writes, setup_of, write_text
+from ycsbpy.report.text_table import format_titled_lines, wrap_text
+from ycsbpy.report.why import diagnosis_lines
+from ycsbpy.report.write_cost import describe_durability, has_writes, setup_of
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
@@ -18,12 +18,12 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["capacity_lines", "describe_capacity", "higher_rate", "rounded_rate", "search_lines"]
+__all__ = ["capacity_lines", "capacity_report_lines", "describe_capacity", "explain_rejected_rate", "rounded_rate"]
 
-_BAR = 24
+_BAR_WIDTH = 24
 
 
-def search_lines(document: Document) -> list[str]:
+def capacity_report_lines(document: Document) -> list[str]:
     """Format the capacity result in a document, preceded by a warning if the cluster was embedded."""
     assert document.capacity is not None
     lines = capacity_lines(document.capacity, document.phases)
@@ -35,11 +35,13 @@ def capacity_lines(capacity: Capacity, phases: Sequence[Summary] = ()) -> list[s
 
     The lines have the rate, its interval, a table with a bar chart, and the bottlenecks diagnosed in ``phases``.
     """
-    pairs = [("Writes", write_text(setup_of(phase))) for phase in phases if has_writes(phase)]
-    pairs += [pair for phase in phases for pair in why_lines(phase)]
-    why = pair_lines([(title, text) for title, text in pairs if text])
-    sentences = [line for text in (*describe_capacity(capacity), *higher_rate(capacity)) for line in wrapped(text)]
-    lines = [*sentences, "", *_curve(capacity)]
+    pairs = [("Writes", describe_durability(setup_of(phase))) for phase in phases if has_writes(phase)]
+    pairs += [pair for phase in phases for pair in diagnosis_lines(phase)]
+    why = format_titled_lines([(title, text) for title, text in pairs if text])
+    sentences = [
+        line for text in (*describe_capacity(capacity), *explain_rejected_rate(capacity)) for line in wrap_text(text)
+    ]
+    lines = [*sentences, "", *_draw_latency_curve(capacity)]
     return [*lines, "", *why] if why else lines
 
 
@@ -71,7 +73,7 @@ def describe_capacity(capacity: Capacity) -> list[str]:
     return [sentence, f"The limit is {between}{certainty}; {clients}."]
 
 
-def higher_rate(capacity: Capacity) -> list[str]:
+def explain_rejected_rate(capacity: Capacity) -> list[str]:
     """Explain why a higher rate that met the SLOs is not the result. Return no lines if there was no such rate."""
     met = max((point for point in capacity.points if point.met), key=lambda point: point.rate, default=None)
     if met is None or met.rate <= capacity.rate or rounded_rate(met.rate) == rounded_rate(capacity.rate):
@@ -85,14 +87,14 @@ def higher_rate(capacity: Capacity) -> list[str]:
     return [f"{text}, but is not reliable: the lower rate {rounded_rate(min(missed))} missed them."]
 
 
-def _curve(capacity: Capacity) -> list[str]:
+def _draw_latency_curve(capacity: Capacity) -> list[str]:
     """Draw a bar chart of the latency at each rate, on a logarithmic scale with a marker at the SLO's limit."""
     objective = capacity.shown_objective
     rank = float(objective.figure[1:])
     shown = [point for point in capacity.points if point.percentiles_ns[rank]]
     if not shown:
         return []
-    scale = _Scale(shown, rank, objective.limit)
+    scale = _LogScale(shown, rank, objective.limit)
     lines = [] if capacity.kind == "TOTAL" else [f"{'':13}latencies of {capacity.kind}"]
     lines.append(f"{'ops/s':>11}  {'p50':>7}  {objective.figure:>7}  {'late':>6}  {scale.title}")
     for point in shown:
@@ -108,7 +110,7 @@ def _curve(capacity: Capacity) -> list[str]:
     return lines
 
 
-class _Scale:
+class _LogScale:
     """A logarithmic scale from half the lowest latency to the highest, with a marker at the SLO's limit."""
 
     def __init__(self, points: Sequence[CapacityPoint], rank: float, limit_ns: float) -> None:
@@ -124,7 +126,7 @@ class _Scale:
         return "█" * length if length > self._limit else f"{'█' * length:{self._limit}}│"
 
     def _bar_length(self, latency_ns: float) -> int:
-        return max(1, round(_BAR * (math.log(latency_ns) - self._start) / self._width))
+        return max(1, round(_BAR_WIDTH * (math.log(latency_ns) - self._start) / self._width))
 
 
 def _format_percent(late: float) -> str:

@@ -21,17 +21,17 @@ if TYPE_CHECKING:
 
 __all__ = [
     "ClientEngine",
-    "Hits",
-    "assumed_spread",
-    "detectable_change",
-    "different_engine_threads",
-    "different_hits",
-    "different_paths",
+    "HitRatio",
+    "assumed_variance_warning",
+    "describe_detectable_change",
+    "engine_mismatch_warning",
+    "engine_threads_warning",
+    "format_first_names",
+    "hit_ratio_warning",
     "is_limited_by_client",
-    "some_of",
 ]
 
-_ENOUGH_RUNS = 3
+_MIN_RUNS_FOR_VARIANCE = 3
 _SMALL_REGRESSION = 0.05
 """A typical regression between two releases of a database."""
 _MAX_ADVISED_RUNS = 30
@@ -61,7 +61,7 @@ class ClientEngine(NamedTuple):
         return f"{phrase} (because {self.why_python})" if self.why_python else phrase
 
 
-def different_paths(runs: Iterable[tuple[str, ClientEngine]]) -> str:
+def engine_mismatch_warning(runs: Iterable[tuple[str, ClientEngine]]) -> str:
     """Return a warning if some runs used the native engine and others Python; otherwise an empty string."""
     names: dict[ClientEngine, list[str]] = {}
     for name, path in runs:
@@ -69,11 +69,11 @@ def different_paths(runs: Iterable[tuple[str, ClientEngine]]) -> str:
             names.setdefault(path, []).append(name)
     if len({path.engine for path in names}) < 2:
         return ""
-    phrases = "; ".join(f"{some_of(names[path])} ran {path}" for path in sorted(names, reverse=True))
+    phrases = "; ".join(f"{format_first_names(names[path])} ran {path}" for path in sorted(names, reverse=True))
     return f"{phrases}; Python adds more of its own time to each operation"
 
 
-def different_engine_threads(runs: Iterable[Summary]) -> str:
+def engine_threads_warning(runs: Iterable[Summary]) -> str:
     """Return a warning if runs with equally many clients differ in their engine threads; otherwise an empty string."""
     threads_by_clients: dict[int, list[int]] = {}
     for run in runs:
@@ -86,22 +86,24 @@ def different_engine_threads(runs: Iterable[Summary]) -> str:
     return ""
 
 
-class Hits(NamedTuple):
+class HitRatio(NamedTuple):
     """The fraction of a run's requests that found their row. A miss is far less work for the server."""
 
     fraction: float = 1.0
     operations: int = 1
 
     @classmethod
-    def of(cls, run: Summary) -> Hits:
+    def of(cls, run: Summary) -> HitRatio:
         operations = max(1, run.accounting.done)
         return cls(1 - max(missing_share(run.calls), run.accounting.not_found / operations), operations)
 
 
-def different_hits(sides: Iterable[Sequence[Hits]]) -> str:
+def hit_ratio_warning(sides: Iterable[Sequence[HitRatio]]) -> str:
     """Return a warning if the hit ratios of the groups of runs differ significantly; otherwise an empty string."""
-    totals = [Hits(fmean(run.fraction for run in runs), sum(run.operations for run in runs)) for runs in sides if runs]
-    low, high = min(totals, default=Hits()), max(totals, default=Hits())
+    totals = [
+        HitRatio(fmean(run.fraction for run in runs), sum(run.operations for run in runs)) for runs in sides if runs
+    ]
+    low, high = min(totals, default=HitRatio()), max(totals, default=HitRatio())
     error = math.sqrt(sum(share * (1 - share) / operations for share, operations in (low, high)))
     if high.fraction - low.fraction <= max(_MAX_HIT_DIFFERENCE * high.fraction, 4 * error):
         return ""
@@ -119,15 +121,15 @@ def is_limited_by_client(named: NamedDocument) -> bool:
     return not is_too_short(run) and any(load is not None and load.is_limit for load in loads)
 
 
-def assumed_spread(runs: int) -> str:
+def assumed_variance_warning(runs: int) -> str:
     """Return a warning if there are too few runs to measure the variance between them; otherwise an empty string."""
-    if runs >= _ENOUGH_RUNS:
+    if runs >= _MIN_RUNS_FOR_VARIANCE:
         return ""
     basis = "one run, the intervals rest" if runs == 1 else "two runs, the intervals rest mostly"
     return f"with {basis} on an assumption about how much runs differ"
 
 
-def detectable_change(changes: Iterable[Change], runs: int, latency: str = "") -> str:
+def describe_detectable_change(changes: Iterable[Change], runs: int, latency: str = "") -> str:
     """Describe the smallest regression that these runs could detect, and the repetitions needed for a small one.
 
     Only insignificant ``changes`` count. They refer to the throughput, or to the named ``latency``. ``runs`` is the
@@ -150,7 +152,7 @@ def detectable_change(changes: Iterable[Change], runs: int, latency: str = "") -
     return text if needed <= _MAX_ADVISED_RUNS else f"{text}, so try longer runs or quieter machines"
 
 
-def some_of(names: Iterable[str]) -> str:
+def format_first_names(names: Iterable[str]) -> str:
     """Format the first few names: ``a, b, c, d and 2 more``."""
     distinct = list(dict.fromkeys(names))
     text = ", ".join(distinct[:_MAX_NAMES_SHOWN])

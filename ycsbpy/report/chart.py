@@ -15,20 +15,30 @@ from typing import TYPE_CHECKING, Any, Literal
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-__all__ = ["BARS_WIDTH", "COLOURS", "Band", "EventMarker", "Level", "Line", "Panel", "bars", "render_chart"]
+__all__ = [
+    "BARS_WIDTH",
+    "COLOUR_COUNT",
+    "AxisBand",
+    "ChartLine",
+    "EventMarker",
+    "Panel",
+    "ReferenceLine",
+    "render_chart",
+    "sparkline",
+]
 
-COLOURS = 8
+COLOUR_COUNT = 8
 BARS_WIDTH = 0.72
 """The fraction of an axis step that a group of bars fills. Must match the constant in ``page.js``."""
-_DIGITS = 3
+_SIGNIFICANT_DIGITS = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class ChartLine:
     """One data series in a chart. ``points`` are (position, value) pairs in ascending order; ``None`` is a gap.
 
     ``colour`` is a number, or the name of a CSS class. Use the same colour for the same subject in every chart.
-    ``whole`` is the summary value that the legend shows until the reader points at a position; for a stepped line, it
+    ``summary_value`` is the summary value that the legend shows until the reader points at a position; for a stepped line, it
     defaults to the last value. ``intervals`` has each point's lower and upper bound. ``hollow`` selects the points that
     are drawn as circles instead of dots.
     """
@@ -36,13 +46,13 @@ class Line:
     name: str
     points: Sequence[tuple[float, float | None]]
     colour: int | str = 0
-    whole: float | None = None
+    summary_value: float | None = None
     intervals: Sequence[tuple[float, float]] = ()
     hollow: Sequence[bool] = ()
 
     @property
     def style(self) -> str:
-        return self.colour if isinstance(self.colour, str) else f"c{self.colour % COLOURS}"
+        return self.colour if isinstance(self.colour, str) else f"c{self.colour % COLOUR_COUNT}"
 
     @property
     def values(self) -> list[float | None]:
@@ -56,7 +66,7 @@ class Line:
 
 
 @dataclass(frozen=True, slots=True)
-class Level:
+class ReferenceLine:
     """A horizontal line at a value, such as a limit."""
 
     value: float
@@ -75,13 +85,13 @@ class Panel:
     """
 
     title: str
-    lines: Sequence[Line]
+    lines: Sequence[ChartLine]
     unit: Literal["count", "us", "change", "factor"] = "count"
     stepped: bool = False
     log: bool = False
     dots: bool = False
     filled: bool = False
-    levels: Sequence[Level] = ()
+    levels: Sequence[ReferenceLine] = ()
     bars: bool = False
     unordered: bool = False
     stacked: bool = False
@@ -102,7 +112,7 @@ class EventMarker:
 
 
 @dataclass(frozen=True, slots=True)
-class Band:
+class AxisBand:
     """A range on the horizontal axis, such as an estimate with its interval."""
 
     begin: float
@@ -111,7 +121,7 @@ class Band:
 
 
 @dataclass(slots=True)
-class _Axes:
+class _PositionLists:
     """Deduplicates the lists of x positions in a chart, because many lines share the same list."""
 
     digits: int
@@ -130,7 +140,7 @@ def render_chart(
     begin: float,
     end: float,
     axis: Literal["time", "percentile", "rate", "names", "date"] = "time",
-    bands: Sequence[Band] = (),
+    bands: Sequence[AxisBand] = (),
     wall_s: float | None = None,
     names: Sequence[str] = (),
 ) -> str:
@@ -140,12 +150,12 @@ def render_chart(
     ``date`` axis, positions are seconds since 1970. On a ``names`` axis, ``names`` labels the positions 0, 1, …
     """
     digits = {"percentile": 5, "names": 2}.get(axis, 1)
-    axes = _Axes(digits)
+    axes = _PositionLists(digits)
     data: dict[str, Any] = {
         "title": title,
         "x": axis,
         "range": [begin, max(end, begin + 1.0) if axis == "time" else end],
-        "panels": [_panel(panel, axes) for panel in panels],
+        "panels": [_panel_to_json(panel, axes) for panel in panels],
         "marks": [
             [_short_number(marker.at_s, digits), marker.text, marker.label]
             for marker in sorted(markers, key=lambda marker: marker.at_s)
@@ -164,17 +174,17 @@ def render_chart(
     )
 
 
-def _panel(panel: Panel, axes: _Axes) -> dict[str, Any]:
+def _panel_to_json(panel: Panel, axes: _PositionLists) -> dict[str, Any]:
     data: dict[str, Any] = {"title": panel.title, "unit": panel.unit}
     flags = ("stepped", "log", "dots", "filled", "bars", "unordered", "stacked")
     data |= {name: True for name in flags if getattr(panel, name)}
     if panel.levels:
         data["levels"] = [[_rounded_value(level.value), level.text] for level in panel.levels]
-    data["lines"] = [_line(line, panel, axes) for line in panel.lines if line.points]
+    data["lines"] = [_line_to_json(line, panel, axes) for line in panel.lines if line.points]
     return data
 
 
-def _line(line: Line, panel: Panel, axes: _Axes) -> dict[str, Any]:
+def _line_to_json(line: ChartLine, panel: Panel, axes: _PositionLists) -> dict[str, Any]:
     exact = panel.unit == "count"
     data: dict[str, Any] = {
         "name": line.name,
@@ -182,9 +192,9 @@ def _line(line: Line, panel: Panel, axes: _Axes) -> dict[str, Any]:
         "x": axes.index(at for at, _ in line.points),
         "y": [_rounded_value(value, exact=exact) for value in line.values],
     }
-    whole = line.values[-1] if panel.stepped and line.whole is None else line.whole
+    whole = line.values[-1] if panel.stepped and line.summary_value is None else line.summary_value
     if whole is not None:
-        data["whole"] = round(whole, _DIGITS)
+        data["whole"] = round(whole, _SIGNIFICANT_DIGITS)
     if line.intervals:
         data["low"], data["high"] = (
             [_rounded_value(end) for end in ends] for ends in zip(*line.intervals, strict=True)
@@ -200,7 +210,7 @@ def _rounded_value(value: float | None, *, exact: bool = False) -> float | None:
         return None
     if exact:
         return _short_number(value, 1)
-    return _short_number(float(f"{value:.{_DIGITS}g}"), _DIGITS)
+    return _short_number(float(f"{value:.{_SIGNIFICANT_DIGITS}g}"), _SIGNIFICANT_DIGITS)
 
 
 def _short_number(value: float, digits: int) -> float:
@@ -208,10 +218,10 @@ def _short_number(value: float, digits: int) -> float:
     return int(rounded) if rounded == int(rounded) else rounded
 
 
-BARS = "▁▂▃▄▅▆▇█"
+SPARKLINE_CHARS = "▁▂▃▄▅▆▇█"
 
 
-def bars(values: Sequence[float | None], highest: float | None = None) -> str:
+def sparkline(values: Sequence[float | None], highest: float | None = None) -> str:
     """Draw values as a row of characters for a terminal, with a dot for each missing value.
 
     The height starts at 0, so small variations look small. A full bar stands for ``highest``. By default, this is the
@@ -220,7 +230,8 @@ def bars(values: Sequence[float | None], highest: float | None = None) -> str:
     known = sorted(value for value in values if value is not None)
     if highest is None:
         highest = max(known[-1], 2 * known[len(known) // 2]) if known else 0.0
-    steps = len(BARS) / highest if highest > 0 else 0.0
+    steps = len(SPARKLINE_CHARS) / highest if highest > 0 else 0.0
     return "".join(
-        "·" if value is None else BARS[min(len(BARS) - 1, max(0, math.ceil(value * steps) - 1))] for value in values
+        "·" if value is None else SPARKLINE_CHARS[min(len(SPARKLINE_CHARS) - 1, max(0, math.ceil(value * steps) - 1))]
+        for value in values
     )

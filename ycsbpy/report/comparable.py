@@ -5,9 +5,16 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import PROPORTION_PROPERTIES
-from ycsbpy.report.caveats import different_hits
-from ycsbpy.report.measured import differing
-from ycsbpy.report.variants import LEVEL, SERVER, WORKLOAD, has_changed_statements, name_of, run_info_of
+from ycsbpy.report.caveats import hit_ratio_warning
+from ycsbpy.report.measured import differing_settings
+from ycsbpy.report.variants import (
+    SERVER_VARIABLE,
+    SIGNIFICANCE_LEVEL,
+    WORKLOAD_VARIABLE,
+    has_changed_statements,
+    run_info_of,
+    variant_name,
+)
 from ycsbpy.statistics.comparison import RATE, THROUGHPUT_LEVEL, SharedNoise
 
 if TYPE_CHECKING:
@@ -16,43 +23,50 @@ if TYPE_CHECKING:
     from ycsbpy.report.variants import Variant
 
 __all__ = [
-    "DATA_SIZE",
-    "by_test",
-    "different_work",
-    "level_for_servers",
+    "DATA_SIZE_PROPERTIES",
+    "describe_work_difference",
+    "find_equivalent_variants",
+    "group_by_test",
     "server_pairs",
+    "server_significance_level",
     "server_variable",
     "shared_noise",
     "throughput_metric",
-    "without_effect",
 ]
 
-_LATENCY_LEVEL = 0.005
-_TEST = {"command", WORKLOAD, *PROPORTION_PROPERTIES, "minscanlength", "maxscanlength", "scanlengthdistribution"}
-DATA_SIZE = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fieldlengthdistribution"}
+_LATENCY_SIGNIFICANCE = 0.005
+_TEST_PROPERTIES = {
+    "command",
+    WORKLOAD_VARIABLE,
+    *PROPORTION_PROPERTIES,
+    "minscanlength",
+    "maxscanlength",
+    "scanlengthdistribution",
+}
+DATA_SIZE_PROPERTIES = {"recordcount", "fieldcount", "fieldlength", "minfieldlength", "fieldlengthdistribution"}
 
 
-def by_test(variants: Sequence[Variant]) -> list[list[Variant]]:
+def group_by_test(variants: Sequence[Variant]) -> list[list[Variant]]:
     """Group measured variants by their test and the size of their data."""
     points = [variant.points[-1] for variant in variants]
-    defining = _TEST.union(DATA_SIZE, *(run_info_of(point).test_parameters for point in points))
-    names = differing([point.settings for point in points])
+    defining = _TEST_PROPERTIES.union(DATA_SIZE_PROPERTIES, *(run_info_of(point).test_parameters for point in points))
+    names = differing_settings([point.settings for point in points])
     names = [name for name in names if name in defining or name.startswith("weight.")]
     groups: dict[object, list[Variant]] = {}
     for variant, point in zip(variants, points, strict=True):
         values = ((name, point.settings.get(name)) for name in names if name not in run_info_of(point).unused)
-        groups.setdefault((variant.values.get(WORKLOAD), *values), []).append(variant)
+        groups.setdefault((variant.values.get(WORKLOAD_VARIABLE), *values), []).append(variant)
     return list(groups.values())
 
 
-def different_work(variants: Sequence[Variant]) -> str:
+def describe_work_difference(variants: Sequence[Variant]) -> str:
     """Describe how variants of the same test differed in their statements or hit ratios, or return an empty string."""
     if has_changed_statements(variants):
         return "the runs sent different statements"
-    return different_hits([run_info_of(point).hits for point in each.points] for each in variants)
+    return hit_ratio_warning([run_info_of(point).hits for point in each.points] for each in variants)
 
 
-def without_effect(variants: Sequence[Variant]) -> dict[str, str]:
+def find_equivalent_variants(variants: Sequence[Variant]) -> dict[str, str]:
     """Find variants that differ from another only in ineffective settings. Return the reason by variant name."""
     points = {variant.name: (variant, point) for variant in variants for point in variant.points if point.figures}
     reasons = {name: text for _, point in points.values() for name, text in run_info_of(point).unused.items()}
@@ -66,15 +80,17 @@ def without_effect(variants: Sequence[Variant]) -> dict[str, str]:
         groups.setdefault((point.subject and point.subject.database, effective), {})[variant.name] = settings
     found: dict[str, str] = {}
     for group in groups.values():
-        if names := differing(list(group.values())):
+        if names := differing_settings(list(group.values())):
             found |= dict.fromkeys(group, "; ".join(f"{name} has no effect ({reasons[name]})" for name in names))
     return found
 
 
 def server_variable(variants: Sequence[Variant]) -> str:
     """Return the name of the sweep variable that selects the server, or an empty string."""
-    varied = differing([variant.values for variant in variants])
-    names = [name for name in varied if name in ("database", SERVER) or name.endswith((".pd", ".host", ".port"))]
+    varied = differing_settings([variant.values for variant in variants])
+    names = [
+        name for name in varied if name in ("database", SERVER_VARIABLE) or name.endswith((".pd", ".host", ".port"))
+    ]
     names += [name for name in varied if name.startswith("env.")]  # --before may install each version in turn
     return next(iter(names), "")
 
@@ -84,14 +100,14 @@ def server_pairs(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
     if not (variable := server_variable(variants)):
         return []
     by_name, baseline = {each.name: each for each in variants}, {variable: variants[0].values[variable]}
-    pairs = [(by_name.get(name_of({**new.values, **baseline}), new), new) for new in variants]
+    pairs = [(by_name.get(variant_name({**new.values, **baseline}), new), new) for new in variants]
     return [(old, new) for old, new in pairs if old is not new]
 
 
-def level_for_servers(variants: Sequence[Variant], metric: str) -> float:
+def server_significance_level(variants: Sequence[Variant], metric: str) -> float:
     """Return the significance level for comparing a metric between servers, with Bonferroni's correction."""
-    level = THROUGHPUT_LEVEL if metric in (RATE, "tpmc") else _LATENCY_LEVEL
-    return level / pairs if (pairs := len(server_pairs(variants))) else LEVEL
+    level = THROUGHPUT_LEVEL if metric in (RATE, "tpmc") else _LATENCY_SIGNIFICANCE
+    return level / pairs if (pairs := len(server_pairs(variants))) else SIGNIFICANCE_LEVEL
 
 
 def shared_noise(variants: Sequence[Variant], metric: str) -> SharedNoise:
@@ -99,7 +115,7 @@ def shared_noise(variants: Sequence[Variant], metric: str) -> SharedNoise:
     variable = server_variable(variants)
     rows: dict[str, list[Variant]] = {}
     for variant in variants:
-        rows.setdefault(name_of({**variant.values, variable: ""}), []).append(variant)
+        rows.setdefault(variant_name({**variant.values, variable: ""}), []).append(variant)
     return SharedNoise([each.estimates(metric) for each in row if not each.failures] for row in rows.values())
 
 

@@ -14,21 +14,21 @@ from ycsbpy.measure.store_facts import diff_stores
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import (
     ClientEngine,
-    Hits,
-    assumed_spread,
-    detectable_change,
-    different_engine_threads,
-    different_hits,
-    different_paths,
+    HitRatio,
+    assumed_variance_warning,
+    describe_detectable_change,
+    engine_mismatch_warning,
+    engine_threads_warning,
+    format_first_names,
+    hit_ratio_warning,
     is_limited_by_client,
-    some_of,
 )
-from ycsbpy.report.comparison_rows import CAPACITY, OVERALL, Check, ComparisonRow, FailOn, change_text
-from ycsbpy.report.measured import NamedDocument, differing, with_unset_variables
-from ycsbpy.report.model_changes import changed_statements
-from ycsbpy.report.statement_changes import Side, largest_change
+from ycsbpy.report.comparison_rows import CAPACITY, OVERALL_METRICS, Check, ComparisonRow, FailOn, change_text
+from ycsbpy.report.measured import NamedDocument, differing_settings, with_unset_variables
+from ycsbpy.report.model_changes import changed_statement_warnings
+from ycsbpy.report.statement_changes import RunGroupCalls, describe_largest_change
 from ycsbpy.report.unused_settings import unused_settings
-from ycsbpy.report.write_cost import different_settings, has_writes, setup_of, unequal_writes
+from ycsbpy.report.write_cost import differing_server_settings, durability_mismatch_warning, has_writes, setup_of
 from ycsbpy.statistics.comparison import NARROW, THROUGHPUT_LEVEL, Speed, compare, level_of
 from ycsbpy.wording import per_second, seconds
 
@@ -37,10 +37,10 @@ if TYPE_CHECKING:
 
 __all__ = ["Comparison", "ComparisonRow", "FailOn", "NamedDocument", "compare_documents", "condition_problems"]
 
-RANKS = (50.0, 99.0, 99.9)
-_LATENCY_LEVEL = 0.02
+COMPARED_PERCENTILES = (50.0, 99.0, 99.9)
+_LATENCY_SIGNIFICANCE = 0.02
 """The significance level shared by all latencies that no ``--fail-on`` condition covers."""
-_RECOMMENDED_S = 120
+_RECOMMENDED_DURATION_S = 120
 _MAX_ADVISED_RUNS = 30
 _MAX_DIFFERENCES_SHOWN = 12
 
@@ -75,7 +75,7 @@ class Comparison:
     @property
     def checks(self) -> list[Check]:
         """One check for each pair of a condition and a metric that it covers."""
-        return _checks(self.conditions, self.rows)
+        return _match_conditions(self.conditions, self.rows)
 
     @property
     def problems(self) -> tuple[Problem, ...]:
@@ -103,42 +103,44 @@ def compare_documents(
         raise UsageError("--fail-inconclusive needs a condition; add for example --fail-on 'p99 +20%'")
     runs = [*old, *new]
     is_search = any(each.document.capacity is not None for each in runs)
-    is_service = not is_search and not all(each.has_waiting for each in runs)
+    is_service = not is_search and not all(each.has_valid_response_times for each in runs)
     overall: list[ComparisonRow] = []
     if is_search:
         rows = _capacity_rows(old, new, conditions)
     else:
-        rows, overall = _rows(old, new, conditions, service=is_service)
+        rows, overall = _compare_metrics(old, new, conditions, service=is_service)
     for condition in conditions:
-        if rows and not _checks([condition], rows):
+        if rows and not _match_conditions([condition], rows):
             raise UsageError(f"--fail-on '{condition}': the runs have only {', '.join(row.name for row in rows)}")
-    before, now = ([failure for each in side if (failure := _failure(each))] for side in (old, new))
+    before, now = ([failure for each in side if (failure := _failure_problem(each))] for side in (old, new))
     failed = tuple(failure for failure in now if failure.exit_code)
     warnings = [str(each) for each in (*before, *now) if each not in failed]
-    warnings += _limits_of_searches(runs) if is_search else _limits_of_runs(runs)
-    warnings += changed_statements([each.settings for each in runs])
-    if text := different_hits([Hits.of(each.run) for each in side if each.has_metrics] for side in (old, new)):
+    warnings += _capacity_search_warnings(runs) if is_search else _comparability_warnings(runs)
+    warnings += changed_statement_warnings([each.settings for each in runs])
+    if text := hit_ratio_warning([HitRatio.of(each.run) for each in side if each.has_metrics] for side in (old, new)):
         warnings.append(text)
-    warnings += _limits_of_clients(runs)
-    warnings += _unequal_servers(runs)
+    warnings += _client_warnings(runs)
+    warnings += _server_differences(runs)
     warnings += _embedded_warnings(runs)
-    warnings += _scripts_of_redis(runs)
-    old_label, new_label = _label(old), _label(new)
+    warnings += _legacy_redis_warnings(runs)
+    old_label, new_label = _common_label(old), _common_label(new)
     repetitions = min(len(old), len(new))
     notes = [_statement_note(old, new, rows)]
     if is_search or is_service:
-        notes.append(detectable_change([row.change for row in rows[:1]], repetitions))
+        notes.append(describe_detectable_change([row.change for row in rows[:1]], repetitions))
     else:  # the throughput is just the target
-        notes.append(detectable_change([row.change for row in overall if row.name == "p95"], repetitions, "p95"))
-    notes += [*_advice_for_inconclusive(old, new, rows, conditions), assumed_spread(repetitions)]
+        notes.append(
+            describe_detectable_change([row.change for row in overall if row.name == "p95"], repetitions, "p95")
+        )
+    notes += [*_advice_for_inconclusive(old, new, rows, conditions), assumed_variance_warning(repetitions)]
     return Comparison(
         tuple(each.name for each in old),
         tuple(each.name for each in new),
         tuple(rows),
-        warnings=(*warnings, *_differences(runs), *_cluster_differences(old[-1], new[-1])),
+        warnings=(*warnings, *_setting_differences(runs), *_cluster_differences(old[-1], new[-1])),
         notes=tuple(filter(None, notes)),
         failed=failed,
-        behind=() if is_search else tuple(_problems_of_falling_behind(old, new)),
+        behind=() if is_search else tuple(_missed_target_problems(old, new)),
         labels=(old_label, new_label) if old_label != new_label else ("", ""),
         conditions=tuple(conditions),
         fail_inconclusive=fail_inconclusive,
@@ -154,7 +156,7 @@ def condition_problems(comparison: Comparison, conditions: Sequence[FailOn]) -> 
     """
     problems = list(comparison.behind) if conditions else []
     for condition in conditions:
-        checks = _checks([condition], comparison.rows)
+        checks = _match_conditions([condition], comparison.rows)
         if slower := [check.row for check in checks if check.result == "failed"]:
             changes = ", ".join(f"{row.name} {change_text(row.change.change)}" for row in slower)
             problems.append(
@@ -171,7 +173,7 @@ def condition_problems(comparison: Comparison, conditions: Sequence[FailOn]) -> 
 # ---- metrics
 
 
-def _checks(conditions: Sequence[FailOn], rows: Sequence[ComparisonRow]) -> list[Check]:
+def _match_conditions(conditions: Sequence[FailOn], rows: Sequence[ComparisonRow]) -> list[Check]:
     return [Check(each, row) for each in conditions for row in rows if each.concerns(row.kind, row.rank)]
 
 
@@ -180,7 +182,7 @@ def _smallest_relevant_change(conditions: Sequence[FailOn], kind: str, rank: flo
     return min([NARROW, *(each.share for each in conditions if each.concerns(kind, rank))])
 
 
-def _rows(
+def _compare_metrics(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument], conditions: Sequence[FailOn], *, service: bool
 ) -> tuple[list[ComparisonRow], list[ComparisonRow]]:
     """Compare all metrics. Return the rows by operation kind, and the rows for all operations together."""
@@ -188,25 +190,25 @@ def _rows(
     kinds = sorted(set.intersection(*(each.kinds for each in runs)))
     if len({each.run.phase for each in runs}) > 1 or not kinds:
         raise UsageError("these files have no operations in common; compare runs of the same workload")
-    ranks = sorted({*RANKS, *(condition.rank for condition in conditions if condition.rank)})
+    ranks = sorted({*COMPARED_PERCENTILES, *(condition.rank for condition in conditions if condition.rank)})
     metrics = [(TOTAL, None), *((kind, rank) for kind in kinds for rank in ranks)]
     gated = [metric for metric in metrics if any(each.concerns(*metric) for each in conditions)]
     gate_level = rate_level = latency_level = level_of(len(kinds), len(gated))
     if min(len(old), len(new)) > 1:  # for a single run, stricter levels would only magnify the assumed noise
         rate_level = gate_level if (TOTAL, None) in gated else THROUGHPUT_LEVEL
-        latency_level = _LATENCY_LEVEL / len(metrics)
+        latency_level = _LATENCY_SIGNIFICANCE / len(metrics)
     rows = [_rate_row(TOTAL, old, new, rate_level, conditions)]
     for kind in kinds:
         sides = [[each.latencies(kind, ranks, gate_level, service=service) for each in side] for side in (old, new)]
         for rank in ranks:
-            before, theirs = ([run[rank] for run in side] for side in sides)
+            before, after = ([run[rank] for run in side] for side in sides)
             level = gate_level if (kind, rank) in gated else latency_level
-            change = compare(before, theirs, level, narrow=_smallest_relevant_change(conditions, kind, rank))
+            change = compare(before, after, level, narrow=_smallest_relevant_change(conditions, kind, rank))
             rows.append(ComparisonRow(kind, rank, change))
     if any(each.kinds != set(kinds) for each in runs):
         return rows, []
     narrow = _smallest_relevant_change(conditions, TOTAL, None)  # so that TPS has the verdict of the rate
-    levels = {name: rate_level if name in THROUGHPUT_TITLES else latency_level for name in OVERALL}
+    levels = {name: rate_level if name in THROUGHPUT_TITLES else latency_level for name in OVERALL_METRICS}
     return rows, list(_overall_rows(old, new, levels, narrow, service=service))
 
 
@@ -218,12 +220,12 @@ def _overall_rows(
     *,
     service: bool,
 ) -> Iterator[ComparisonRow]:
-    sides = [[each.overall(levels["p95"], service=service) for each in side] for side in (old, new)]
+    sides = [[each.overall_estimates(levels["p95"], service=service) for each in side] for side in (old, new)]
     for name, level in levels.items():
         if all(name in run for side in sides for run in side):
-            before, theirs = ([run[name] for run in side] for side in sides)
+            before, after = ([run[name] for run in side] for side in sides)
             yield ComparisonRow(
-                name, None, compare(before, theirs, level, more_is_faster=name in THROUGHPUT_TITLES, narrow=narrow)
+                name, None, compare(before, after, level, more_is_faster=name in THROUGHPUT_TITLES, narrow=narrow)
             )
 
 
@@ -234,18 +236,18 @@ def _capacity_rows(
     for each in (*old, *new):
         if each.document.capacity is None:
             raise UsageError(f"{each.name} has no capacity; compare runs with runs, and searches with searches")
-    before, theirs = ([each for each in side if each.has_metrics] for side in (old, new))
+    before, after = ([each for each in side if each.has_metrics] for side in (old, new))
     if not before:
         raise UsageError(f"{old[0].name}: this search found no rate, so there is nothing to compare with")
-    return [_rate_row(CAPACITY, before, theirs, level_of(1), conditions)] if theirs else []
+    return [_rate_row(CAPACITY, before, after, level_of(1), conditions)] if after else []
 
 
 def _rate_row(
     kind: str, old: Sequence[NamedDocument], new: Sequence[NamedDocument], level: float, conditions: Sequence[FailOn]
 ) -> ComparisonRow:
-    before, theirs = ([each.rate() for each in side] for side in (old, new))
+    before, after = ([each.rate() for each in side] for side in (old, new))
     change = compare(
-        before, theirs, level, more_is_faster=True, narrow=_smallest_relevant_change(conditions, kind, None)
+        before, after, level, more_is_faster=True, narrow=_smallest_relevant_change(conditions, kind, None)
     )
     return ComparisonRow(kind, None, change)
 
@@ -253,12 +255,12 @@ def _rate_row(
 # ---- warnings and notes
 
 
-def _label(side: Sequence[NamedDocument]) -> str:
+def _common_label(side: Sequence[NamedDocument]) -> str:
     labels = {each.label for each in side}
     return labels.pop() if len(labels) == 1 else ""
 
 
-def _failure(named: NamedDocument) -> Problem | None:
+def _failure_problem(named: NamedDocument) -> Problem | None:
     """Return the worst problem of a failed run, or a warning if it had tolerated errors."""
     if worst := named.failure:
         return Problem(f"{named.name}: {worst.title}", worst.text, ObjectiveMissed.exit_code, worst.kind, worst.cause)
@@ -271,7 +273,7 @@ def _failure(named: NamedDocument) -> Problem | None:
     return Problem(named.name, f"{failed:,} of {ended.done:,} operations failed", kind=ProblemKind.OPERATIONS_FAILED)
 
 
-def _problems_of_falling_behind(old: Sequence[NamedDocument], new: Sequence[NamedDocument]) -> Iterator[Problem]:
+def _missed_target_problems(old: Sequence[NamedDocument], new: Sequence[NamedDocument]) -> Iterator[Problem]:
     for each in new:
         target = each.run.target
         if target and each.missed_target and all(run.kept_up_with(target) for run in old):
@@ -280,11 +282,11 @@ def _problems_of_falling_behind(old: Sequence[NamedDocument], new: Sequence[Name
             yield make_problem(ProblemKind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
 
 
-def _limits_of_runs(runs: Sequence[NamedDocument]) -> Iterator[str]:
-    names = ", ".join(each.name for each in runs if not each.has_waiting)
+def _comparability_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
+    names = ", ".join(each.name for each in runs if not each.has_valid_response_times)
     if names and any(each.run.target for each in runs):
         yield f"latencies are not corrected for coordinated omission, because {names} had no target or missed it"
-    if names := ", ".join(dict.fromkeys(each.name for each in runs if not each.has_seconds)):
+    if names := ", ".join(dict.fromkeys(each.name for each in runs if not each.has_window_histograms)):
         yield (
             f"{names}: no histograms for each second, so how steady the run was cannot be computed; "
             "it counts as unsteady, and only large changes show"
@@ -294,22 +296,22 @@ def _limits_of_runs(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield f"not compared, because not in all runs: {names}"
 
 
-def _limits_of_searches(runs: Sequence[NamedDocument]) -> Iterator[str]:
+def _capacity_search_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
     for each in runs:
         if (capacity := each.document.capacity) is not None and capacity.high is None:
             yield f"{each.name}: the search ended below the cluster's limit, so the capacity may be higher"
 
 
-def _limits_of_clients(runs: Sequence[NamedDocument]) -> Iterator[str]:
-    if names := some_of(each.name for each in runs if each.has_metrics and is_limited_by_client(each)):
+def _client_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
+    if names := format_first_names(each.name for each in runs if each.has_metrics and is_limited_by_client(each)):
         yield f"the client limited {names}: the database may do better, so a change may be the client's"
-    if paths := different_paths((each.name, ClientEngine.of(each)) for each in runs):
+    if paths := engine_mismatch_warning((each.name, ClientEngine.of(each)) for each in runs):
         yield f"the runs took different paths: {paths}"
     generators = dict.fromkeys(max(1, len(each.run.load_generators)) for each in runs if each.has_metrics)
     if len(generators) > 1:
         counts = " and ".join(map(str, generators))
         yield f"the runs had {counts} processes (--workers), so a change may be the client's"
-    elif threads := different_engine_threads(each.run for each in runs if each.has_metrics):
+    elif threads := engine_threads_warning(each.run for each in runs if each.has_metrics):
         yield threads
 
 
@@ -321,7 +323,7 @@ def _embedded_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield f"the stores of {', '.join(names)} were embedded ones: this is not a benchmark"
 
 
-def _scripts_of_redis(runs: Sequence[NamedDocument]) -> Iterator[str]:
+def _legacy_redis_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
     """Yield a warning if only some of the runs wrote to Redis with the Lua scripts of an earlier release."""
     drivers = {each.name: each.document.driver for each in runs}
     on_hiredis = [name for name, driver in drivers.items() if driver.get("client", "").startswith("hiredis ")]
@@ -333,7 +335,7 @@ def _scripts_of_redis(runs: Sequence[NamedDocument]) -> Iterator[str]:
         )
 
 
-def _differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
+def _setting_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
     clusters = {each.document.cluster.get("cluster_id") for each in runs}
     is_same = len(clusters) == 1 and None not in clusters  # the same cluster, however it was addressed
     kinds = ["" if is_same else each.document.cluster.get("kind", "") for each in runs]
@@ -343,7 +345,7 @@ def _differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield f"the runs differ in the server: {', '.join(servers)}"
         settings = [each.settings for each in runs]
     unused = [unused_settings(each.document) for each in runs]
-    for name in differing(settings):
+    for name in differing_settings(settings):
         values = dict.fromkeys(each[name] or "unset" for each in with_unset_variables(settings) if name in each)
         text = f"the runs differ in {name}: {', '.join(values)}"
         if all(name in each for each in unused):
@@ -354,19 +356,19 @@ def _differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield "the load was generated on different machines"
 
 
-def _unequal_servers(runs: Sequence[NamedDocument]) -> Iterator[str]:
-    if unequal := unequal_writes((each.name, setup_of(each.run)) for each in runs if has_writes(each.run)):
+def _server_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:
+    if unequal := durability_mismatch_warning((each.name, setup_of(each.run)) for each in runs if has_writes(each.run)):
         yield unequal
     diagnoses = [each.run.diagnosis for each in runs]  # TiKV's settings are compared separately
-    for name, values in different_settings(
+    for name, values in differing_server_settings(
         [each.setup for each in diagnoses if each and (counters_of(each) or not each.stores)]
     ).items():
         yield f"the servers differ in {name}: {', '.join(values)}"
 
 
 def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str]:
-    old_diagnosis, theirs = old.run.diagnosis, new.run.diagnosis
-    found = diff_stores(old_diagnosis.stores, theirs.stores) if old_diagnosis and theirs else []
+    old_diagnosis, new_diagnosis = old.run.diagnosis, new.run.diagnosis
+    found = diff_stores(old_diagnosis.stores, new_diagnosis.stores) if old_diagnosis and new_diagnosis else []
     for name, before, after in found[:_MAX_DIFFERENCES_SHOWN]:
         yield f"the clusters differ in {name}: {before} → {after}"
     if len(found) > _MAX_DIFFERENCES_SHOWN:
@@ -376,9 +378,9 @@ def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str
 def _statement_note(old: Sequence[NamedDocument], new: Sequence[NamedDocument], rows: Sequence[ComparisonRow]) -> str:
     """Name the statement whose time changed most. Without a significant overall change, it must differ twofold."""
     is_proven = any(row.change.speed in (Speed.SLOWER, Speed.FASTER) for row in rows)
-    before = Side.of("before", (each.run for each in old if each.has_metrics))
-    now = Side.of("now", (each.run for each in new if each.has_metrics))
-    return largest_change([before, now], min_factor=1.1 if is_proven else 2)
+    before = RunGroupCalls.of("before", (each.run for each in old if each.has_metrics))
+    now = RunGroupCalls.of("now", (each.run for each in new if each.has_metrics))
+    return describe_largest_change([before, now], min_factor=1.1 if is_proven else 2)
 
 
 def _advice_for_inconclusive(
@@ -390,7 +392,9 @@ def _advice_for_inconclusive(
     """Yield advice for resolving the inconclusive conditions, or else the metric that needs the fewest extra runs."""
     if conditions:
         goals = [
-            (each.row, each.condition.share) for each in _checks(conditions, rows) if each.result == "inconclusive"
+            (each.row, each.condition.share)
+            for each in _match_conditions(conditions, rows)
+            if each.result == "inconclusive"
         ]
     else:
         goals = [(row, NARROW) for row in rows if row.change.speed is Speed.UNKNOWN]
@@ -413,5 +417,5 @@ def _advice_for_inconclusive(
             least = change_text(row.change.shown_by(5)).removeprefix("+")
             yield f"{row.name} varies so much that even 5 runs of each build could miss a change below {least}"
     shortest = min(each.run.seconds for each in (*old, *new))
-    if shortest < 0.9 * _RECOMMENDED_S and row.name != CAPACITY:
+    if shortest < 0.9 * _RECOMMENDED_DURATION_S and row.name != CAPACITY:
         yield f"the shortest run took {seconds(shortest)}; runs of 2 minutes show more (--duration 2m)"

@@ -14,41 +14,43 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.measured import NamedDocument
 
-__all__ = ["conditions_of", "distinct", "name_for_failed", "old_runs"]
+__all__ = ["distinct_runs", "failed_report_path", "parse_conditions", "select_baseline_runs"]
 
-_FAILED = re.compile(r"\.failed(-[0-9]+)?\.json$")
+_FAILED_REPORT_SUFFIX = re.compile(r"\.failed(-[0-9]+)?\.json$")
 
 
-def conditions_of(fail_on: str | Sequence[str]) -> tuple[FailOn, ...]:
+def parse_conditions(fail_on: str | Sequence[str]) -> tuple[FailOn, ...]:
     """Parse one condition or several. Raises ``UsageError``."""
     return tuple(map(FailOn.parse, [fail_on] if isinstance(fail_on, str) else fail_on))
 
 
-def old_runs(
+def select_baseline_runs(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument] = (), last: int | None = None
 ) -> list[NamedDocument]:
     """Select the baseline runs, sorted by date and limited to the ``last`` ones.
 
     New runs, runs without a result and runs that failed their gate are excluded, unless no others remain.
     """
-    known = {_identity(each) for each in new}
-    runs = [each for each in distinct(old) if _identity(each) not in known and each.has_metrics] or distinct(old)
-    runs = [each for each in runs if not _FAILED.search(each.name)] or runs
+    known = {_real_path(each) for each in new}
+    runs = [each for each in distinct_runs(old) if _real_path(each) not in known and each.has_metrics] or distinct_runs(
+        old
+    )
+    runs = [each for each in runs if not _FAILED_REPORT_SUFFIX.search(each.name)] or runs
     runs = sorted(runs, key=lambda each: each.started_s)
     return runs[-last:] if last else runs
 
 
-def name_for_failed(path: str) -> str:
-    """Return an unused file name such as ``old.failed.json``, which ``old_runs`` excludes from baselines."""
+def failed_report_path(path: str) -> str:
+    """Return an unused file name such as ``old.failed.json``, which ``select_baseline_runs`` excludes from baselines."""
     stem = path.removesuffix(".gz").removesuffix(".json")
     names = chain([f"{stem}.failed.json"], (f"{stem}.failed-{number}.json" for number in count(2)))
     return next(name for name in names if not os.path.lexists(os.path.expanduser(name)))  # noqa: PTH111
 
 
-def distinct(runs: Sequence[NamedDocument]) -> list[NamedDocument]:
+def distinct_runs(runs: Sequence[NamedDocument]) -> list[NamedDocument]:
     """Remove duplicate files, which would look like separate runs that agree perfectly."""
-    return list({_identity(each): each for each in runs}.values())
+    return list({_real_path(each): each for each in runs}.values())
 
 
-def _identity(run: NamedDocument) -> str:
+def _real_path(run: NamedDocument) -> str:
     return os.path.realpath(run.name)

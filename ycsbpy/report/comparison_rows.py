@@ -16,25 +16,25 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CAPACITY",
-    "OVERALL",
+    "OVERALL_METRICS",
     "Check",
     "ComparisonRow",
     "FailOn",
-    "bound_text",
     "change_text",
+    "format_max_change",
     "interval_text",
     "verdict_text",
 ]
 
 CAPACITY = "capacity"
-OVERALL = ("tps", "qps", "tpmc", "mean", "p95")
-"""The names of the metrics for all operations together, as returned by ``NamedDocument.overall``."""
-_FAIL_ON = re.compile(
+OVERALL_METRICS = ("tps", "qps", "tpmc", "mean", "p95")
+"""The names of the metrics for all operations together, as returned by ``NamedDocument.overall_estimates``."""
+_FAIL_ON_PATTERN = re.compile(
     r"(?P<name>rate|capacity|([^\W\d]\w*\.)?p[1-9][0-9]?(\.[0-9]{1,4})?)"
     r"\s*(?P<sign>[+-])\s*(?P<share>[0-9]{1,6}(\.[0-9]+)?)\s*%"
 )
 _UNITS = {RATE: "1/s", CAPACITY: "1/s", "tps": "1/s", "qps": "1/s", "tpmc": "1/min"}
-_WIDEST = 100
+_MAX_INTERVAL_RATIO = 100
 """An interval whose bounds differ by more than this factor is too wide to show."""
 
 
@@ -76,7 +76,7 @@ class FailOn:
     @classmethod
     def parse(cls, text: str) -> FailOn:
         """Parse a condition. Raises ``UsageError`` if it is invalid."""
-        match = _FAIL_ON.fullmatch(text.strip())
+        match = _FAIL_ON_PATTERN.fullmatch(text.strip())
         if match is None or (match["sign"] == "-") != (match["name"] in (RATE, CAPACITY)):
             examples = '"p99 +5%", "READ.p99 +5%" or "rate -5%"'
             raise UsageError(f'"{printable(text)}" is not a condition for --fail-on; write for example {examples}')
@@ -129,7 +129,7 @@ def change_text(change: float) -> str:
 def interval_text(change: Change) -> str:
     """Format the interval of a change; empty if it is too wide to be useful."""
     low, high = change.low, change.high
-    if 1 + high > _WIDEST * (1 + low):
+    if 1 + high > _MAX_INTERVAL_RATIO * (1 + low):
         if low > 0:
             return f"{change_text(low)} or more"
         return f"{change_text(high)} or less" if high < 0 else ""
@@ -137,11 +137,11 @@ def interval_text(change: Change) -> str:
     return " to ".join(f"{end:+.1%}" if excludes_zero and abs(end) < 0.005 else change_text(end) for end in (low, high))
 
 
-def bound_text(*changes: Change) -> str:
+def format_max_change(*changes: Change) -> str:
     """Format the largest change in either direction that any of the intervals allows, in percent."""
     return f"{max(0.01, *(max(-each.low, each.high) for each in changes)):.0%}"
 
 
 def verdict_text(change: Change) -> str:
     """Format a change's verdict. "No difference" is shown as ``within ±N%``, so that it is not taken literally."""
-    return f"within ±{bound_text(change)}" if change.speed is Speed.SAME else change.speed.value
+    return f"within ±{format_max_change(change)}" if change.speed is Speed.SAME else change.speed.value

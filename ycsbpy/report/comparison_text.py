@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.comparison_rows import bound_text, change_text, interval_text, verdict_text
-from ycsbpy.report.text_table import table_lines, wrapped
+from ycsbpy.report.comparison_rows import change_text, format_max_change, interval_text, verdict_text
+from ycsbpy.report.text_table import table_lines, wrap_text
 from ycsbpy.statistics.comparison import Speed
 from ycsbpy.wording import duration, per_second
 
@@ -20,7 +20,15 @@ if TYPE_CHECKING:
     from ycsbpy.report.compare_documents import Comparison
     from ycsbpy.report.comparison_rows import ComparisonRow
 
-__all__ = ["cells", "comparison_json", "comparison_lines", "comparison_markdown", "gate", "head", "headline"]
+__all__ = [
+    "comparison_cells",
+    "comparison_header",
+    "comparison_headlines",
+    "comparison_json",
+    "comparison_lines",
+    "comparison_markdown",
+    "condition_results",
+]
 
 _MAX_COLUMN_TITLE_CHARS = 12
 _MARKUP = re.compile(r"[\\`*_\[\]|~$#!]|^[-+=]|(?<=\d)[.)](?= )")
@@ -31,41 +39,47 @@ _LINKS = re.compile(r"@|#(?=\d)|:(?=//)|www(?=\.)", re.IGNORECASE)
 
 def comparison_lines(comparison: Comparison) -> list[str]:
     """Format a comparison as lines of at most 80 characters."""
-    above = [*(text for text, _ in headline(comparison)), *(f"! {warning}" for warning in comparison.warnings)]
-    below = [*(text for text, _ in gate(comparison)), *(f"note: {note}" for note in comparison.notes)]
+    above = [
+        *(text for text, _ in comparison_headlines(comparison)),
+        *(f"! {warning}" for warning in comparison.warnings),
+    ]
+    below = [*(text for text, _ in condition_results(comparison)), *(f"note: {note}" for note in comparison.notes)]
     if max(map(len, comparison.labels)) > _MAX_COLUMN_TITLE_CHARS:
         above += [f"{side}: {label}" for side, label in zip(("old", "new"), comparison.labels, strict=True) if label]
         comparison = replace(comparison, labels=("", ""))
-    rows = [head(comparison), *map(cells, comparison.rows + comparison.overall)]
-    lines = [line for text in above for line in wrapped(text)]
+    rows = [comparison_header(comparison), *map(comparison_cells, comparison.rows + comparison.overall)]
+    lines = [line for text in above for line in wrap_text(text)]
     if comparison.rows:
         lines += ["", *table_lines(rows, numeric_columns=(1, 2, 3))]
     if below:
-        lines += ["", *(line for text in below for line in wrapped(text))]
+        lines += ["", *(line for text in below for line in wrap_text(text))]
     return lines
 
 
 def comparison_markdown(comparison: Comparison) -> str:
     """Format a comparison as Markdown with a table. Names, labels and error messages are escaped."""
-    rows = [f"| {' | '.join(map(_escape_markdown, head(comparison)))} |", "| --- | ---: | ---: | ---: | --- | --- |"]
-    for name, *metrics in map(cells, comparison.rows + comparison.overall):
+    rows = [
+        f"| {' | '.join(map(_escape_markdown, comparison_header(comparison)))} |",
+        "| --- | ---: | ---: | ---: | --- | --- |",
+    ]
+    for name, *metrics in map(comparison_cells, comparison.rows + comparison.overall):
         rows.append(f"| {' | '.join((_escape_markdown(name), *metrics))} |")
-    below = [*(text for text, _ in gate(comparison)), *comparison.notes]
+    below = [*(text for text, _ in condition_results(comparison)), *comparison.notes]
     warnings, notes = ([f"- {_escape_markdown(text)}" for text in texts] for texts in (comparison.warnings, below))
-    sentences = _escape_markdown("; ".join(text for text, _ in headline(comparison)))
+    sentences = _escape_markdown("; ".join(text for text, _ in comparison_headlines(comparison)))
     return "\n\n".join("\n".join(part) for part in ([f"**{sentences}**"], warnings, rows, notes) if part)
 
 
 def comparison_json(comparison: Comparison) -> dict[str, Any]:
     """Convert a comparison to JSON data. An unbounded end of an interval is ``None``."""
-    _, verdict = next(headline(comparison))
+    _, verdict = next(comparison_headlines(comparison))
     old_label, new_label = comparison.labels
     return {
         "format": "ycsbpy comparison",
         "version": 1,
         "verdict": verdict.value,
         "exit_code": comparison.exit_code,
-        "headlines": [text for text, _ in headline(comparison)],
+        "headlines": [text for text, _ in comparison_headlines(comparison)],
         "old": {"label": old_label, "reports": list(comparison.old)},
         "new": {"label": new_label, "reports": list(comparison.new)},
         "figures": [_row_json(row) for row in comparison.rows],
@@ -93,7 +107,7 @@ def _row_json(row: ComparisonRow) -> dict[str, Any]:
     }
 
 
-def headline(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
+def comparison_headlines(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
     """Yield sentences on what failed, got slower or got faster in the new runs, each with its verdict."""
     worse = [*comparison.failed, *comparison.behind]
     yield from ((str(problem), Speed.SLOWER) for problem in worse)
@@ -111,10 +125,10 @@ def headline(comparison: Comparison) -> Iterator[tuple[str, Speed]]:
     if rows[Speed.UNKNOWN]:
         yield f"{names}: inconclusive (no change is proven, but there may be one)", Speed.UNKNOWN
     else:
-        yield f"{names}: no difference above {bound_text(*(row.change for row in comparison.rows))}", Speed.SAME
+        yield f"{names}: no difference above {format_max_change(*(row.change for row in comparison.rows))}", Speed.SAME
 
 
-def gate(comparison: Comparison) -> Iterator[tuple[str, str]]:
+def condition_results(comparison: Comparison) -> Iterator[tuple[str, str]]:
     """Yield a sentence and the worst result for each ``--fail-on`` condition."""
     for condition in comparison.conditions:
         results = {check.result for check in comparison.checks if check.condition == condition}
@@ -124,13 +138,13 @@ def gate(comparison: Comparison) -> Iterator[tuple[str, str]]:
         yield f"gate '{condition}': {result}", result
 
 
-def head(comparison: Comparison) -> Sequence[str]:
+def comparison_header(comparison: Comparison) -> Sequence[str]:
     """Return the column titles of the comparison table."""
     old_label, new_label = comparison.labels
     return "", old_label or "old", new_label or "new", "change", "interval", ""
 
 
-def cells(row: ComparisonRow) -> Sequence[str]:
+def comparison_cells(row: ComparisonRow) -> Sequence[str]:
     """Format a row of the comparison table: name, old value, new value, change, interval and verdict.
 
     An unproven change is left blank, because readers would quote it.

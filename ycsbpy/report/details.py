@@ -12,43 +12,43 @@ from ycsbpy.measure.count_types import format_client_load
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text, sql_throughputs
-from ycsbpy.report.call_counts import call_lines, flow_lines
+from ycsbpy.report.call_counts import call_lines, traffic_lines
 from ycsbpy.report.plan_cache import plan_cache_lines
 from ycsbpy.report.table_regions import store_lines
-from ycsbpy.report.topics import Topic
+from ycsbpy.report.topics import DetailTitle
 from ycsbpy.report.why import is_too_short
-from ycsbpy.report.write_cost import has_writes, layout_text, setup_of, write_text
+from ycsbpy.report.write_cost import describe_durability, has_writes, layout_text, setup_of
 from ycsbpy.wording import counted, duration, per_second, seconds
 
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Accounting, Summary
     from ycsbpy.report.document import Document
 
-__all__ = ["circumstances", "details", "document_details", "measured_servers", "overall_text", "stop_reason"]
+__all__ = ["document_details", "measured_servers", "overall_text", "phase_details", "run_context_lines", "stop_reason"]
 
-_SLOW_SHARD, _MAX_OUTLIERS = 0.8, 3
-_FEW_MISSES = 0.001
+_SLOW_SHARD_RATIO, _MAX_OUTLIERS = 0.8, 3
+_NEGLIGIBLE_MISS_RATIO = 0.001
 
 
-def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, str]]:
+def phase_details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, str]]:
     """Return details of a phase as pairs of a title and a sentence."""
     lines = [("Operations", _operations_text(summary))]
     if summary.records_by_kind:
         lines.insert(0, ("Records", _records_text(summary)))
     if overall := overall_text(summary, show):
         lines.insert(0, ("Overall", overall))
-    if (reads := summary.by_kind.get("READ")) and reads.not_found > _FEW_MISSES * reads.ok:
+    if (reads := summary.by_kind.get("READ")) and reads.not_found > _NEGLIGIBLE_MISS_RATIO * reads.ok:
         completed = reads.ok + reads.not_found
         found = f"{reads.ok:,} of {counted(completed, 'read')} found a record"
         lines.append(("Hit ratio", f"{reads.ok / completed:.1%}: {found}"))
-    lines += [(Topic.ERRORS, error_text(error)) for error in summary.errors]
+    lines += [(DetailTitle.ERRORS, error_text(error)) for error in summary.errors]
     if summary.integrity_violations:
         wrong = counted(summary.integrity_violations, "read")
         lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))
-    lines += flow_lines(summary)
+    lines += traffic_lines(summary)
     lines += call_lines(summary)
     lines.append(("Latency", _latency_text(summary, show)))
-    lines += [(Topic.SLOS, f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
+    lines += [(DetailTitle.SLOS, f"{'✓' if verdict.met else '✗'} {verdict.text}") for verdict in summary.objectives]
     if summary.attempts is not None and summary.attempts.failed:
         failed = summary.attempts.failed
         most_first = sorted(failed, key=lambda name: (-failed[name], name))
@@ -56,7 +56,7 @@ def details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[str, s
         lines.append(("Requests", f"{summary.attempts.requests:,}, some retried after {reasons}"))
     if summary.recovery is not None:
         lines.append(("Recovery", summary.recovery.text))
-    if has_writes(summary) and (writes := write_text(setup_of(summary))):
+    if has_writes(summary) and (writes := describe_durability(setup_of(summary))):
         lines.append(("Writes", writes))
     if layout := layout_text(setup_of(summary)):
         lines.append(("Layout", layout))
@@ -79,7 +79,7 @@ def _shard_lines(summary: Summary) -> list[tuple[str, str]]:
     if limited := [one for one in generators if one.load is not None and one.load.is_limit]:
         text += f"; the CPU limited {len(limited)} of them"
     clients = summary.clients / len(generators)  # some have one client fewer
-    slow_rate = _SLOW_SHARD * median_high(rates) * floor(clients) / ceil(clients)
+    slow_rate = _SLOW_SHARD_RATIO * median_high(rates) * floor(clients) / ceil(clients)
     outliers = [one for one in generators if one.throughput < slow_rate or (one in limited and limited != generators)]
     outliers.sort(key=lambda one: one.throughput)
     return [("Shards", text), *(("Shard", one.text) for one in outliers[:_MAX_OUTLIERS])]
@@ -96,10 +96,10 @@ def overall_text(summary: Summary, show: Latency = Latency.BOTH) -> str:
 
 def document_details(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs for the checks that passed after the run, followed by the run's context."""
-    return [*(("Proven", proof) for proof in document.proofs), *circumstances(document)]
+    return [*(("Proven", proof) for proof in document.proofs), *run_context_lines(document)]
 
 
-def circumstances(document: Document) -> list[tuple[str, str]]:
+def run_context_lines(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs on skipped checks, the measured server, and how to reproduce the run."""
     pairs = [
         ("Checks", document.unchecked),
@@ -116,15 +116,15 @@ def measured_servers(document: Document) -> list[tuple[str, str]]:
     cluster = document.cluster
     if cluster.get("kind") == "embedded":
         stores = cluster.get("stores", "some")
-        return [(Topic.CLUSTER, f"{stores} embedded stores, started for this command: not a benchmark")]
+        return [(DetailTitle.CLUSTER, f"{stores} embedded stores, started for this command: not a benchmark")]
     if "pd" in cluster:
         playground = f"playground {cluster['playground']}, " if "playground" in cluster else ""
         version = f", {cluster['version']}" if cluster.get("version") else ""
         what = ", embedded stores: not a benchmark" if document.is_embedded else version
-        return [(Topic.CLUSTER, f"{playground}PD {cluster['pd']}{what}")]
+        return [(DetailTitle.CLUSTER, f"{playground}PD {cluster['pd']}{what}")]
     if server := document.driver.get("server"):
         address = document.driver.get("address")
-        return [(Topic.SERVER, f"{server} at {address}" if address else server)]
+        return [(DetailTitle.SERVER, f"{server} at {address}" if address else server)]
     return []
 
 
@@ -157,14 +157,14 @@ def _operations_text(summary: Summary) -> str:
     if summary.stopped_by:
         text += f", stopped by {stop_reason(summary)}"
     if has_problem(summary.problems, ProblemKind.WORKER_LOST):
-        return f"{text}, as far as reported: {_endings_text(done, 'dropped')}"
+        return f"{text}, as far as reported: {_format_outcomes(done, 'dropped')}"
     if done.ok == done.planned:
         return f"{text}, all successful"
-    return f"{text}: {_endings_text(done, 'dropped (no client was free in time)')}"
+    return f"{text}: {_format_outcomes(done, 'dropped (no client was free in time)')}"
 
 
-def _endings_text(done: Accounting, dropped: str) -> str:
-    endings = {
+def _format_outcomes(done: Accounting, dropped: str) -> str:
+    outcomes = {
         "successful": done.ok,
         "not found": done.not_found,
         "failed": done.failed,
@@ -172,7 +172,7 @@ def _endings_text(done: Accounting, dropped: str) -> str:
         dropped: done.dropped,
         "not started": done.not_started,
     }
-    return ", ".join(f"{count:,} {ending}" for ending, count in endings.items() if count)
+    return ", ".join(f"{count:,} {outcome}" for outcome, count in outcomes.items() if count)
 
 
 def _latency_text(summary: Summary, show: Latency) -> str:

@@ -19,21 +19,29 @@ from ycsbpy.report.files import check_writable, is_stream
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable
 
-__all__ = ["SWEEP_STATE", "NamedFile", "check_distinct", "check_files", "is_same_file", "named", "report_files"]
+__all__ = [
+    "SWEEP_STATE_ROLE",
+    "NamedFile",
+    "check_distinct",
+    "check_files",
+    "files_with_role",
+    "is_same_file",
+    "report_files",
+]
 
 FileName = str | os.PathLike[str] | None
 
 _STREAMS = {"standard output": 1, "standard error": 2}
-SWEEP_STATE = "the state of a sweep"
-_NEVER_REPLACED = {
+SWEEP_STATE_ROLE = "the state of a sweep"
+_PROTECTED_CONTENT_PATTERNS = {
     "a key or a certificate": re.compile(rb"^-----BEGIN [A-Z0-9 ]+-----", re.MULTILINE),
-    SWEEP_STATE: re.compile(rb'\A\{\s*"version": \d+,\s*"identity": '),
+    SWEEP_STATE_ROLE: re.compile(rb'\A\{\s*"version": \d+,\s*"identity": '),
 }
 """Content patterns of files that no output may overwrite.
 
 Their paths are unknown, because libraries locate keys on their own, and no command names a sweep's state file.
 """
-_BEGINNING = 1 << 14
+_SNIFF_BYTES = 1 << 14
 
 
 class NamedFile(NamedTuple):
@@ -43,7 +51,7 @@ class NamedFile(NamedTuple):
     path: str
 
 
-def named(role: str, *paths: FileName) -> list[NamedFile]:
+def files_with_role(role: str, *paths: FileName) -> list[NamedFile]:
     """Label each path with a role for error messages. Empty paths are skipped."""
     return [NamedFile(role, os.fspath(path)) for path in paths if path]
 
@@ -51,9 +59,9 @@ def named(role: str, *paths: FileName) -> list[NamedFile]:
 def report_files(json_file: FileName, html_file: FileName = None, junit_file: FileName = None) -> list[NamedFile]:
     """Return a command's JSON, HTML and JUnit output files, labelled with their roles."""
     return [
-        *named("the JSON report", json_file),
-        *named("the HTML report", html_file),
-        *named("the JUnit file", junit_file),
+        *files_with_role("the JSON report", json_file),
+        *files_with_role("the HTML report", html_file),
+        *files_with_role("the JUnit file", junit_file),
     ]
 
 
@@ -67,18 +75,18 @@ def check_files(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> No
 
 def check_distinct(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) -> None:
     """Raise ``UsageError`` if an output would overwrite an input, another output, or redirected stdout or stderr."""
-    read = {_identity_of_existing(0 if file.path == "-" else _path_as_read(file.path)): file for file in inputs}
-    printed = {_identity_of_existing(descriptor): name for name, descriptor in _STREAMS.items()}
+    read = {_existing_file_id(0 if file.path == "-" else _resolve_input_path(file.path)): file for file in inputs}
+    printed = {_existing_file_id(descriptor): name for name, descriptor in _STREAMS.items()}
     written: dict[Hashable, NamedFile] = {}
     for output in outputs:
-        identity, name = _identity(output.path), printable(output.path)
+        identity, name = _output_file_id(output.path), printable(output.path)
         if identity is None:
             continue
         if identity in read:
             raise UsageError(
                 f"{name}: this would replace {_name_in_message(read[identity], output)}; write another name"
             )
-        if (content := _precious_content(output.path)) not in (None, output.role):
+        if (content := _protected_content(output.path)) not in (None, output.role):
             raise UsageError(f"{name}: this would replace {content}; write another name")
         other = written.setdefault(identity, output)
         if other is not output:
@@ -91,8 +99,8 @@ def check_distinct(inputs: Iterable[NamedFile], outputs: Iterable[NamedFile]) ->
 
 def is_same_file(read: str, written: str) -> bool:
     """Whether writing the second file would replace the first one."""
-    identity = _identity_of_existing(_path_as_read(read))
-    return identity is not None and identity == _identity(written)
+    identity = _existing_file_id(_resolve_input_path(read))
+    return identity is not None and identity == _output_file_id(written)
 
 
 def _name_in_message(file: NamedFile, output: NamedFile) -> str:
@@ -101,7 +109,7 @@ def _name_in_message(file: NamedFile, output: NamedFile) -> str:
     return f"{file.role} ({printable(file.path)})"
 
 
-def _path_as_read(path: str) -> str:
+def _resolve_input_path(path: str) -> str:
     return path if os.path.exists(path) else _expand_home(path)  # noqa: PTH110  it raises nothing
 
 
@@ -111,7 +119,7 @@ def _expand_home(path: str) -> str:
     return path
 
 
-def _identity_of_existing(file: str | int) -> Hashable | None:
+def _existing_file_id(file: str | int) -> Hashable | None:
     """Return the device and inode of a regular file; ``None`` for anything else."""
     with suppress(OSError, ValueError):
         found = os.stat(file)  # noqa: PTH116  it also takes descriptors
@@ -120,28 +128,28 @@ def _identity_of_existing(file: str | int) -> Hashable | None:
     return None
 
 
-def _identity(path: str) -> Hashable | None:
+def _output_file_id(path: str) -> Hashable | None:
     """Identify an output file by device and inode, or by its resolved path if it does not exist yet."""
     path = _expand_home(path)
     with suppress(OSError, ValueError):
         if not os.path.exists(path):  # noqa: PTH110
             path = os.path.realpath(path)  # writers do that too, which also resolves missing/../name
         if os.path.exists(path):  # noqa: PTH110
-            return _identity_of_existing(path)
+            return _existing_file_id(path)
         return path
     return None
 
 
-def _precious_content(path: str) -> str | None:
+def _protected_content(path: str) -> str | None:
     """Describe a file's content if it must never be overwritten, such as a key or Python code; otherwise ``None``."""
     real = os.path.realpath(_expand_home(path))
-    if _identity_of_existing(real) is None:
+    if _existing_file_id(real) is None:
         return None
     if real.endswith(".py"):  # scenarios, workloads and drivers can import any module, also while they run
         return "Python code"
     try:
         with open(real, "rb") as file:  # noqa: PTH123
-            beginning = file.read(_BEGINNING)
+            beginning = file.read(_SNIFF_BYTES)
     except OSError:
         return None
-    return next((content for content, sign in _NEVER_REPLACED.items() if sign.search(beginning)), None)
+    return next((content for content, sign in _PROTECTED_CONTENT_PATTERNS.items() if sign.search(beginning)), None)

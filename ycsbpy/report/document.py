@@ -37,7 +37,7 @@ from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.windows import added, window_json_lines
 from ycsbpy.processes.cpus import usable_cpus
 from ycsbpy.report.files import check_writable, is_private, write_whole
-from ycsbpy.report.schema1 import with_problems
+from ycsbpy.report.schema1 import reconstruct_problems
 from ycsbpy.report.summary_json import summary_from_json, summary_to_json, validate_summary
 from ycsbpy.version import __version__
 
@@ -53,7 +53,7 @@ SCHEMA = 2
 _FORMAT = Format("report", SCHEMA, key="schema")
 _MAX_REPORT_BYTES = 2048 * MIB
 _MAX_PHASES = 16
-_ENVIRONMENT = {
+_ENVIRONMENT_FIELD_TYPES = {
     "cpus": int,
     "arguments": list[str],
     "versions": dict[str, str],
@@ -68,7 +68,7 @@ _ENVIRONMENT = {
 
 register_field_types(Capacity, ClusterEvent, Summary)
 
-_WINDOWS = '\n   "windows": ['
+_WINDOWS_JSON_PREFIX = '\n   "windows": ['
 """The text that opens a phase's list of windows in the JSON file."""
 
 _PACKAGES = ("hdrhistogram", "uvloop", "grpcio", "tikv-client", "protobuf", "rocksdict")
@@ -110,7 +110,7 @@ class Document:
     private: bool = field(default=False, compare=False, kw_only=True)
 
     def __post_init__(self) -> None:
-        for name, value in _safe_fields(self).items():
+        for name, value in _sanitize_fields(self).items():
             object.__setattr__(self, name, value)
 
     @property
@@ -138,20 +138,20 @@ class Document:
         return self.headlines[0].exit_code if self.headlines else 0
 
 
-def other_warnings(document: Document) -> tuple[str, ...]:
+def non_problem_warnings(document: Document) -> tuple[str, ...]:
     """Return the warnings that do not duplicate a problem. ``warnings`` repeats problems for external tools."""
     repeated = set(map(str, document.headlines))
     return tuple(line for line in dict.fromkeys(document.warnings) if line not in repeated)
 
 
-def revised(document: Document, **changes: Any) -> Document:
+def revise_document(document: Document, **changes: Any) -> Document:
     """Return a copy of a document with changed fields, keeping ``warnings`` in sync with its problems."""
-    changed = replace(document, **{"warnings": other_warnings(document), **changes})
+    changed = replace(document, **{"warnings": non_problem_warnings(document), **changes})
     repeated = (str(problem) for problem in changed.headlines if not problem.exit_code)
-    return replace(changed, warnings=(*other_warnings(changed), *repeated))
+    return replace(changed, warnings=(*non_problem_warnings(changed), *repeated))
 
 
-def _safe_fields(document: Document) -> dict[str, Any]:
+def _sanitize_fields(document: Document) -> dict[str, Any]:
     """Return a document's text fields without secrets and control characters. Problems are already sanitised."""
     safe: dict[str, Any] = {}
     for part in ("config", "everything", "cluster", "driver"):
@@ -164,11 +164,11 @@ def _safe_fields(document: Document) -> dict[str, Any]:
     safe["proofs"] = tuple(map(safe_text, document.proofs))
     safe["unchecked"] = safe_text(document.unchecked)
     safe["events"] = tuple(replace(event, text=safe_text(event.text)) for event in document.events)
-    safe["phases"] = tuple(map(_safe_phase, document.phases))
+    safe["phases"] = tuple(map(_sanitize_phase, document.phases))
     return safe
 
 
-def _safe_phase(phase: Summary) -> Summary:
+def _sanitize_phase(phase: Summary) -> Summary:
     errors = tuple(replace(one, error=safe_text(one.error), example=safe_text(one.example)) for one in phase.errors)
     attempts = phase.attempts
     if attempts is not None:
@@ -209,7 +209,7 @@ def _versions() -> dict[str, str]:
 
 def write_document(document: Document, path: str) -> None:
     """Write a document as JSON. Raises ``RunError`` if it cannot be written."""
-    beginning, *parts = json.dumps(to_json(document, windows=False), indent=1).split(f"{_WINDOWS}]")
+    beginning, *parts = json.dumps(to_json(document, windows=False), indent=1).split(f"{_WINDOWS_JSON_PREFIX}]")
 
     def text() -> Iterator[str]:
         yield beginning
@@ -223,11 +223,11 @@ def write_document(document: Document, path: str) -> None:
 
 def _windows_text(windows: Sequence[Window]) -> Iterator[str]:
     """Yield the JSON of a phase's windows, one line each. They are streamed, because a long run has many."""
-    gap = _WINDOWS
+    gap = _WINDOWS_JSON_PREFIX
     for text in window_json_lines(windows):
         yield f"{gap}\n{text}"
         gap = ","
-    yield "]" if windows else f"{_WINDOWS}]"
+    yield "]" if windows else f"{_WINDOWS_JSON_PREFIX}]"
 
 
 def read_document(path: str) -> Document:
@@ -268,11 +268,13 @@ def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Docume
         raise InvalidFieldError('lacks "tool": "ycsbpy"')
     schema = _FORMAT.version_of(data, where)
     for name, value in from_json_value(dict, data.get("environment", {}), "environment").items():
-        from_json_value(_ENVIRONMENT.get(name, Any), value, "environment", name)
+        from_json_value(_ENVIRONMENT_FIELD_TYPES.get(name, Any), value, "environment", name)
     for name, text in from_json_value(dict[str, str], data.get("config"), "config").items():
         register_secrets(name, text)  # earlier versions did not mask all secrets, and problems can repeat them
     stored = from_json_value(list, data.get("phases"), "phases")
     if len(stored) > _MAX_PHASES:
         raise InvalidFieldError(f"are too many; the limit is {_MAX_PHASES}", "phases")
     phases = tuple(from_json_value(summary_from_json, phase, "phases", index) for index, phase in enumerate(stored))
-    return dataclass_from_json(Document, data, **(with_problems(data, phases) if schema == 1 else {"phases": phases}))
+    return dataclass_from_json(
+        Document, data, **(reconstruct_problems(data, phases) if schema == 1 else {"phases": phases})
+    )

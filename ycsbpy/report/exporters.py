@@ -13,19 +13,19 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.ops import OpKind, Outcome
-from ycsbpy.report.styles import count_records, java_name, rows
+from ycsbpy.report.styles import count_records, java_name, series_rows
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["ExportEntry", "exported", "ordinal", "rendered"]
+__all__ = ["ExportEntry", "export_summary", "format_entries", "ordinal"]
 
 ExportEntry = tuple[str, str, int | float]
 """One entry of Java YCSB's output, as (metric, measurement, value)."""
 
-_RETURNS = {
+_STATUS_NAMES = {
     Outcome.OK: "OK",
     Outcome.NOT_FOUND: "NOT_FOUND",
     Outcome.FAILED: "ERROR",
@@ -33,16 +33,16 @@ _RETURNS = {
 }
 
 
-def exported(exporter: str, summary: Summary, show: Latency, ranks: Sequence[float]) -> str:
+def export_summary(exporter: str, summary: Summary, show: Latency, ranks: Sequence[float]) -> str:
     """Format a phase's metrics for ``exporter`` (``text``, ``json`` or ``jsonarray``), with a final newline."""
-    return rendered(exporter, list(_summary_entries(summary, show, ranks)))
+    return format_entries(exporter, list(_summary_entries(summary, show, ranks)))
 
 
-def rendered(exporter: str, entries: Sequence[ExportEntry]) -> str:
+def format_entries(exporter: str, entries: Sequence[ExportEntry]) -> str:
     """Format entries for a Java YCSB exporter. As in Java, integers and floats are written differently."""
     if exporter == "text":
         return "".join(f"[{metric}], {measurement}, {_java_number(value)}\n" for metric, measurement, value in entries)
-    objects = [_object(*entry) for entry in entries]
+    objects = [_format_json_object(*entry) for entry in entries]
     return f"[ {', '.join(objects)} ]\n" if exporter == "jsonarray" else " ".join(objects) + "\n"
 
 
@@ -50,29 +50,31 @@ def _summary_entries(summary: Summary, show: Latency, ranks: Sequence[float]) ->
     yield "OVERALL", "RunTime(ms)", summary.elapsed_ns // 1_000_000
     yield "OVERALL", "Throughput(ops/sec)", float(summary.throughput)
     series = {name: entry for name, entry in with_inner(summary.series, summary.inner).items() if name != TOTAL}
-    returns = _returns(series, summary.block_sizes)
-    for row in rows(series, summary.seconds, show, ranks, summary.block_sizes):
+    returns = _status_count_entries(series, summary.block_sizes)
+    for row in series_rows(series, summary.seconds, show, ranks, summary.block_sizes):
         # Java marks intended latencies only if it shows both.
         series_name = row.name.removeprefix(INTENDED) if show is Latency.INTENDED else row.name
         stats, name = row.stats, java_name(series_name)
         yield name, "Operations", stats.count
         yield name, "AverageLatency(us)", stats.mean_ns / 1000
-        yield name, "MinLatency(us)", _us(stats.min_ns)
-        yield name, "MaxLatency(us)", _us(stats.max_ns)
+        yield name, "MinLatency(us)", _to_microseconds(stats.min_ns)
+        yield name, "MaxLatency(us)", _to_microseconds(stats.max_ns)
         for rank, value in stats.percentiles_ns.items():
-            yield name, f"{ordinal(rank)}PercentileLatency(us)", _us(value)
+            yield name, f"{ordinal(rank)}PercentileLatency(us)", _to_microseconds(value)
         yield from returns.pop(series_name, [])
     for entries in returns.values():  # kinds without a successful operation
         yield from entries
 
 
-def _returns(series: Mapping[str, Series], batch_sizes: Mapping[str, float]) -> dict[str, list[ExportEntry]]:
+def _status_count_entries(
+    series: Mapping[str, Series], batch_sizes: Mapping[str, float]
+) -> dict[str, list[ExportEntry]]:
     """Count the operations of each kind by outcome. Java counts only calls of the database, so read-modify-writes are
     omitted."""
     by_kind: dict[str, list[ExportEntry]] = {}
     kinds = sorted({kind_of(name) for name in series} - {OpKind.READ_MODIFY_WRITE.name})
     for kind in kinds:
-        for outcome, status in _RETURNS.items():
+        for outcome, status in _STATUS_NAMES.items():
             name = kind if outcome is Outcome.OK else f"{kind}-{outcome.name}"
             if name in series:
                 by_kind.setdefault(kind, []).append(
@@ -90,7 +92,7 @@ def ordinal(rank: float) -> str:
     return f"{whole}{ending}"
 
 
-def _object(metric: str, measurement: str, value: float) -> str:
+def _format_json_object(metric: str, measurement: str, value: float) -> str:
     lines = (f'  "{name}" : {json.dumps(text)}' for name, text in (("metric", metric), ("measurement", measurement)))
     return "{\n" + ",\n".join((*lines, f'  "value" : {_java_number(value)}')) + "\n}"
 
@@ -99,5 +101,5 @@ def _java_number(value: float) -> str:
     return str(value) if isinstance(value, int) else repr(float(value))
 
 
-def _us(ns: float) -> int:
+def _to_microseconds(ns: float) -> int:
     return int(ns / 1000 + 0.5)

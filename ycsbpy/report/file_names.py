@@ -11,10 +11,10 @@ from ycsbpy.report.files import is_stream
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-__all__ = ["misleading_ending", "written_line"]
+__all__ = ["extension_warning", "files_written_message"]
 
-_ENDINGS = {"an HTML report": ".html", "JSON": ".json"}
-_WAYS = {
+_EXPECTED_EXTENSIONS = {"an HTML report": ".html", "JSON": ".json"}
+_HINT_BY_EXTENSION = {
     ".html": "--report writes an HTML report",
     ".json": "--json writes JSON",
     ".xml": "--junit writes JUnit XML",
@@ -25,18 +25,18 @@ _WAYS = {
 }
 
 
-def misleading_ending(file: str, content: str) -> str:
+def extension_warning(file: str, content: str) -> str:
     """Return a warning if a file's extension suggests another format than ``content``; otherwise empty.
 
     ``content`` is ``"an HTML report"`` or ``"JSON"``.
     """
-    ending = PurePath(file).suffix.lower()
-    if ending == _ENDINGS[content] or ending not in _WAYS:
+    extension = PurePath(file).suffix.lower()
+    if extension == _EXPECTED_EXTENSIONS[content] or extension not in _HINT_BY_EXTENSION:
         return ""
-    return f"{printable(file)}: this file gets {content}, so end its name with {_ENDINGS[content]}; {_WAYS[ending]}"
+    return f"{printable(file)}: this file gets {content}, so end its name with {_EXPECTED_EXTENSIONS[content]}; {_HINT_BY_EXTENSION[extension]}"
 
 
-def written_line(files: Iterable[str | None]) -> str:
+def files_written_message(files: Iterable[str | None]) -> str:
     """Return a message such as ``wrote run.html and run.json``; empty without files.
 
     Pipes and terminals are not listed, because their reader has already seen the output.

@@ -23,19 +23,19 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
 
 __all__ = [
-    "GrowingFiles",
     "SavedElsewhereError",
+    "StreamedOutputFiles",
     "check_file",
     "check_prefix",
     "check_writable",
     "is_private",
     "is_stream",
     "open_for_writing",
-    "replacing",
+    "replace_atomically",
     "write_file",
     "write_files",
-    "write_somewhere",
     "write_whole",
+    "write_with_fallback",
 ]
 
 
@@ -43,7 +43,7 @@ class SavedElsewhereError(RunError):
     """A file could not be written, and its content was saved in a fallback folder instead."""
 
 
-class Successor:
+class AtomicFile:
     """Replaces a file atomically. Write to ``path``, then call ``complete`` or ``discard``. Raises ``OSError``.
 
     ``path`` is normally a temporary file. It is the target itself if that cannot be replaced, such as a pipe. A
@@ -96,42 +96,42 @@ class Successor:
                 self.path.unlink()
 
 
-class GrowingFiles:
+class StreamedOutputFiles:
     """Output files that are written while a phase runs. Existing files are not replaced until ``complete``."""
 
     def __init__(self) -> None:
-        self._successors: dict[str, Successor] = {}
+        self._files: dict[str, AtomicFile] = {}
 
     def add(self, path: str) -> str:
         """Register an output file, and return the path to write to, which may be temporary. Raises ``UsageError``."""
         with _translate_write_errors(path):
-            self._successors[path] = Successor(path, growing=True)
-        return str(self._successors[path].path)
+            self._files[path] = AtomicFile(path, growing=True)
+        return str(self._files[path].path)
 
     def complete(self) -> None:
         """Move the new files over the existing ones. Raises ``RunError``."""
-        for path, successor in self._successors.items():
+        for path, replacement in self._files.items():
             try:
-                successor.complete()
+                replacement.complete()
             except OSError as error:
-                raise RunError(f"{successor.path}: cannot replace {printable(path)}: {error.strerror}") from error
+                raise RunError(f"{replacement.path}: cannot replace {printable(path)}: {error.strerror}") from error
 
     def discard(self) -> None:
         """Delete the temporary files, and keep the existing ones."""
-        for successor in self._successors.values():
-            successor.discard()
+        for replacement in self._files.values():
+            replacement.discard()
 
 
 @contextmanager
-def replacing(path: str, *, private: bool = False) -> Iterator[Path]:
+def replace_atomically(path: str, *, private: bool = False) -> Iterator[Path]:
     """Yield a temporary path that replaces ``path`` if the ``with`` block succeeds. Raises ``RunError``."""
     try:
-        successor = Successor(path, private=private)
+        replacement = AtomicFile(path, private=private)
         try:
-            yield successor.path
-            successor.complete()
+            yield replacement.path
+            replacement.complete()
         finally:
-            successor.discard()
+            replacement.discard()
     except OSError as error:
         raise RunError(f"{printable(path)}: cannot be written: {error.strerror or error}") from error
 
@@ -144,13 +144,13 @@ def write_whole(path: str, parts: Iterable[str], *, private: bool) -> None:
     Use ``private`` if secrets were masked. Then only the owner can read the file, because it may contain other secrets
     that were not recognised.
     """
-    with replacing(path, private=private) as new, new.open("w", encoding="utf-8", errors="replace") as file:
+    with replace_atomically(path, private=private) as new, new.open("w", encoding="utf-8", errors="replace") as file:
         file.writelines(parts)  # command-line arguments may contain any bytes
 
 
 def write_file(path: str, text: str, *, private: bool = False) -> None:
     """Write a result atomically. If that fails, save it in a fallback folder and raise ``SavedElsewhereError``."""
-    write_somewhere(path, lambda destination: write_whole(destination, [text], private=private))
+    write_with_fallback(path, lambda destination: write_whole(destination, [text], private=private))
 
 
 def write_files(texts: Mapping[str, str]) -> None:
@@ -165,7 +165,7 @@ def write_files(texts: Mapping[str, str]) -> None:
         raise RunError("; ".join(errors))
 
 
-def write_somewhere(path: str, write: Callable[[str], object]) -> None:
+def write_with_fallback(path: str, write: Callable[[str], object]) -> None:
     """Call ``write(path)``, and fall back to another folder if it raises ``RunError``, as with a full disk.
 
     After a fallback, raises a ``SavedElsewhereError`` that names the new path.
@@ -175,7 +175,7 @@ def write_somewhere(path: str, write: Callable[[str], object]) -> None:
     except RunError as error:
         if isinstance(error.__cause__, BrokenPipeError):  # the reader closed the pipe
             raise
-        for folder in _spare_folders():
+        for folder in _fallback_folders():
             destination = folder / Path(path).name
             try:
                 write(str(destination))
@@ -186,7 +186,7 @@ def write_somewhere(path: str, write: Callable[[str], object]) -> None:
         raise
 
 
-def _spare_folders() -> Iterator[Path]:
+def _fallback_folders() -> Iterator[Path]:
     """Create and yield private fallback folders, in locations that are often on different disks."""
     with suppress(OSError):
         state_folder().mkdir(0o700, parents=True, exist_ok=True)
@@ -239,7 +239,7 @@ def check_writable(path: str) -> None:
         if is_stream(path):
             check_file(path)
         _exists(_expand_home(path))  # raises if the name is too long
-        Successor(path).discard()
+        AtomicFile(path).discard()
 
 
 def check_file(path: str) -> None:

@@ -31,41 +31,41 @@ if TYPE_CHECKING:
 __all__ = ["IntervalLog", "SeriesLogs"]
 
 _VERSION = "1.3"
-_MAX_DIVISOR = 1_000_000
+_MAX_VALUE_UNIT_RATIO = 1_000_000
 _UNITS = {"ns": "nanoseconds", "us": "microseconds"}
-_NOTHING: Mapping[str, Series] = {}
+_NO_SERIES: Mapping[str, Series] = {}
 _LEGEND = '"StartTimestamp","Interval_Length","Interval_Max","Interval_Compressed_Histogram"'
 
 
-class _Log:
+class _HdrLogWriter:
     """Base class of the HdrHistogram log writers. Writes in a background thread, and keeps the first error."""
 
     def __init__(self, unit: str) -> None:
         self._unit = unit
         self._pool = ThreadPoolExecutor(1, thread_name_prefix="ycsbpy-hlog")
         self._started_ns = time.time_ns()
-        self._problem: OSError | None = None
+        self._error: OSError | None = None
 
     def begin(self, started_wall_ns: int) -> None:
         self._started_ns = started_wall_ns
 
     def window(
-        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series] = _NOTHING
+        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series] = _NO_SERIES
     ) -> None:
         self._pool.submit(self._write, start_ns, end_ns, series)
 
     def _write(self, start_ns: int, end_ns: int, series: Mapping[str, Series]) -> None:
-        if self._problem is not None:
+        if self._error is not None:
             return
         try:
             for name, counts in _histograms_by_tag(series):
-                self._put(name, _interval(start_ns, end_ns, counts, self._unit))
+                self._write_line(name, _format_interval(start_ns, end_ns, counts, self._unit))
         except OSError as error:
-            self._problem = error
+            self._error = error
         except UsageError as error:  # the file of a new series cannot be created
-            self._problem = OSError(0, str(error))
+            self._error = OSError(0, str(error))
 
-    def _put(self, name: str, line: str) -> None:
+    def _write_line(self, name: str, line: str) -> None:
         raise NotImplementedError
 
     def _close(self, path: str, files: Iterable[TextIO]) -> None:
@@ -74,12 +74,12 @@ class _Log:
             try:
                 file.close()
             except OSError as error:
-                self._problem = self._problem or error
-        if self._problem is not None:
-            raise RunError(f"{path}: could not be written: {self._problem.strerror}")
+                self._error = self._error or error
+        if self._error is not None:
+            raise RunError(f"{path}: could not be written: {self._error.strerror}")
 
 
-class IntervalLog(_Log):
+class IntervalLog(_HdrLogWriter):
     """Writes one HdrHistogram log for all series, with each line tagged by its series."""
 
     def __init__(self, path: str, unit: str = "ns") -> None:
@@ -90,9 +90,9 @@ class IntervalLog(_Log):
 
     def begin(self, started_wall_ns: int) -> None:
         super().begin(started_wall_ns)
-        self._file.write(_head("all operations, by tag", started_wall_ns, self._unit))
+        self._file.write(_format_header("all operations, by tag", started_wall_ns, self._unit))
 
-    def _put(self, name: str, line: str) -> None:
+    def _write_line(self, name: str, line: str) -> None:
         self._file.write(f"Tag={name},{line}\n")
         self._file.flush()
 
@@ -101,7 +101,7 @@ class IntervalLog(_Log):
         self._close(self._path, [self._file])
 
 
-class SeriesLogs(_Log):
+class SeriesLogs(_HdrLogWriter):
     """Writes a separate HdrHistogram log for each series, such as ``<prefix>READ.hdr``, as Java YCSB does."""
 
     def __init__(self, prefix: str, resolve_path: Callable[[str], str] = str, unit: str = "ns") -> None:
@@ -116,16 +116,16 @@ class SeriesLogs(_Log):
         check_prefix(prefix)
 
     def window(
-        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series] = _NOTHING
+        self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series] = _NO_SERIES
     ) -> None:
         super().window(start_ns, end_ns, with_inner(series, inner))
 
-    def _put(self, name: str, line: str) -> None:
+    def _write_line(self, name: str, line: str) -> None:
         name = java_name(name)
         file = self._files.get(name)
         if file is None:
             file = self._files[name] = open_for_writing(self._resolve_path(f"{self._prefix}{name}.hdr"))
-            file.write(_head(name, self._started_ns, self._unit))
+            file.write(_format_header(name, self._started_ns, self._unit))
         file.write(line + "\n")
         file.flush()
 
@@ -134,7 +134,7 @@ class SeriesLogs(_Log):
         self._close(f"{self._prefix}*.hdr", self._files.values())
 
 
-def _head(title: str, started_wall_ns: int, unit: str) -> str:
+def _format_header(title: str, started_wall_ns: int, unit: str) -> str:
     started = started_wall_ns / NS_PER_SECOND
     when = datetime.fromtimestamp(started, UTC).isoformat(timespec="milliseconds")
     comments = (
@@ -156,10 +156,10 @@ def _histograms_by_tag(series: Mapping[str, Series]) -> Iterator[tuple[str, Late
                 yield INTENDED + name, entry.response
 
 
-def _interval(start_ns: int, end_ns: int, counts: LatencyCounts, unit: str) -> str:
+def _format_interval(start_ns: int, end_ns: int, counts: LatencyCounts, unit: str) -> str:
     start, length = start_ns / NS_PER_SECOND, (end_ns - start_ns) / NS_PER_SECOND
     if unit == "us":
         largest, encoded = counts.max_ns // 1000, encode_microseconds(counts)
     else:
         largest, encoded = counts.max_ns, encode(counts)
-    return f"{start:.3f},{length:.3f},{largest / _MAX_DIVISOR:.3f},{encoded}"
+    return f"{start:.3f},{length:.3f},{largest / _MAX_VALUE_UNIT_RATIO:.3f},{encoded}"

@@ -8,7 +8,7 @@ from xml.etree import ElementTree as ET
 from ycsbpy.config.values import printable
 from ycsbpy.report.capacity_curve import describe_capacity
 from ycsbpy.report.comparison_rows import verdict_text
-from ycsbpy.report.comparison_text import cells
+from ycsbpy.report.comparison_text import comparison_cells
 from ycsbpy.report.files import write_file
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ __all__ = ["comparison_junit", "write_junit"]
 _Outcome = Literal["", "failure", "skipped"]
 
 
-class _Case(NamedTuple):
+class _JunitCase(NamedTuple):
     name: str
     text: str
     outcome: _Outcome = ""
@@ -39,12 +39,12 @@ def write_junit(document: Document, path: str) -> None:
     cases = [
         _case_for_problems(document.command, (problem for problem in document.headlines if problem not in slo_problems))
     ]
-    cases += [_Case(str(each.objective), each.text, "" if each.met else "failure") for each in verdicts]
+    cases += [_JunitCase(str(each.objective), each.text, "" if each.met else "failure") for each in verdicts]
     if (capacity := document.capacity) is not None:
         name = " and ".join(capacity.objectives)
-        cases.append(_Case(name, " ".join(describe_capacity(capacity)), "" if capacity.rate else "failure"))
+        cases.append(_JunitCase(name, " ".join(describe_capacity(capacity)), "" if capacity.rate else "failure"))
     seconds = sum(phase.seconds for phase in document.phases)
-    write_file(path, _xml(f"ycsbpy.{document.command}", cases, seconds), private=document.is_private)
+    write_file(path, _render_xml(f"ycsbpy.{document.command}", cases, seconds), private=document.is_private)
 
 
 def comparison_junit(comparison: Comparison) -> str:
@@ -58,20 +58,20 @@ def comparison_junit(comparison: Comparison) -> str:
     tests = [(f"{check.row.name} ({check.condition})", check.row, str(check.result)) for check in comparison.checks]
     cases = [_case_for_problems("new runs", (*comparison.failed, *comparison.behind))]
     for name, row, result in tests or [(row.name, row, verdict_text(row.change)) for row in comparison.rows]:
-        _, old, new, _, interval, _ = cells(row)
+        _, old, new, _, interval, _ = comparison_cells(row)
         text = f"{result}: from {old} to {new}"
         if interval:
             text += f" ({interval})"
-        cases.append(_Case(name, text, outcomes.get(result, "")))
-    return _xml("ycsbpy.compare", cases, 0.0)
+        cases.append(_JunitCase(name, text, outcomes.get(result, "")))
+    return _render_xml("ycsbpy.compare", cases, 0.0)
 
 
-def _case_for_problems(name: str, problems: Iterable[Problem]) -> _Case:
+def _case_for_problems(name: str, problems: Iterable[Problem]) -> _JunitCase:
     found = list(problems)
-    return _Case(name, "; ".join(map(str, found)), "failure" if any(each.exit_code for each in found) else "")
+    return _JunitCase(name, "; ".join(map(str, found)), "failure" if any(each.exit_code for each in found) else "")
 
 
-def _xml(name: str, cases: Sequence[_Case], seconds: float) -> str:
+def _render_xml(name: str, cases: Sequence[_JunitCase], seconds: float) -> str:
     outcomes = [case.outcome for case in cases]
     counts = {"tests": len(cases), "failures": outcomes.count("failure"), "skipped": outcomes.count("skipped")}
     root = ET.Element("testsuites")

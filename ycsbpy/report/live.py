@@ -26,21 +26,21 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import Progress
     from ycsbpy.ops import Phase
 
-__all__ = ["LiveLine", "event_line", "format_progress", "live_line", "stores_line"]
+__all__ = ["LiveProgress", "event_line", "format_progress", "make_live_progress", "stores_line"]
 
 _TEXT_WIDTH = 78
 """The width of the line without its progress bar."""
 
 
-def live_line(stream: TextIO | None = None) -> LiveLine | None:
+def make_live_progress(stream: TextIO | None = None) -> LiveProgress | None:
     """Create a live progress display, or return ``None`` if the stream (default: stderr) is not a capable terminal."""
     stream = stream or sys.stderr
     if not stream.isatty() or os.environ.get("TERM", "").lower() in ("dumb", "unknown"):
         return None
-    return LiveLine(stream)
+    return LiveProgress(stream)
 
 
-class LiveLine:
+class LiveProgress:
     """Draws a run's live progress on a terminal. Use it as a context manager."""
 
     def __init__(self, stream: TextIO) -> None:

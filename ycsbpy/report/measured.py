@@ -28,19 +28,19 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.statistics.comparison import MetricKey
 
-__all__ = ["NamedDocument", "differing", "with_unset_variables"]
+__all__ = ["NamedDocument", "differing_settings", "with_unset_variables"]
 
-_FULL_S = 0.9
+_MIN_FULL_WINDOW_S = 0.9
 """The minimum length of a complete window, in seconds. Only a run's last window is shorter."""
-_PACED_SPREAD = 0.002
+_PACED_RATE_STDDEV = 0.002
 """The relative standard deviation of throughput between runs that reach their target rate."""
-_NOT_ABOUT_THE_RUN = (
+_POST_RUN_PROBLEM_KINDS = (
     ProblemKind.GOT_SLOWER,
     ProblemKind.NOT_COMPARED,
     ProblemKind.INCONCLUSIVE,
     ProblemKind.FILE_NOT_WRITTEN,
 )
-_NOT_AFFECTING = {entry.name for entry in PROPERTIES if not entry.affects_result}
+_RESULT_NEUTRAL_PROPERTIES = {entry.name for entry in PROPERTIES if not entry.affects_result}
 
 
 @dataclass(frozen=True)
@@ -63,7 +63,7 @@ class NamedDocument:
     @property
     def settings(self) -> dict[str, str]:
         """The properties that change what is measured."""
-        excluded = _NOT_AFFECTING | set(str(self.document.environment.get("not_affecting", "")).split())
+        excluded = _RESULT_NEUTRAL_PROPERTIES | set(str(self.document.environment.get("not_affecting", "")).split())
         everything = settings_as_today(self.document.everything)
         settings = {name: text for name, text in everything.items() if name not in excluded}
         if "cluster" in settings:  # a scenario's parameter; comparisons use this key for the kind of cluster
@@ -74,7 +74,7 @@ class NamedDocument:
         return settings if capacity is None else {**settings, "slo": " and ".join(capacity.objectives)}
 
     @property
-    def has_seconds(self) -> bool:
+    def has_window_histograms(self) -> bool:
         """Whether the report has histograms for each second. Reports of schema 1 do not."""
         return bool(self.run.windows) and all(window.has_histograms for window in self.run.windows[:SEGMENTS_PER_RUN])
 
@@ -102,7 +102,7 @@ class NamedDocument:
     def failure(self) -> Problem | None:
         """The worst problem of a run that failed. Earlier comparisons and unwritten files do not count."""
         problems = self.document.headlines
-        return next((each for each in problems if each.exit_code and each.kind not in _NOT_ABOUT_THE_RUN), None)
+        return next((each for each in problems if each.exit_code and each.kind not in _POST_RUN_PROBLEM_KINDS), None)
 
     @property
     def missed_target(self) -> bool:
@@ -110,7 +110,7 @@ class NamedDocument:
         return has_problem(self.run.problems, ProblemKind.TARGET_MISSED)
 
     @property
-    def has_waiting(self) -> bool:
+    def has_valid_response_times(self) -> bool:
         """Whether the run has response times that can be compared.
 
         If a run misses its target rate, its response times keep growing, and reflect only its duration.
@@ -125,7 +125,7 @@ class NamedDocument:
     def segments(self) -> Sequence[Window]:
         """The run's windows, merged into a few equal segments. Empty if the report has no per-second histograms."""
         windows, segments = self.run.windows, []
-        if not self.has_seconds:
+        if not self.has_window_histograms:
             return ()
         for _, group in groupby(range(len(windows)), lambda index: index * SEGMENTS_PER_RUN // len(windows)):
             segment = None
@@ -133,7 +133,7 @@ class NamedDocument:
                 window = windows[index]
                 window = Window(window.start_ns, window.end_ns, window.series)  # skips the costly store metrics
                 segment = window if segment is None else segment.until(window)
-            if segment is not None and segment.seconds >= _FULL_S:
+            if segment is not None and segment.seconds >= _MIN_FULL_WINDOW_S:
                 segments.append(segment)
         return segments
 
@@ -148,10 +148,10 @@ class NamedDocument:
         value = math.log(run.throughput * responses / run.accounting.ok)
         if run.target and (run.target_share or 0.0) > 0.98:
             is_random = self.document.everything.get("arrivals") == "poisson"
-            return Estimate(value, responses**-0.5 if is_random else 0.0, _PACED_SPREAD)
+            return Estimate(value, responses**-0.5 if is_random else 0.0, _PACED_RATE_STDDEV)
         return self.latencies(TOTAL, (), 0.05)[RATE]._replace(value=value)
 
-    def overall(self, level: float, *, service: bool = False) -> dict[str, Estimate]:
+    def overall_estimates(self, level: float, *, service: bool = False) -> dict[str, Estimate]:
         """Estimate the sysbench-style totals: ``mean`` and ``p95``, plus ``tps``, ``qps`` and ``tpmc`` for SQL."""
         metrics, rate = {}, self.rate()
         if self.document.capacity is None:
@@ -191,7 +191,7 @@ def with_unset_variables(settings: Sequence[Mapping[str, str]]) -> list[dict[str
     return [{**unset, **each} for each in settings]
 
 
-def differing(settings: Sequence[Mapping[str, str]]) -> list[str]:
+def differing_settings(settings: Sequence[Mapping[str, str]]) -> list[str]:
     """Return the names of the settings whose values differ. A setting missing from an older report is no difference."""
     settings = with_unset_variables(settings)
     names = sorted({name for each in settings for name in each})

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.windows import StoreWindow, WindowSeries
 
-__all__ = ["Metrics", "serving"]
+__all__ = ["PrometheusMetrics", "serve_metrics"]
 
 _BUCKETS_NS = [factor * 10**power for power in range(4, 10) for factor in (10, 15, 20, 30, 50, 70)]
 """Histogram bucket bounds from 0.1 ms to 70 s. Quantiles computed from them are accurate to within 20 %."""
@@ -51,13 +51,13 @@ _CALL_COUNTERS = {
 """The ``CallCounts`` fields that are exported as counters, with their help texts."""
 
 
-class Metrics(NullObserver):
+class PrometheusMetrics(NullObserver):
     """Accumulates a phase's windows and exposes them as Prometheus metrics. Resets with each phase."""
 
     def __init__(self, slos: Sequence[Objective] = ()) -> None:
         self._slos = slos
         self._last: Progress | None = None
-        self._due = 0.0
+        self._records_due = 0.0
         """The number of records that were due so far, if there is a target rate."""
         self._series: dict[str, WindowSeries] = {}
         self._stores: dict[int, StoreWindow] = {}
@@ -65,11 +65,11 @@ class Metrics(NullObserver):
     def progress(self, progress: Progress) -> None:
         """Add the latest window to the totals."""
         if self._last is None or progress.phase != self._last.phase:
-            self._series, self._stores, self._due = {}, {}, 0.0
+            self._series, self._stores, self._records_due = {}, {}, 0.0
         self._last = progress
         if progress.window is None:
             return
-        self._due += (progress.target or 0.0) * progress.window.seconds
+        self._records_due += (progress.target or 0.0) * progress.window.seconds
         self._series = added((self._series, progress.window.series))
         self._stores = added((self._stores, progress.window.stores))
 
@@ -91,7 +91,7 @@ class Metrics(NullObserver):
         yield self._slo_gauges(self._last)
         yield self._operations(phase)
         yield from self._latencies(phase)
-        yield from self._per_store(phase)
+        yield from self._store_metrics(phase)
         if self._last.counts.calls:
             yield from _call_counters(phase, self._last.counts.calls)
 
@@ -108,7 +108,7 @@ class Metrics(NullObserver):
             batch, loaded = mean_planned_batch_size(self._series, last.steps, last.batch), last.counts.records_by_kind
             records = sum(loaded.values()) if loaded else total.count * batch
             series = {**self._series, TOTAL: total}
-            share = count_responses(series) * batch / self._due if self._due else None
+            share = count_responses(series) * batch / self._records_due if self._records_due else None
             period = PeriodMetrics(series, records * NS_PER_SECOND / last.elapsed_ns, share)
             for slo in self._slos:
                 family.add_metric([str(slo)], slo.judge(period).met)
@@ -139,12 +139,12 @@ class Metrics(NullObserver):
         )
         for name, series in self._series.items():
             if is_successful(name):
-                _add(service, [phase, name], series.service)
-                _add(response, [phase, name], series.latencies())
+                _add_histogram(service, [phase, name], series.service)
+                _add_histogram(response, [phase, name], series.latencies())
         yield service
         yield response
 
-    def _per_store(self, phase: str) -> Iterator[Metric]:
+    def _store_metrics(self, phase: str) -> Iterator[Metric]:
         from prometheus_client.core import CounterMetricFamily, HistogramMetricFamily
 
         labels = ["phase", "store"]
@@ -153,7 +153,7 @@ class Metrics(NullObserver):
         )
         failed = CounterMetricFamily("ycsbpy_store_failed_requests", "Failed requests to each store.", labels=labels)
         for store, counts in sorted(self._stores.items()):
-            _add(service, [phase, str(store)], counts.service)
+            _add_histogram(service, [phase, str(store)], counts.service)
             failed.add_metric([phase, str(store)], counts.failed)
         yield service
         yield failed
@@ -186,13 +186,13 @@ def _call_counters(phase: str, calls: Mapping[str, CallCounts]) -> Iterator[Metr
     yield expected
 
 
-def _add(family: Any, labels: list[str], counts: CoarseCounts) -> None:
+def _add_histogram(family: Any, labels: list[str], counts: CoarseCounts) -> None:
     buckets = [(f"{ns / NS_PER_SECOND:g}", counts.at_or_below(ns)) for ns in _BUCKETS_NS]
     family.add_metric(labels, [*buckets, ("+Inf", counts.total)], counts.sum_ns / NS_PER_SECOND)
 
 
 @asynccontextmanager
-async def serving(metrics: Metrics, host: str, port: int) -> AsyncIterator[str]:
+async def serve_metrics(metrics: PrometheusMetrics, host: str, port: int) -> AsyncIterator[str]:
     """Serve the metrics on the running event loop; yields their address. Raises ``UsageError`` if the host and the port
     cannot be used. Port 0 is any free one."""
     from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, generate_latest

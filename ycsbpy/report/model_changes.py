@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.measured import differing
+from ycsbpy.report.measured import differing_settings
 from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES
 from ycsbpy.scenario.script import Script, scenario_in
 
@@ -13,10 +13,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["changed_loads", "changed_statements", "parameters_of_test"]
+__all__ = ["changed_load_warnings", "changed_statement_warnings", "workload_defining_parameters"]
 
 
-def parameters_of_test(document: Document) -> tuple[str, ...]:
+def workload_defining_parameters(document: Document) -> tuple[str, ...]:
     """Return the scenario parameters that select the test or the data size, and so make runs incomparable.
 
     Other parameters of a custom scenario may choose between designs, which are worth ranking.
@@ -29,7 +29,7 @@ def parameters_of_test(document: Document) -> tuple[str, ...]:
     return tuple(sorted(names))
 
 
-def changed_statements(settings: Sequence[Mapping[str, str]]) -> list[str]:
+def changed_statement_warnings(settings: Sequence[Mapping[str, str]]) -> list[str]:
     """Return a warning for each built-in scenario whose statements differ between the runs with these settings."""
     checksums = {each.get(CHECKSUM) for each in settings}
     return [
@@ -39,12 +39,12 @@ def changed_statements(settings: Sequence[Mapping[str, str]]) -> list[str]:
     ]
 
 
-def changed_loads(settings: Sequence[Mapping[str, str]], varied: Collection[str]) -> list[str]:
+def changed_load_warnings(settings: Sequence[Mapping[str, str]], varied: Collection[str]) -> list[str]:
     """Return a warning for each built-in scenario whose load settings differ, apart from the ``varied`` ones."""
     warnings = []
     for scenario, identity in IDENTITIES.items():
-        of_load = {*identity.table_parameters, *dict(identity.earlier_values)} - {*varied}
-        found = differing([each for each in settings if each.get(CHECKSUM) == identity.checksum])
-        if names := ", ".join(name for name in found if name in of_load):
+        load_parameters = {*identity.table_parameters, *dict(identity.earlier_values)} - {*varied}
+        found = differing_settings([each for each in settings if each.get(CHECKSUM) == identity.checksum])
+        if names := ", ".join(name for name in found if name in load_parameters):
             warnings.append(f"the tables of {scenario} were loaded with different {names}")
     return warnings

@@ -6,9 +6,9 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.overview import downsample_max, headline_metrics, result_columns
-from ycsbpy.report.details import details
+from ycsbpy.report.details import phase_details
 from ycsbpy.report.stages import stage_rows
-from ycsbpy.report.why import why_lines
+from ycsbpy.report.why import diagnosis_lines
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Sequence
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["html"]
 
-_BARS, _BAR, _HEIGHT = 60, 4, 22
+_MAX_BARS, _BAR_WIDTH_PX, _BAR_HEIGHT_PX = 60, 4, 22
 
 
 def html(summary: Summary) -> str:
@@ -27,10 +27,10 @@ def html(summary: Summary) -> str:
     columns = result_columns(glances)
     rows = [["", *(column.title for column in columns), "p99 over time"]]
     for index, glance in enumerate(glances):
-        rows.append([escape(glance.name), *(column.cells[index] for column in columns), _bars(glance)])
+        rows.append([escape(glance.name), *(column.cells[index] for column in columns), _p99_sparkline(glance)])
     metrics = (f"{one.prefix}<b>{one.value}</b>{one.suffix}" for one in headline_metrics(summary.glance()))
     stages = stage_rows(summary)
-    pairs = [(escape(title), escape(text)) for title, text in (*details(summary), *why_lines(summary))]
+    pairs = [(escape(title), escape(text)) for title, text in (*phase_details(summary), *diagnosis_lines(summary))]
     return "".join([
         *(f'<div style="color:#d1242f"><b>{escape(str(problem))}</b></div>' for problem in summary.problems),
         f'<div style="margin:4px 0">{"&emsp;".join(metrics)}</div>',
@@ -52,17 +52,17 @@ def _table(rows: Iterable[Sequence[str]], numbers: Container[int] = ()) -> str:
     return f'<table style="margin:8px 0">{"".join(lines)}</table>'
 
 
-def _bars(glance: Glance) -> str:
-    values = downsample_max(glance.p99_over_time_ns, _BARS)
+def _p99_sparkline(glance: Glance) -> str:
+    values = downsample_max(glance.p99_over_time_ns, _MAX_BARS)
     highest = max((value for value in values if value is not None), default=0)
     if not highest:
         return ""
     parts = []
     for index, value in enumerate(values):
         if value is not None:
-            height = max(1.0, _HEIGHT * value / highest)
+            height = max(1.0, _BAR_HEIGHT_PX * value / highest)
             title = f"<title>{glance.time(value)}</title>"
-            box = f'x="{index * _BAR}" y="{_HEIGHT - height:.1f}" width="{_BAR - 1}" height="{height:.1f}"'
+            box = f'x="{index * _BAR_WIDTH_PX}" y="{_BAR_HEIGHT_PX - height:.1f}" width="{_BAR_WIDTH_PX - 1}" height="{height:.1f}"'
             parts.append(f"<rect {box}>{title}</rect>")
-    size = f'width="{_BAR * len(values)}" height="{_HEIGHT}"'
+    size = f'width="{_BAR_WIDTH_PX * len(values)}" height="{_BAR_HEIGHT_PX}"'
     return f'<svg {size} fill="#1f8a9e" role="img" aria-label="p99 over time">{"".join(parts)}</svg>'

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.report.topics import Topic
+from ycsbpy.report.topics import DetailTitle
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -27,4 +27,4 @@ def plan_cache_lines(summary: Summary) -> list[tuple[str, str]]:
     hint = "If the cache is too small for all statements, raise it: -p mysql.session.tidb_session_plan_cache_size=1000"
     if worst.reason:
         hint = f"TiDB does not cache its plan: {worst.reason}"
-    return [(Topic.PLAN_CACHE, f"{text}. {hint}")]
+    return [(DetailTitle.PLAN_CACHE, f"{text}. {hint}")]

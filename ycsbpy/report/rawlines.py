@@ -24,12 +24,12 @@ from ycsbpy.report.writing_thread import WritingThread
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-__all__ = ["RawLines"]
+__all__ = ["RawLatencyWriter"]
 
-_WAIT_NS = 200_000_000
+_QUEUE_POLL_NS = 200_000_000
 
 
-class RawLines:
+class RawLatencyWriter:
     """Writes the lines of one phase to a file, or to standard output if the path is empty.
 
     go-ycsb writes three columns, ``operation,timestamp_us,latency_us``: the time at which the operation was sent, in
@@ -40,7 +40,9 @@ class RawLines:
 
     def __init__(self, path: str, *, as_go_ycsb: bool, names: Sequence[str] = KIND_NAMES) -> None:
         """Open the output and start the writer thread. Raises ``UsageError`` if the file cannot be written."""
-        self.queue = SampleQueue(_names(names, as_go_ycsb=as_go_ycsb), wide=not as_go_ycsb, totals=as_go_ycsb)
+        self.queue = SampleQueue(
+            _operation_labels(names, as_go_ycsb=as_go_ycsb), wide=not as_go_ycsb, totals=as_go_ycsb
+        )
         self._path = path
         self._file: Any = getattr(sys.stdout.buffer, "raw", sys.stdout.buffer)
         if path:
@@ -48,7 +50,7 @@ class RawLines:
             self._file = Path(path).expanduser().open("wb", buffering=0)
         else:
             sys.stdout.flush()
-        lines = iter(partial(self.queue.take, _WAIT_NS), None)
+        lines = iter(partial(self.queue.take, _QUEUE_POLL_NS), None)
         self._thread = WritingThread(chain([self.queue.header.encode()], lines), self._file)
 
     @property
@@ -56,9 +58,9 @@ class RawLines:
         """The total time that clients were blocked because the output was too slow."""
         return self.queue.blocked_ns
 
-    def give_up(self) -> None:
+    def stop_waiting(self) -> None:
         """Make ``close`` stop waiting for a blocked pipe."""
-        self._thread.give_up()
+        self._thread.stop_waiting()
 
     def close(self) -> None:
         """Write the remaining lines. Raises ``RunError`` if the output is incomplete."""
@@ -68,13 +70,13 @@ class RawLines:
             raise RunError(f"{self._path or 'stdout'}: some lines were not written, because {reason}")
         if self._path:
             self._file.close()
-        if self._thread.problem is not None:
-            raise RunError(f"{self._path or 'stdout'}: some lines were not written: {self._thread.problem.strerror}")
+        if self._thread.error is not None:
+            raise RunError(f"{self._path or 'stdout'}: some lines were not written: {self._thread.error.strerror}")
 
 
-def _names(kinds: Sequence[str], *, as_go_ycsb: bool) -> list[list[tuple[str, str, bool]]]:
+def _operation_labels(kinds: Sequence[str], *, as_go_ycsb: bool) -> list[list[tuple[str, str, bool]]]:
     """Return, per operation kind and outcome, the two labels to write and whether it counts in the total."""
-    name = _go_ycsb_name if as_go_ycsb else _default_labels
+    name = _go_ycsb_labels if as_go_ycsb else _default_labels
     return [[name(kind, outcome) for outcome in Outcome] for kind in kinds]
 
 
@@ -82,7 +84,7 @@ def _default_labels(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
     return kind, outcome.name, outcome is Outcome.OK
 
 
-def _go_ycsb_name(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
+def _go_ycsb_labels(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
     """Return the names in go-ycsb's output. A failed read-modify-write has the same name as a successful one. The total
     contains its read and its update, but not the read-modify-write itself."""
     if kind == OpKind.READ_MODIFY_WRITE.name:

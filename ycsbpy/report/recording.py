@@ -13,11 +13,11 @@ from ycsbpy.history.recorder import HistoryFile
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import with_inner
 from ycsbpy.ops import KIND_NAMES
-from ycsbpy.report.exporters import exported
-from ycsbpy.report.files import GrowingFiles, check_file, check_prefix, open_for_writing, write_file
+from ycsbpy.report.exporters import export_summary
+from ycsbpy.report.files import StreamedOutputFiles, check_file, check_prefix, open_for_writing, write_file
 from ycsbpy.report.hdrlog import IntervalLog, SeriesLogs
-from ycsbpy.report.rawlines import RawLines
-from ycsbpy.report.spectrum import go_ycsb_spectrum, hgrm, write_spectra
+from ycsbpy.report.rawlines import RawLatencyWriter
+from ycsbpy.report.spectrum import format_go_ycsb_percentiles, format_hgrm, write_percentile_files
 from ycsbpy.report.styles import as_go_ycsb_names
 from ycsbpy.report.text import summary_table
 
@@ -28,15 +28,15 @@ if TYPE_CHECKING:
     from ycsbpy.measure.sinks import WindowSink
     from ycsbpy.measure.summary import Series, Summary
 
-__all__ = ["Finished", "Recording", "check_outputs", "format_final_metrics", "recording"]
+__all__ = ["MeasurementWriters", "OutputMessages", "check_outputs", "format_final_metrics", "open_measurement_writers"]
 
-_Writer = TypeVar("_Writer", bound=IntervalLog | SeriesLogs | HistoryFile | RawLines)
+_Writer = TypeVar("_Writer", bound=IntervalLog | SeriesLogs | HistoryFile | RawLatencyWriter)
 
-_WORTH_SAYING_NS = 50_000_000
+_BLOCKED_WARNING_THRESHOLD_NS = 50_000_000
 
 
 @dataclass(slots=True)
-class Finished:
+class OutputMessages:
     """Messages about a phase's output files: which were written, warnings, and write errors."""
 
     written: list[str] = field(default_factory=list)
@@ -54,14 +54,14 @@ def check_outputs(settings: OutputSettings) -> None:
             check_prefix(prefix)
 
 
-class Recording:
+class MeasurementWriters:
     """The open measurement files of one phase, such as histogram logs and raw latencies."""
 
     def __init__(self, settings: OutputSettings, show: Latency, names: Sequence[str] = KIND_NAMES) -> None:
         self._settings = settings
         self._show = show
-        self._open: list[tuple[Callable[[], None], GrowingFiles]] = []
-        self._raw: RawLines | None = None
+        self._open: list[tuple[Callable[[], None], StreamedOutputFiles]] = []
+        self._raw: RawLatencyWriter | None = None
         self.history: HistoryFile | None = None
         sinks: list[WindowSink] = []
         try:
@@ -72,7 +72,7 @@ class Recording:
             if path := settings.history:
                 self.history = self._open_writer(lambda files: HistoryFile(path, open_for_writing(files.add(path))))
             if settings.raw:
-                lines = partial(RawLines, as_go_ycsb=settings.as_go_ycsb, names=names)
+                lines = partial(RawLatencyWriter, as_go_ycsb=settings.as_go_ycsb, names=names)
                 self._raw = self._open_writer(lambda files: lines(settings.raw_file and files.add(settings.raw_file)))
         except BaseException:
             self.close()
@@ -80,52 +80,54 @@ class Recording:
         queue = self._raw.queue if self._raw is not None else None
         self.sinks = Sinks(queue, tuple(sinks), samples_inner=settings.as_go_ycsb)
 
-    def _open_writer(self, make: Callable[[GrowingFiles], _Writer]) -> _Writer:
-        files = GrowingFiles()
+    def _open_writer(self, make: Callable[[StreamedOutputFiles], _Writer]) -> _Writer:
+        files = StreamedOutputFiles()
         writer = make(files)
         self._open.append((writer.close, files))
         return writer
 
-    def finish(self, summary: Summary) -> Finished:
+    def finish(self, summary: Summary) -> OutputMessages:
         """Write the files that need the results of the whole phase, and close all files. Errors are returned, not
         raised, so that the result of the run is not lost."""
-        done = Finished()
+        messages = OutputMessages()
         while self._open:
             close, files = self._open.pop()
             try:
                 close()
                 files.complete()
             except RunError as error:
-                done.problems.append(str(error))
-        for write in (self._write_spectra, self._write_tables):
+                messages.problems.append(str(error))
+        for write in (self._write_percentile_files, self._write_tables):
             try:
-                write(summary, done)
+                write(summary, messages)
             except RunError as error:
-                done.problems.append(str(error))
-        if self._raw is not None and self._raw.blocked_ns > _WORTH_SAYING_NS:
+                messages.problems.append(str(error))
+        if self._raw is not None and self._raw.blocked_ns > _BLOCKED_WARNING_THRESHOLD_NS:
             seconds = self._raw.blocked_ns / NS_PER_SECOND
-            done.warnings.append(
+            messages.warnings.append(
                 f"clients waited {seconds:.1f} s for raw lines to be written, which is included in the results"
             )
-        return done
+        return messages
 
-    def _write_spectra(self, summary: Summary, done: Finished) -> None:
+    def _write_percentile_files(self, summary: Summary, messages: OutputMessages) -> None:
         settings, series = self._settings, self._series(summary)
         if settings.percentile_files is not None:
-            written = write_spectra(series, settings.percentile_files, "-percentiles.txt", go_ycsb_spectrum)
-            done.written += [f"latency spectrum of {name}: {path}" for name, path in written]
+            written = write_percentile_files(
+                series, settings.percentile_files, "-percentiles.txt", format_go_ycsb_percentiles
+            )
+            messages.written += [f"latency spectrum of {name}: {path}" for name, path in written]
         if settings.hgrm is not None:
-            written = write_spectra(series, settings.hgrm, ".hgrm", hgrm)
-            done.written += [f"latency spectrum of {name}: {path}" for name, path in written]
+            written = write_percentile_files(series, settings.hgrm, ".hgrm", format_hgrm)
+            messages.written += [f"latency spectrum of {name}: {path}" for name, path in written]
 
-    def _write_tables(self, summary: Summary, _done: Finished) -> None:
+    def _write_tables(self, summary: Summary, _done: OutputMessages) -> None:
         if self._settings.tables_file and self._settings.summary:
             write_file(self._settings.tables_file, format_final_metrics(self._settings, summary, self._show))
 
-    def give_up(self) -> None:
+    def stop_waiting(self) -> None:
         """Make ``finish`` and ``close`` stop waiting if the raw output's pipe is blocked. Thread-safe."""
         if self._raw is not None:
-            self._raw.give_up()
+            self._raw.stop_waiting()
 
     def close(self) -> None:
         """Close and discard the files that ``finish`` has not completed. Existing files are kept."""
@@ -141,19 +143,21 @@ class Recording:
 
 
 @contextmanager
-def recording(settings: OutputSettings, show: Latency, names: Sequence[str] = KIND_NAMES) -> Iterator[Recording]:
+def open_measurement_writers(
+    settings: OutputSettings, show: Latency, names: Sequence[str] = KIND_NAMES
+) -> Iterator[MeasurementWriters]:
     """Open the files of a phase, and always close them at the end. Raises ``UsageError`` if a file cannot be
     written."""
     check_outputs(settings)
-    made = Recording(settings, show, names)
+    writers = MeasurementWriters(settings, show, names)
     try:
-        yield made
+        yield writers
     finally:
-        made.close()
+        writers.close()
 
 
 def format_final_metrics(settings: OutputSettings, summary: Summary, show: Latency) -> str:
     """Format a phase's metrics in the configured style or exporter format, with a final newline."""
     if settings.exporter != "none":
-        return exported(settings.exporter, summary, show, settings.percentiles)
+        return export_summary(settings.exporter, summary, show, settings.percentiles)
     return "".join(f"{line}\n" for line in summary_table(summary, show, settings))

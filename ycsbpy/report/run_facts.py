@@ -7,13 +7,13 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.report.caveats import ClientEngine, Hits, is_limited_by_client
+from ycsbpy.report.caveats import ClientEngine, HitRatio, is_limited_by_client
 from ycsbpy.report.details import measured_servers
-from ycsbpy.report.model_changes import parameters_of_test
+from ycsbpy.report.model_changes import workload_defining_parameters
 from ycsbpy.report.statement_changes import blocking_command
-from ycsbpy.report.topics import Topic
+from ycsbpy.report.topics import DetailTitle
 from ycsbpy.report.unused_settings import unused_settings
-from ycsbpy.report.why import shown_gap
+from ycsbpy.report.why import describe_measurement_gap
 from ycsbpy.report.write_cost import has_writes, setup_of
 from ycsbpy.wording import counted
 
@@ -41,7 +41,7 @@ class RunInfo:
     """The calls that all operations of a scenario made in the run's ``seconds``."""
     seconds: float = 0.0
     operations: int = 0
-    hits: Hits = field(default_factory=Hits)
+    hits: HitRatio = field(default_factory=HitRatio)
     blocking_command: str = ""
     server: Setup | None = None
     """The settings of the database."""
@@ -68,27 +68,30 @@ class RunInfo:
             calls=sum(run.calls.values(), CallCounts()) if run.calls else None,
             seconds=run.seconds,
             operations=run.accounting.done,
-            hits=Hits.of(run),
+            hits=HitRatio.of(run),
             blocking_command=blocking_command(run),
             server=setup_of(run),
             has_writes=has_writes(run),
-            gap=shown_gap(run),
+            gap=describe_measurement_gap(run),
             unused=unused_settings(document),
-            test_parameters=parameters_of_test(document),
+            test_parameters=workload_defining_parameters(document),
         )
 
 
 def client_setup(document: Document) -> list[tuple[str, str]]:
     """Return (title, text) pairs for the driver, machine, versions and command. A text may be empty."""
-    around = document.environment
-    if not around:  # users may strip private details, such as the host name
+    environment = document.environment
+    if not environment:  # users may strip private details, such as the host name
         return []
-    cpus = counted(around["cpus"], "CPU") if "cpus" in around else ""
-    versions = {"Python": around.get("python"), **around.get("versions", {})}
+    cpus = counted(environment["cpus"], "CPU") if "cpus" in environment else ""
+    versions = {"Python": environment.get("python"), **environment.get("versions", {})}
     return [
-        (Topic.DRIVER, document.driver.get("name", "")),
-        (Topic.LIBRARY, document.driver.get("client", "") if "server" in document.driver else ""),
-        ("Machine", ", ".join(filter(None, (around.get("hostname"), cpus, around.get("system"))))),
+        (DetailTitle.DRIVER, document.driver.get("name", "")),
+        (DetailTitle.LIBRARY, document.driver.get("client", "") if "server" in document.driver else ""),
+        ("Machine", ", ".join(filter(None, (environment.get("hostname"), cpus, environment.get("system"))))),
         ("Versions", ", ".join(f"{name} {version}" for name, version in versions.items() if version)),
-        (Topic.COMMAND, shlex.join(["ycsbpy", *around["arguments"]]) if around.get("arguments") else ""),
+        (
+            DetailTitle.COMMAND,
+            shlex.join(["ycsbpy", *environment["arguments"]]) if environment.get("arguments") else "",
+        ),
     ]

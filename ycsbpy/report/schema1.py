@@ -22,18 +22,18 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["with_problems"]
+__all__ = ["reconstruct_problems"]
 
-_OLD_REPORT = make_problem(
+_OLD_REPORT_WARNING = make_problem(
     ProblemKind.OLD_REPORT,
     "schema 1 has no histograms for each second, no store metrics and no events, so how steady the run was and "
     "the recovery from faults cannot be computed; where seconds are joined, the highest percentile is shown",
 )
 
-_MAX_LAG_FRACTION, _LATE_S = 0.02, 0.1
+_MAX_LAG_FRACTION, _MAX_LAG_S = 0.02, 0.1
 
 
-def with_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[str, Any]:
+def reconstruct_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[str, Any]:
     """Rebuild the ``phases`` and ``problems`` fields of a schema 1 report, so that it has its original exit code."""
     text = from_json_value(dict[str, str], data.get("everything"), "everything").get("allowerrors", "0")
     allowed = from_json_value(PROPERTY_TABLE["allowerrors"].parse, text, "everything", "allowerrors")
@@ -43,12 +43,12 @@ def with_problems(data: Mapping[str, Any], phases: Sequence[Summary]) -> dict[st
     if not phases:
         problems.append(make_problem(ProblemKind.INTERRUPTED, "nothing was measured yet", Interrupted.exit_code))
     return {
-        "phases": tuple(replace(phase, problems=worst_first(_problems(phase, allowed))) for phase in phases),
-        "problems": (*problems, _OLD_REPORT),
+        "phases": tuple(replace(phase, problems=worst_first(_phase_problems(phase, allowed))) for phase in phases),
+        "problems": (*problems, _OLD_REPORT_WARNING),
     }
 
 
-def _problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
+def _phase_problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
     ended = phase.accounting
     if phase.integrity_violations:
         text = f"{phase.integrity_violations:,} reads returned wrong data; the first: {phase.integrity_example}"
@@ -67,7 +67,7 @@ def _problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]:
     if phase.target and phase.elapsed_ns:
         records = ended.done * phase.batch
         late_s = phase.seconds - records / phase.target - phase.last_service_ns / 1e9
-        if late_s > max(_LATE_S, _MAX_LAG_FRACTION * phase.seconds):
+        if late_s > max(_MAX_LAG_S, _MAX_LAG_FRACTION * phase.seconds):
             yield make_problem(
                 ProblemKind.TARGET_MISSED,
                 f"{per_second(records / phase.seconds)} of {per_second(phase.target)} per second",

@@ -15,10 +15,10 @@ from rich.text import Text
 
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.overview import Glance, downsample_max, headline_metrics, result_columns
-from ycsbpy.report.chart import bars
-from ycsbpy.report.details import details, stop_reason
+from ycsbpy.report.chart import sparkline
+from ycsbpy.report.details import phase_details, stop_reason
 from ycsbpy.report.stages import stage_lines
-from ycsbpy.report.why import why_lines
+from ycsbpy.report.why import diagnosis_lines
 from ycsbpy.wording import seconds
 
 if TYPE_CHECKING:
@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Result", "as_text", "notices", "show"]
+__all__ = ["ResultView", "as_text", "render_notices", "show"]
 
-_WIDE = 96
+_WIDE_TERMINAL_COLUMNS = 96
 """The minimum terminal width at which the table also shows p99.9 and the maximum latency."""
 _MIN_SPARKLINE_POINTS, _MAX_SPARKLINE_POINTS = 4, 60
 _GAP = "    "
@@ -39,7 +39,7 @@ _STYLES = {"main": "bold", "plain": "", "warn": "yellow", "bad": "bold red"}
 
 
 @dataclass(frozen=True, slots=True)
-class Result:
+class ResultView:
     """The result of a phase, as a ``rich`` renderable.
 
     ``problems`` are shown first, the worst at the top, then ``warnings``. ``notes`` are (title, sentence) pairs that
@@ -54,37 +54,41 @@ class Result:
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         width = options.max_width
-        yield notices(self.problems, self.warnings) if self.problems or self.warnings else _ending(self.summary)
+        yield (
+            render_notices(self.problems, self.warnings)
+            if self.problems or self.warnings
+            else _finished_line(self.summary)
+        )
         yield ""
         yield Text("  ").append(_metrics_line(self.summary.glance(service=self.show is Latency.OP)))
         yield ""
-        yield _operations(self.summary.glances(service=self.show is Latency.OP, over_time=True), width)
+        yield _operations_table(self.summary.glances(service=self.show is Latency.OP, over_time=True), width)
         yield ""
         yield from map(Text, stage_lines(self.summary, service=self.show is Latency.OP))
-        yield _pairs([*details(self.summary, self.show), *self.notes])
-        if why := why_lines(self.summary):
+        yield _details_table([*phase_details(self.summary, self.show), *self.notes])
+        if why := diagnosis_lines(self.summary):
             yield ""
-            yield _pairs(why)
+            yield _details_table(why)
 
 
-def as_text(shown: RenderableType, width: int = 80) -> str:
+def as_text(renderable: RenderableType, width: int = 80) -> str:
     """Convert a ``rich`` renderable to plain text without colours."""
     console = _console(file=io.StringIO(), width=width, color_system=None, force_jupyter=False)
     with console.capture() as captured:
-        console.print(shown)
+        console.print(renderable)
     return "\n".join(line.rstrip() for line in captured.get().splitlines())
 
 
-def show(shown: RenderableType) -> None:
+def show(renderable: RenderableType) -> None:
     """Print a ``rich`` renderable to standard output. In a pipe, trailing spaces are removed."""
     console = _console()
     if console.is_terminal:
-        console.print(shown)
-    elif text := as_text(shown, console.width):
+        console.print(renderable)
+    elif text := as_text(renderable, console.width):
         console.out(text)
 
 
-def notices(problems: Sequence[Problem], warnings: Sequence[str] = ()) -> RenderableType:
+def render_notices(problems: Sequence[Problem], warnings: Sequence[str] = ()) -> RenderableType:
     """Render a line for each problem, then one for each warning."""
     table = Table.grid(padding=(0, 1))
     for problem in problems:
@@ -100,7 +104,7 @@ def _console(**options: Any) -> Console:
     return Console(highlight=False, markup=False, emoji=False, **options)
 
 
-def _ending(summary: Summary) -> Text:
+def _finished_line(summary: Summary) -> Text:
     word = {"load": "Load", "run": "Run", "warmup": "Warm-up"}[summary.phase]
     reason = f" ({stop_reason(summary)})" if summary.stopped_by else ""
     return Text("✓ ", "bold green").append(f"{word} finished in {seconds(summary.seconds)}{reason}", "bold")
@@ -111,9 +115,11 @@ def _metrics_line(glance: Glance) -> Text:
     return Text(_GAP).join(parts)
 
 
-def _operations(rows: Sequence[Glance], width: int) -> Table:
+def _operations_table(rows: Sequence[Glance], width: int) -> Table:
     """Build the table with a row per kind of operation. A wide enough terminal also gets the p99 over time."""
-    columns = {one.title: one.cells for one in result_columns(rows) if width >= _WIDE or not one.is_extra}
+    columns = {
+        one.title: one.cells for one in result_columns(rows) if width >= _WIDE_TERMINAL_COLUMNS or not one.is_extra
+    }
     table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="dim")
     table.add_column("", no_wrap=True)
     for title in columns:
@@ -125,12 +131,12 @@ def _operations(rows: Sequence[Glance], width: int) -> Table:
     if drawn:
         table.add_column("p99 over time", no_wrap=True)
     for row, *cells in zip(rows, *columns.values(), strict=True):
-        line = [Text(bars(downsample_max(row.p99_over_time_ns, free_width)), "cyan")] if drawn else []
+        line = [Text(sparkline(downsample_max(row.p99_over_time_ns, free_width)), "cyan")] if drawn else []
         table.add_row(f"  {row.name}", *cells, *line)
     return table
 
 
-def _pairs(pairs: Sequence[tuple[str, str]]) -> Table:
+def _details_table(pairs: Sequence[tuple[str, str]]) -> Table:
     table = Table.grid(padding=(0, 3, 0, 0))
     table.add_column(no_wrap=True, style="dim")
     table.add_column()

@@ -7,18 +7,18 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparable import (
-    by_test,
-    different_work,
-    level_for_servers,
+    describe_work_difference,
+    find_equivalent_variants,
+    group_by_test,
     server_pairs,
+    server_significance_level,
     server_variable,
     shared_noise,
     throughput_metric,
-    without_effect,
 )
-from ycsbpy.report.comparison_rows import bound_text, change_text, interval_text, verdict_text
-from ycsbpy.report.measured import differing
-from ycsbpy.report.variants import Variant, format_metric, name_of
+from ycsbpy.report.comparison_rows import change_text, format_max_change, interval_text, verdict_text
+from ycsbpy.report.measured import differing_settings
+from ycsbpy.report.variants import Variant, format_metric, variant_name
 from ycsbpy.report.winner import limited_by_client
 from ycsbpy.statistics.comparison import RATE, Change, SharedNoise, Speed, compare
 
@@ -54,7 +54,7 @@ def server_changes(variants: Sequence[Variant]) -> list[ServerChange]:
     changes = []
     for metric, compared in ((RATE, pairs), ("tpmc", with_tpmc), ("p95", pairs)):
         if compared:
-            level, noise = level_for_servers(variants, metric), shared_noise(variants, metric)
+            level, noise = server_significance_level(variants, metric), shared_noise(variants, metric)
             for old, new in compared:
                 changes.append(ServerChange(variable, old, new, metric, *_compare(old, new, metric, level, noise)))
     return changes
@@ -65,9 +65,9 @@ def _compare(old: Variant, new: Variant, metric: str, level: float, noise: Share
         return None, "failed"
     if metric not in old.figures or metric not in new.figures:
         return None, "not run"
-    if len(by_test([old, new])) > 1 or different_work([old, new]):
+    if len(group_by_test([old, new])) > 1 or describe_work_difference([old, new]):
         return None, "different work"
-    if without_effect([old, new]):
+    if find_equivalent_variants([old, new]):
         return None, "no effect"
     sides, limited = [old.estimates(metric), new.estimates(metric)], limited_by_client([old, new])
     if not new.points[0].capacity:  # a client-limited run gets a closed interval too, and its own verdict below
@@ -83,7 +83,7 @@ def change_title(changes: Sequence[ServerChange]) -> str:
     """Return a title that names the compared servers: ``db2 (new) against db1 (old)``."""
     variable = changes[0].variable
     new = ", ".join(dict.fromkeys(row.new.values[variable] for row in changes))
-    return f"{name_of({variable: new})} (new) against {name_of({variable: changes[0].old.values[variable]})} (old)"
+    return f"{variant_name({variable: new})} (new) against {variant_name({variable: changes[0].old.values[variable]})} (old)"
 
 
 def change_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
@@ -92,14 +92,14 @@ def change_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
         if len(rows) > 1:
             counts = Counter(row.verdict for row in rows)
             if same := [row.change for row in rows if row.change and row.verdict == Speed.SAME.value]:
-                counts[f"within ±{bound_text(*same)}"] = counts.pop(Speed.SAME.value)
+                counts[f"within ±{format_max_change(*same)}"] = counts.pop(Speed.SAME.value)
             worst_first = sorted(counts, key=lambda verdict: (verdict != "failed", verdict != Speed.SLOWER.value))
             yield f"{title} of {change_title(rows)}: {', '.join(f'{counts[each]} {each}' for each in worst_first)}"
 
 
 def change_table(changes: Sequence[ServerChange]) -> list[list[str]]:
     """Return the header and rows of the server comparison. A metric with several rows gets a subheading."""
-    names = differing([row.new.values for row in changes])
+    names = differing_settings([row.new.values for row in changes])
     names = [name for name in changes[0].new.values if name in names]  # in the user's order
     table = [[", ".join(names), "old", "new", "change", "95% interval", "verdict"]]
     for title, rows in _group_by_metric(changes).items():

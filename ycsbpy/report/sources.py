@@ -40,7 +40,7 @@ def read_reports(sources: Sources, name: str = "run") -> Iterator[NamedDocument]
         elif not isinstance(source, str | os.PathLike):
             raise UsageError(f"{label}: a {type(source).__name__} is no report; give a file, a folder or a result")
         elif os.path.isdir(source):  # noqa: PTH112  this raises nothing for a name that is too long
-            yield from _in_folder(Path(source))
+            yield from _read_folder(Path(source))
         else:
             yield NamedDocument(os.fspath(source), read_document(os.fspath(source)))
 
@@ -70,7 +70,7 @@ def _as_sequence(sources: Sources) -> Sequence[Source]:
     return sources if isinstance(sources, Sequence) and not isinstance(sources, str) else [sources]
 
 
-def _in_folder(folder: Path) -> Iterator[NamedDocument]:
+def _read_folder(folder: Path) -> Iterator[NamedDocument]:
     found = False
     for path in sorted((*folder.glob("[!.]*.json"), *folder.glob("[!.]*.json.gz"))):
         try:

@@ -20,42 +20,42 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.summary import Series
 
-__all__ = ["go_ycsb_spectrum", "hgrm", "write_spectra"]
+__all__ = ["format_go_ycsb_percentiles", "format_hgrm", "write_percentile_files"]
 
 _NS_PER_MS, _NS_PER_US = 1_000_000, 1000
 
 
-class _Step(NamedTuple):
+class _PercentileRow(NamedTuple):
     value_ns: int
     fraction: float
     """The fraction of latencies at or below ``value_ns``, from 0 to 1."""
     total: int
 
     @property
-    def inverse(self) -> float:
+    def inverse_tail_fraction(self) -> float:
         return 1 / (1 - self.fraction) if self.fraction < 1 else math.inf
 
 
-def hgrm(counts: LatencyCounts) -> str:
+def format_hgrm(counts: LatencyCounts) -> str:
     """Return HdrHistogram's percentile distribution, in milliseconds."""
     lines = [f"{'Value':>12} {'Percentile':>14} {'TotalCount':>10} {'1/(1-Percentile)':>14}", ""]
-    for step in _steps(counts, 5):
+    for step in _percentile_rows(counts, 5):
         line = f"{step.value_ns / _NS_PER_MS:12.3f} {step.fraction:2.12f} {step.total:10d}"
-        lines.append(f"{line} {step.inverse:14.2f}" if step.fraction < 1 else line)
-    return "\n".join([*lines, *_foot(counts, _NS_PER_MS)]) + "\n"
+        lines.append(f"{line} {step.inverse_tail_fraction:14.2f}" if step.fraction < 1 else line)
+    return "\n".join([*lines, *_footer_lines(counts, _NS_PER_MS)]) + "\n"
 
 
-def go_ycsb_spectrum(counts: LatencyCounts) -> str:
+def format_go_ycsb_percentiles(counts: LatencyCounts) -> str:
     """Return the percentile distribution in go-ycsb's format, in microseconds."""
     lines = [" Value\tPercentile\tTotalCount\t1/(1-Percentile)", ""]
     lines += [
-        f"{step.value_ns / _NS_PER_US:12.3f} {step.fraction:12.6f} {step.total:12d} {step.inverse:12.2f}"
-        for step in _steps(counts, 1)
+        f"{step.value_ns / _NS_PER_US:12.3f} {step.fraction:12.6f} {step.total:12d} {step.inverse_tail_fraction:12.2f}"
+        for step in _percentile_rows(counts, 1)
     ]
-    return "\n".join([*lines, *_foot(counts, _NS_PER_US)]) + "\n"
+    return "\n".join([*lines, *_footer_lines(counts, _NS_PER_US)]) + "\n"
 
 
-def write_spectra(
+def write_percentile_files(
     series: Mapping[str, Series], prefix: str, suffix: str, write: Callable[[LatencyCounts], str]
 ) -> list[tuple[str, str]]:
     """Write one file per series. Return pairs of the series' name and the path. Raises ``RunError`` if a file cannot be
@@ -72,13 +72,13 @@ def _histograms_by_name(series: Mapping[str, Series]) -> Iterator[tuple[str, Lat
             yield INTENDED + name, entry.response
 
 
-def _steps(counts: LatencyCounts, ticks: int) -> Iterator[_Step]:
+def _percentile_rows(counts: LatencyCounts, ticks: int) -> Iterator[_PercentileRow]:
     for level in to_hdr(counts).get_percentile_iterator(ticks):
         value = min(int(level.value_iterated_to), counts.max_ns)
-        yield _Step(value, level.percentile_level_iterated_to / 100, level.total_count_to_this_value)
+        yield _PercentileRow(value, level.percentile_level_iterated_to / 100, level.total_count_to_this_value)
 
 
-def _foot(counts: LatencyCounts, unit: int) -> list[str]:
+def _footer_lines(counts: LatencyCounts, unit: int) -> list[str]:
     histogram = to_hdr(counts)
     mean = counts.sum_ns / counts.total if counts.total else 0.0
     deviation = float(histogram.get_stddev()) if counts.total else 0.0

@@ -18,14 +18,14 @@ if TYPE_CHECKING:
     from ycsbpy.measure.call_counts import StatementCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Side", "blocking_command", "largest_change"]
+__all__ = ["RunGroupCalls", "blocking_command", "describe_largest_change"]
 
 _MIN_CHANGE_FRACTION = 0.1
 """A statement's change is reported only if it is at least this fraction of the time of all calls."""
 _MAX_STATEMENT_CHARS = 160
 
 
-class Side(NamedTuple):
+class RunGroupCalls(NamedTuple):
     """The summed database calls of one group of runs in a comparison.
 
     ``name`` labels the group's values, as in ``2 ms before``. ``blocking`` is the command that blocked all others in
@@ -38,7 +38,7 @@ class Side(NamedTuple):
     blocking: str = ""
 
     @classmethod
-    def of(cls, name: str, runs: Iterable[Summary]) -> Side:
+    def of(cls, name: str, runs: Iterable[Summary]) -> RunGroupCalls:
         calls, operations, blocking = CallCounts(), 0, ""
         for run in runs:
             calls = sum(run.calls.values(), calls)
@@ -47,14 +47,14 @@ class Side(NamedTuple):
         return cls(name, calls, operations, blocking)
 
     @property
-    def timed(self) -> dict[str, StatementCounts]:
+    def timed_statements(self) -> dict[str, StatementCounts]:
         """The timed statements, under names that also match the reports of earlier releases."""
         timed = timed_calls(self.calls).items()
         return sum_statement_groups(added({legacy_statement_name(text): each} for text, each in timed), keep_slow=False)
 
     def times_ns(self) -> dict[str, float]:
         """Return each statement's mean time per operation."""
-        return {text: counts.sum_ns / self.operations for text, counts in self.timed.items()}
+        return {text: counts.sum_ns / self.operations for text, counts in self.timed_statements.items()}
 
 
 def blocking_command(run: Summary) -> str:
@@ -63,34 +63,38 @@ def blocking_command(run: Summary) -> str:
     return subject.text if subject and subject.server_share else ""
 
 
-def largest_change(sides: Sequence[Side], *, min_factor: float) -> str:
+def describe_largest_change(sides: Sequence[RunGroupCalls], *, min_factor: float) -> str:
     """Describe the statement whose time differs most between the groups; empty if none differs by ``min_factor``."""
-    sides = [side for side in sides if side.operations and side.timed]
+    sides = [side for side in sides if side.operations and side.timed_statements]
     if len(sides) < 2:
         return ""
-    of_sides = [side.times_ns() for side in sides]
-    times = {text: [each.get(text, 0.0) for each in of_sides] for known in of_sides for text in known}
+    times_by_side = [side.times_ns() for side in sides]
+    times = {text: [each.get(text, 0.0) for each in times_by_side] for known in times_by_side for text in known}
     blocking = [side.blocking for side in sides if side.blocking in times]
     changed = [text for text, ns in times.items() if max(ns) >= min_factor * min(ns)]
     if not changed:
         return ""
     text = max(changed, key=lambda text: (text in blocking, max(times[text]) - min(times[text])))
     ns = times[text]
-    all_ns = max(sum(each.values()) for each in of_sides)
+    all_ns = max(sum(each.values()) for each in times_by_side)
     if text not in blocking and max(ns) - min(ns) < _MIN_CHANGE_FRACTION * all_ns:
         return ""
     extremes = [sides[index] for index in sorted({ns.index(min(ns)), ns.index(max(ns))})]
-    locations = next((side.timed[text].places for side in reversed(extremes) if text in side.timed), ())
+    locations = next(
+        (side.timed_statements[text].places for side in reversed(extremes) if text in side.timed_statements), ()
+    )
     where = f" ({locations[0]})" if locations else ""
     values = ", ".join(f"{_time_text(side, text, extremes)} {side.name}" for side in extremes)
     return f"the time of this call{where} differs most, {values}: {printable(text, _MAX_STATEMENT_CHARS)}"
 
 
-def _time_text(side: Side, text: str, both: Sequence[Side]) -> str:
+def _time_text(side: RunGroupCalls, text: str, both: Sequence[RunGroupCalls]) -> str:
     """Format a statement's mean time, with its executions per operation if these differ between the groups."""
-    counts = side.timed.get(text)
+    counts = side.timed_statements.get(text)
     if counts is None:
         return "not sent"
-    often = [each.timed[text].count / each.operations for each in both if text in each.timed]
+    frequencies = [
+        each.timed_statements[text].count / each.operations for each in both if text in each.timed_statements
+    ]
     mean = duration(counts.sum_ns / max(1, counts.count))
-    return f"{counts.count / side.operations:.3g} x {mean}" if max(often) > 1.25 * min(often) else mean
+    return f"{counts.count / side.operations:.3g} x {mean}" if max(frequencies) > 1.25 * min(frequencies) else mean

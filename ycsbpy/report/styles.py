@@ -21,22 +21,22 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Series
 
 __all__ = [
-    "Row",
+    "SeriesRow",
     "as_go_ycsb_names",
-    "cells",
-    "columns",
+    "column_titles",
     "count_records",
+    "format_cells",
+    "format_rows",
     "go_ycsb_name",
     "java_name",
-    "rows",
-    "styled",
+    "series_rows",
 ]
 
 _NAME_WIDTH = 6
 _GO_OUTCOMES = {Outcome.NOT_FOUND: "_NOT_FOUND", Outcome.FAILED: "_ERROR", Outcome.UNKNOWN: "_ERROR"}
 
 
-class Row(NamedTuple):
+class SeriesRow(NamedTuple):
     """One row of go-ycsb-style output: a series' name, the duration measured, and its latency statistics."""
 
     name: str
@@ -49,13 +49,13 @@ class Row(NamedTuple):
         return self.stats.count / self.seconds if self.seconds > 0 else 0.0
 
 
-def rows(
+def series_rows(
     series: Mapping[str, Series],
     seconds: float,
     show: Latency,
     ranks: Sequence[float],
     batch_sizes: Mapping[str, float] | None = None,
-) -> list[Row]:
+) -> list[SeriesRow]:
     """Return a row of statistics for each series, sorted by name.
 
     ``show`` selects the latencies of a run with a target. Response times include dropped operations; the count and the
@@ -68,7 +68,7 @@ def rows(
             shown[name] = replace(LatencyStats.of(entry.service, ranks), count=count)
         if entry.response is not None and show is not Latency.OP:
             shown[INTENDED + name] = replace(LatencyStats.of(entry.response, ranks), count=count)
-    return [Row(name, seconds, stats) for name, stats in sorted(shown.items())]
+    return [SeriesRow(name, seconds, stats) for name, stats in sorted(shown.items())]
 
 
 def count_records(name: str, series: Mapping[str, Series], batch_sizes: Mapping[str, float]) -> int:
@@ -99,7 +99,7 @@ def java_name(name: str) -> str:
     return name.replace(whole, whole.replace("_", "-"))
 
 
-def columns(ranks: Sequence[float]) -> list[str]:
+def column_titles(ranks: Sequence[float]) -> list[str]:
     """Return go-ycsb's column titles."""
     return [
         *("Operation", "Takes(s)", "Count", "OPS", "Avg(us)", "Min(us)", "Max(us)"),
@@ -107,36 +107,42 @@ def columns(ranks: Sequence[float]) -> list[str]:
     ]
 
 
-def cells(row: Row) -> list[str]:
+def format_cells(row: SeriesRow) -> list[str]:
     """Format a row like go-ycsb: latencies in whole microseconds, and rates with one decimal place."""
     stats = row.stats
     latencies = (stats.mean_ns, stats.min_ns, stats.max_ns, *stats.percentiles_ns.values())
-    return [row.name, f"{row.seconds:.1f}", str(stats.count), f"{row.rate:.1f}", *(str(_us(ns)) for ns in latencies)]
+    return [
+        row.name,
+        f"{row.seconds:.1f}",
+        str(stats.count),
+        f"{row.rate:.1f}",
+        *(str(_to_microseconds(ns)) for ns in latencies),
+    ]
 
 
-def styled(
-    style: str, rows: Sequence[Row], ranks: Sequence[float], *, as_go_ycsb: bool = False, width: int | None = None
+def format_rows(
+    style: str, rows: Sequence[SeriesRow], ranks: Sequence[float], *, as_go_ycsb: bool = False, width: int | None = None
 ) -> list[str]:
     """Format rows as lines in one of go-ycsb's output styles. A table wider than ``width`` is transposed."""
     if style == "json":
-        return [_go_json(rows, ranks) if as_go_ycsb else _json(rows, ranks)]
+        return [_format_go_ycsb_json(rows, ranks) if as_go_ycsb else _format_json(rows, ranks)]
     if style == "table":
-        lines = _table([cells(row) for row in rows], columns(ranks))
+        lines = _format_table([format_cells(row) for row in rows], column_titles(ranks))
         if width is None or len(lines[0]) <= width:
             return lines
-        titles, *turned = zip(columns(ranks), *map(cells, rows), strict=True)
-        return _table(turned, titles)
-    return [_line(row, ranks) for row in rows]
+        titles, *turned = zip(column_titles(ranks), *map(format_cells, rows), strict=True)
+        return _format_table(turned, titles)
+    return [_format_plain_line(row, ranks) for row in rows]
 
 
-def _line(row: Row, ranks: Sequence[float]) -> str:
+def _format_plain_line(row: SeriesRow, ranks: Sequence[float]) -> str:
     """Format a row in go-ycsb's plain style: ``READ   - Takes(s): 1.0, Count: 3468, OPS: 3451.2, …``."""
-    name, *values = cells(row)
-    pairs = (f"{title}: {value}" for title, value in zip(columns(ranks)[1:], values, strict=True))
+    name, *values = format_cells(row)
+    pairs = (f"{title}: {value}" for title, value in zip(column_titles(ranks)[1:], values, strict=True))
     return f"{name:<{_NAME_WIDTH}} - {', '.join(pairs)}"
 
 
-def _table(lines: Sequence[Sequence[str]], headings: Sequence[str]) -> list[str]:
+def _format_table(lines: Sequence[Sequence[str]], headings: Sequence[str]) -> list[str]:
     """Format a table like go-ycsb's library: centred titles in capitals, names on the left, numbers on the right."""
     widths = [max(map(len, column)) for column in zip(headings, *lines, strict=True)]
     rule = "+" + "+".join("-" * (width + 2) for width in widths) + "+"
@@ -153,15 +159,15 @@ def _table(lines: Sequence[Sequence[str]], headings: Sequence[str]) -> list[str]
     return [rule, f"| {' | '.join(head)} |", rule, *(f"| {' | '.join(line)} |" for line in body), rule]
 
 
-def _go_json(rows: Sequence[Row], ranks: Sequence[float]) -> str:
-    titles = columns(ranks)
-    objects = [dict(sorted(zip(titles, cells(row), strict=True))) for row in rows]
+def _format_go_ycsb_json(rows: Sequence[SeriesRow], ranks: Sequence[float]) -> str:
+    titles = column_titles(ranks)
+    objects = [dict(sorted(zip(titles, format_cells(row), strict=True))) for row in rows]
     return json.dumps(objects, separators=(",", ":"), ensure_ascii=False)
 
 
-def _json(rows: Sequence[Row], ranks: Sequence[float]) -> str:
+def _format_json(rows: Sequence[SeriesRow], ranks: Sequence[float]) -> str:
     """Return JSON with numbers instead of text, and latencies with three decimal places."""
-    titles = columns(ranks)
+    titles = column_titles(ranks)
     objects = []
     for row in rows:
         stats = row.stats
@@ -177,5 +183,5 @@ def _json(rows: Sequence[Row], ranks: Sequence[float]) -> str:
     return json.dumps(objects, ensure_ascii=False)
 
 
-def _us(ns: float) -> int:
+def _to_microseconds(ns: float) -> int:
     return int(ns / 1000 + 0.5)

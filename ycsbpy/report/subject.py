@@ -13,12 +13,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["Subject", "listed", "subject_text"]
+__all__ = ["Subject", "join_names", "subject_text"]
 
 _MAX_NAMES_SHOWN = 6
 _MAX_NAME_CHARS = 60
-_KINDS = ("read", "update", "insert", "scan", "readmodifywrite", "delete")
-_YCSB = {
+_OPERATION_KINDS = ("read", "update", "insert", "scan", "readmodifywrite", "delete")
+_YCSB_WORKLOADS = {
     "A": ("zipfian", {"read": "0.5", "update": "0.5"}),
     "B": ("zipfian", {"read": "0.95", "update": "0.05"}),
     "C": ("zipfian", {"read": "1"}),
@@ -38,7 +38,9 @@ class Subject(NamedTuple):
 
     @classmethod
     def of(cls, document: Document) -> Subject:
-        work, database = (printable(text, _MAX_NAME_CHARS) for text in (_work(document), _database(document)))
+        work, database = (
+            printable(text, _MAX_NAME_CHARS) for text in (_describe_workload(document), _describe_database(document))
+        )
         clients = document.everything.get("threadcount", "")
         if document.capacity is not None or not clients.isdecimal():  # a capacity search varies the clients
             return cls(work, database, "")
@@ -51,17 +53,17 @@ def subject_text(subjects: Iterable[Subject]) -> str:
     if not found:
         return ""
     works = sorted({each.work for each in found})
-    work = listed(works, "workload")
+    work = join_names(works, "workload")
     if 1 < len(works) <= _MAX_NAMES_SHOWN and all(each.startswith("workload ") for each in works):
-        work = "workloads " + listed((each.removeprefix("workload ") for each in works), "workload")
-    text = f"{work[:1].upper()}{work[1:]} on {listed((each.database for each in found), 'database')}"
+        work = "workloads " + join_names((each.removeprefix("workload ") for each in works), "workload")
+    text = f"{work[:1].upper()}{work[1:]} on {join_names((each.database for each in found), 'database')}"
     clients = {each.clients for each in found}
     if len(clients) == 1 and found[0].clients:
         text += f", {found[0].clients}"
     return text
 
 
-def listed(names: Iterable[str], noun: str) -> str:
+def join_names(names: Iterable[str], noun: str) -> str:
     """Join names as ``a, b and c``, or return their count with ``noun`` if there are too many."""
     *first, last = dict.fromkeys(names)
     if len(first) >= _MAX_NAMES_SHOWN:
@@ -69,7 +71,7 @@ def listed(names: Iterable[str], noun: str) -> str:
     return f"{', '.join(first)} and {last}" if first else last
 
 
-def _work(document: Document) -> str:
+def _describe_workload(document: Document) -> str:
     properties = document.everything
     workload = str(document.environment.get("workload_class") or properties.get("workload", CORE_NAMES[0]))
     command = document.environment.get("arguments", ())[:1]  # only this shows a replay in an older report
@@ -79,15 +81,15 @@ def _work(document: Document) -> str:
         return "a load" if workload in CORE_NAMES else f"the load of {workload}"
     if workload not in CORE_NAMES:
         return workload if workload.startswith("scenario ") else f"workload {workload}"
-    shares = {kind: share for kind in _KINDS if (share := properties.get(f"{kind}proportion", "0")) != "0"}
-    for letter, definition in _YCSB.items():
+    shares = {kind: share for kind in _OPERATION_KINDS if (share := properties.get(f"{kind}proportion", "0")) != "0"}
+    for letter, definition in _YCSB_WORKLOADS.items():
         if definition == (properties.get("requestdistribution"), shares):
             return f"workload {letter}"
     kinds = sorted(glance.name for phase in document.phases[-1:] for glance in phase.glances())
-    return listed(kinds, "operation") if kinds else "a run"
+    return join_names(kinds, "operation") if kinds else "a run"
 
 
-def _database(document: Document) -> str:
+def _describe_database(document: Document) -> str:
     if document.is_embedded:
         return "the embedded cluster"
     if document.database == "tikv":

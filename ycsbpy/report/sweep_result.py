@@ -25,19 +25,24 @@ from ycsbpy.measure.problems import (
     worst_first,
 )
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.call_counts import flow_text, traffic_metrics
-from ycsbpy.report.caveats import assumed_spread, detectable_change, different_paths, some_of
-from ycsbpy.report.comparable import by_test, without_effect
-from ycsbpy.report.comparison_rows import OVERALL, change_text
+from ycsbpy.report.call_counts import format_traffic, traffic_metrics
+from ycsbpy.report.caveats import (
+    assumed_variance_warning,
+    describe_detectable_change,
+    engine_mismatch_warning,
+    format_first_names,
+)
+from ycsbpy.report.comparable import find_equivalent_variants, group_by_test
+from ycsbpy.report.comparison_rows import OVERALL_METRICS, change_text
 from ycsbpy.report.document import read_document
-from ycsbpy.report.measured import NamedDocument, differing
-from ycsbpy.report.model_changes import changed_loads, changed_statements
+from ycsbpy.report.measured import NamedDocument, differing_settings
+from ycsbpy.report.model_changes import changed_load_warnings, changed_statement_warnings
 from ycsbpy.report.server_changes import ServerChange, change_table, change_title, change_verdicts, server_changes
-from ycsbpy.report.statement_changes import Side, largest_change
-from ycsbpy.report.text_table import table_lines, wrapped
-from ycsbpy.report.variants import SERVER, Point, Variant, format_metric, run_info_of
-from ycsbpy.report.winner import Decision, decisions, limited_by_client, ranking_metric
-from ycsbpy.report.write_cost import different_settings, unequal_writes, write_text
+from ycsbpy.report.statement_changes import RunGroupCalls, describe_largest_change
+from ycsbpy.report.text_table import table_lines, wrap_text
+from ycsbpy.report.variants import SERVER_VARIABLE, Point, Variant, format_metric, run_info_of
+from ycsbpy.report.winner import WinnerDecision, limited_by_client, pick_winners, ranking_metric
+from ycsbpy.report.write_cost import describe_durability, differing_server_settings, durability_mismatch_warning
 from ycsbpy.statistics.comparison import RATE, Speed, compare
 from ycsbpy.wording import counted, duration, per_second
 
@@ -46,13 +51,13 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.sweep_state import SweepState
 
-__all__ = ["SweepResult", "flows_of", "overall_table", "with_names_of_servers"]
+__all__ = ["SweepResult", "overall_table", "traffic_by_variant", "with_server_names"]
 
 _NUMBER = re.compile(r"(0|[1-9][0-9]{0,14})(\.[0-9]{0,8}[1-9])?")
 _MISREAD_BY_SPREADSHEETS = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:/eE%+-]*")
 """Matches text that a spreadsheet would misread as a formula, a date or a different number."""
 _URL = re.compile(r".*?://(.*@)?(?P<place>(?P<address>(?P<host>\[.*?\]|[^:/?]*)[^/?]*)/?(?P<path>.*))")
-_EARLIER_RUNS = 10
+_TREND_BASELINE_RUNS = 10
 """The number of earlier runs with which the latest run of a trend is compared."""
 
 
@@ -72,7 +77,7 @@ class SweepResult:
         """Read the reports of a sweep, which may be unfinished."""
         variants = []
         for planned in state.variants:
-            points = [point for file in planned.files if (point := _point(folder / file, state.failures.get(file)))]
+            points = [point for file in planned.files if (point := _read_run(folder / file, state.failures.get(file)))]
             variants.append(Variant(planned.values, tuple(points), len(planned.files) - len(points)))
         return cls(tuple(variants))
 
@@ -84,7 +89,7 @@ class SweepResult:
     @property
     def best(self) -> list[Variant]:
         """The best variant for each test and data size, where its lead is statistically significant."""
-        return [each.best for each in self._decisions if each.best is not None]
+        return [each.best for each in self._winner_decisions if each.best is not None]
 
     @property
     def is_trend(self) -> bool:
@@ -105,21 +110,25 @@ class SweepResult:
     def verdicts(self) -> list[str]:
         """Sentences about the changes between servers and the best variants, or about the last run of a trend."""
         if self.is_trend:
-            return list(self._trend())
+            return list(self._describe_trend())
         counts = list(change_verdicts(self._changes))
-        is_in_table = bool(counts) and len(self._decisions) > 1  # the table already shows tests without a winner
-        return [*counts, *(each.text for each in self._decisions if each.best or not is_in_table)]
+        is_in_table = bool(counts) and len(self._winner_decisions) > 1  # the table already shows tests without a winner
+        return [*counts, *(each.text for each in self._winner_decisions if each.best or not is_in_table)]
 
     @cached_property
     def notes(self) -> list[str]:
         """Remarks on the assumptions and limits of the verdicts and intervals."""
-        notes = list(dict.fromkeys(note for each in self._decisions for note in each.notes))
-        if len(by_test([row for row in self.rows if row.figures])) == 1 and not without_effect(self.rows):
-            notes += filter(None, [largest_change([_side(row) for row in self.rows], min_factor=1.5)])
+        notes = list(dict.fromkeys(note for each in self._winner_decisions for note in each.notes))
+        if len(group_by_test([row for row in self.rows if row.figures])) == 1 and not find_equivalent_variants(
+            self.rows
+        ):
+            notes += filter(
+                None, [describe_largest_change([_run_group_calls(row) for row in self.rows], min_factor=1.5)]
+            )
         runs = [count for row in self.rows if (count := len(row.estimates(RATE)))]
         if runs and (detectable := self._detectable_change(min(runs))):
             notes.append(detectable)
-        if runs and (assumed := assumed_spread(min(runs))):
+        if runs and (assumed := assumed_variance_warning(min(runs))):
             notes.append(f"{assumed}; --repeat 3 measures that" if self.is_sweep else assumed)
         return notes
 
@@ -138,8 +147,8 @@ class SweepResult:
         return server_changes(self.variants)
 
     @cached_property
-    def _decisions(self) -> list[Decision]:
-        return list(decisions(self.variants))
+    def _winner_decisions(self) -> list[WinnerDecision]:
+        return list(pick_winners(self.variants))
 
     def table(self) -> list[list[str]]:
         """Return the result table as rows of text, starting with the header."""
@@ -167,30 +176,32 @@ class SweepResult:
         return text if text.isascii() else "\N{BYTE ORDER MARK}" + text
 
     def __repr__(self) -> str:
-        return with_names_of_servers(self)._text()  # noqa: SLF001  of this class
+        return with_server_names(self)._text()  # noqa: SLF001  of this class
 
     def _text(self) -> str:
         texts = [*(f"{'✗' if each.exit_code else '!'} {each}" for each in self.problems), *self.verdicts]
         texts += [f"note: {note}" for note in self.notes]
-        parts = [[line for text in texts for line in wrapped(text)]]
+        parts = [[line for text in texts for line in wrap_text(text)]]
         if changes := self._changes:
             parts.append(
-                [*wrapped(change_title(changes)), *table_lines(change_table(changes), numeric_columns=(1, 2, 3))]
+                [*wrap_text(change_title(changes)), *table_lines(change_table(changes), numeric_columns=(1, 2, 3))]
             )
-            parts.append(wrapped(_limits_text(self.rows)))
+            parts.append(wrap_text(_bottlenecks_text(self.rows)))
         else:
             rows = [[*row[:-1], printable(row[-1], 30)] for row in self.table()]
             parts += [table_lines(cells, numeric_columns=range(1, 6)) for cells in (rows, overall_table(self)) if cells]
-        parts.append([line for name, flow in flows_of(self.rows) for line in wrapped(f"{name}: {flow}")])
+        parts.append([line for name, flow in traffic_by_variant(self.rows) for line in wrap_text(f"{name}: {flow}")])
         return "\n\n".join("\n".join(part) for part in parts if part)
 
     def _detectable_change(self, runs: int) -> str:
         is_paced = ranking_metric(self.rows) != RATE  # then the throughput is just the target
         if not self._changes:
-            changes = [change for each in self._decisions for change in each.close_changes]
-            return detectable_change(changes, runs, "p99" if is_paced else "")
+            changes = [change for each in self._winner_decisions for change in each.close_changes]
+            return describe_detectable_change(changes, runs, "p99" if is_paced else "")
         rows = [each for each in self._changes if each.is_shown and (each.metric == "p95") == is_paced]
-        return detectable_change([each.change for each in rows if each.change], runs, "p95" if is_paced else "")
+        return describe_detectable_change(
+            [each.change for each in rows if each.change], runs, "p95" if is_paced else ""
+        )
 
     def _problems(self) -> Iterator[Problem]:
         if missing := sum(variant.missing for variant in self.variants):
@@ -214,46 +225,51 @@ class SweepResult:
         """Yield a warning for each difference that makes comparing the runs unfair."""
         for text in self._scenario_change_warnings():
             yield make_problem(ProblemKind.UNEQUAL_RUNS, text)
-        for reason in dict.fromkeys(without_effect(self.rows).values()):
+        for reason in dict.fromkeys(find_equivalent_variants(self.rows).values()):
             yield make_problem(ProblemKind.SAME_WORK, f"{reason}, so the differences between its values are noise")
         if limited := limited_by_client(self.rows):
-            names = some_of(row.name for row in limited)
+            names = format_first_names(row.name for row in limited)
             text = "the database may do better; give the client more cores or a machine of its own"
             yield make_problem(ProblemKind.LIMITED_BY_THE_CLIENT, f"{names}: {text}")
         if crowded := [row.name for row in self.rows if row.limit_rule == "other_programs"]:
-            names = "all variants" if len(crowded) == len(self.rows) else some_of(crowded)
+            names = "all variants" if len(crowded) == len(self.rows) else format_first_names(crowded)
             text = "the server ran on the client's machine, which had no core left, so it can do better"
             yield make_problem(ProblemKind.BUSY_MACHINE, f"{names}: {text}")
         infos = [(row.name, run_info_of(point)) for row in self.rows for point in row.points]
-        if unequal := unequal_writes((name, each.server) for name, each in infos if each.has_writes):
+        if unequal := durability_mismatch_warning((name, each.server) for name, each in infos if each.has_writes):
             yield make_problem(ProblemKind.UNEQUAL_WRITES, unequal)
-        if settings := different_settings([each.server for _, each in infos]):
+        if settings := differing_server_settings([each.server for _, each in infos]):
             listed = "; ".join(f"{name} ({', '.join(values)})" for name, values in settings.items())
             yield make_problem(ProblemKind.UNEQUAL_SERVERS, f"they differ in {listed}")
-        yield from self._different_paths()
-        found_out = differing([point.settings for point in self.points]) if self.is_sweep else []
-        for setting, variables in (("recordcount", ["recordcount"]), ("cluster", ["tikv.pd", "database", SERVER])):
-            if setting in found_out and {*variables, "file"}.isdisjoint(self.variants[0].values):
+        yield from self._engine_mismatch_problems()
+        differing_names = differing_settings([point.settings for point in self.points]) if self.is_sweep else []
+        for setting, variables in (
+            ("recordcount", ["recordcount"]),
+            ("cluster", ["tikv.pd", "database", SERVER_VARIABLE]),
+        ):
+            if setting in differing_names and {*variables, "file"}.isdisjoint(self.variants[0].values):
                 yield make_problem(ProblemKind.UNEQUAL_RUNS, f"they differ in {setting}, which was not to vary")
-        if self.is_sweep and len({point._made_by for point in self.points} - {()}) > 1:  # noqa: SLF001
+        if self.is_sweep and len({point._build_signature for point in self.points} - {()}) > 1:  # noqa: SLF001
             yield make_problem(
                 ProblemKind.UNEQUAL_RUNS, "several versions of ycsbpy made them; another --out repeats them all"
             )
         if any(point.is_embedded for point in self.points):
             yield make_problem(ProblemKind.NOT_A_BENCHMARK, "the stores were embedded ones")
 
-    def _different_paths(self) -> Iterator[Problem]:
+    def _engine_mismatch_problems(self) -> Iterator[Problem]:
         """Yield a warning for each test whose variants ran partly in the native engine and partly in Python."""
-        for rivals in by_test([row for row in self.rows if row.figures]):
-            if paths := different_paths((row.name, run_info_of(point).path) for row in rivals for point in row.points):
+        for rivals in group_by_test([row for row in self.rows if row.figures]):
+            if paths := engine_mismatch_warning(
+                (row.name, run_info_of(point).path) for row in rivals for point in row.points
+            ):
                 yield make_problem(ProblemKind.DIFFERENT_PATHS, paths)
 
     def _scenario_change_warnings(self) -> list[str]:
         settings = [point.settings for point in self.points]
-        return changed_statements(settings) + changed_loads(settings, varied=self.variants[0].values)
+        return changed_statement_warnings(settings) + changed_load_warnings(settings, varied=self.variants[0].values)
 
-    def _trend(self) -> Iterator[str]:
-        points = [point for point in self.points if point.figures][-_EARLIER_RUNS - 1 :]
+    def _describe_trend(self) -> Iterator[str]:
+        points = [point for point in self.points if point.figures][-_TREND_BASELINE_RUNS - 1 :]
         if len(points) < 2 or not self.points[-1].figures:
             return
         words = []
@@ -283,17 +299,19 @@ class SweepResult:
                 }
             records.append(record | _variant_columns(row))
         changes = [] if runs else [each for each in self._changes if each.metric != "tpmc"]
-        reasons, scenario_changes = without_effect(self.variants), self._scenario_change_warnings()
+        reasons, scenario_changes = find_equivalent_variants(self.variants), self._scenario_change_warnings()
         empty = dict.fromkeys(name for record in records for name in record)  # keeps the released column order
         for index, row in enumerate(rows):
-            added = _metric_columns(row, OVERALL) | _change_columns([each for each in changes if each.new is row])
+            added = _metric_columns(row, OVERALL_METRICS) | _change_columns(
+                [each for each in changes if each.new is row]
+            )
             if reasons or scenario_changes:
                 added["warning"] = "; ".join(filter(None, [reasons.get(row.name), *scenario_changes]))
             records[index] = empty | records[index] | {name: added[name] for name in added if name not in empty}
         return records
 
 
-def overall_table(result: SweepResult, metrics: Sequence[str] = OVERALL) -> list[list[str]]:
+def overall_table(result: SweepResult, metrics: Sequence[str] = OVERALL_METRICS) -> list[list[str]]:
     """Return the header and rows of a table with TPS, QPS, tpmC, mean and p95; empty if nothing was measured."""
     names = [name for name in metrics if any(name in row.figures for row in result.rows)]
     title, *labels = (cells[0] for cells in result.table())
@@ -304,7 +322,7 @@ def overall_table(result: SweepResult, metrics: Sequence[str] = OVERALL) -> list
     return table if names else []
 
 
-def with_names_of_servers(result: SweepResult) -> SweepResult:
+def with_server_names(result: SweepResult) -> SweepResult:
     """Return a copy for display, with server names such as ``MariaDB 10.11`` instead of drivers and URLs.
 
     If two servers have the same name, or one never responded, the differing parts of their URLs are used.
@@ -323,7 +341,7 @@ def with_names_of_servers(result: SweepResult) -> SweepResult:
         return result
 
     def renamed(name: str, value: str) -> tuple[str, str]:
-        return (SERVER, servers.get(value, value)) if name == "database" else (name, value)
+        return (SERVER_VARIABLE, servers.get(value, value)) if name == "database" else (name, value)
 
     variants = (replace(each, values=dict(starmap(renamed, each.values.items()))) for each in result.variants)
     return replace(result, variants=tuple(variants))
@@ -338,32 +356,32 @@ def _short_names(urls: Collection[str]) -> dict[str, str]:
     return {}
 
 
-def flows_of(rows: Sequence[Variant]) -> list[tuple[str, str]]:
+def traffic_by_variant(rows: Sequence[Variant]) -> list[tuple[str, str]]:
     """Return the name of each variant that ran a scenario, with its hit ratio and data rates as text."""
-    return [(row.name, text) for row in rows if (text := flow_text(*_calls(row)))]
+    return [(row.name, text) for row in rows if (text := format_traffic(*_total_calls(row)))]
 
 
-def _limits_text(rows: Sequence[Variant]) -> str:
+def _bottlenecks_text(rows: Sequence[Variant]) -> str:
     """Count the variants that had each bottleneck; empty if nothing was measured."""
     counts = Counter(row.limit for row in rows if row.limit)
     text = "; ".join(f"{limit} ({counted(count, 'variant')})" for limit, count in counts.most_common())
     return text and f"Limited by: {text}"
 
 
-def _side(row: Variant) -> Side:
+def _run_group_calls(row: Variant) -> RunGroupCalls:
     runs = [run_info_of(point) for point in row.points if point.figures]
-    calls, _ = _calls(row)
+    calls, _ = _total_calls(row)
     blocking = max((run.blocking_command for run in runs), default="")
-    return Side(f"with {row.name}", calls, sum(run.operations for run in runs), blocking)
+    return RunGroupCalls(f"with {row.name}", calls, sum(run.operations for run in runs), blocking)
 
 
-def _calls(row: Variant) -> tuple[CallCounts, float]:
+def _total_calls(row: Variant) -> tuple[CallCounts, float]:
     """Return the summed call statistics and total duration of a variant's measured runs."""
     runs = [run_info_of(point) for point in row.points if point.figures]
     return sum((run.calls for run in runs if run.calls), CallCounts()), sum(run.seconds for run in runs)
 
 
-def _point(path: Path, failure: Problem | None) -> Point | None:
+def _read_run(path: Path, failure: Problem | None) -> Point | None:
     if not path.exists():
         return Point(str(path), failure) if failure else None
     try:
@@ -404,11 +422,13 @@ def _cells(row: Variant) -> list[str]:
 def _variant_columns(row: Variant) -> dict[str, object]:
     record: dict[str, object] = {"runs": len(row.points), "failed": len(row.failures)}
     record["errors"] = sum(point.errors for point in row.points)
-    record |= _metric_columns(row, [name for name in row.figures if name not in OVERALL])
+    record |= _metric_columns(row, [name for name in row.figures if name not in OVERALL_METRICS])
     record |= {"limited_by": row.limit, "problem": "".join(map(str, worst_first(row.failures)[:1]))}
-    if writes := "; ".join(filter(None, dict.fromkeys(write_text(run_info_of(each).server) for each in row.points))):
+    if writes := "; ".join(
+        filter(None, dict.fromkeys(describe_durability(run_info_of(each).server) for each in row.points))
+    ):
         record["writes"] = writes
-    return record | {name: float(f"{value:.6g}") for name, value in traffic_metrics(*_calls(row)).items()}
+    return record | {name: float(f"{value:.6g}") for name, value in traffic_metrics(*_total_calls(row)).items()}
 
 
 def _metric_columns(row: Variant, names: Collection[str]) -> dict[str, object]:

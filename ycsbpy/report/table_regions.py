@@ -36,20 +36,22 @@ def store_lines(summary: Summary) -> list[tuple[str, str]]:
     first, last = counts[0], counts[-1]
     stores = sorted({*first.replicas, *last.replicas, *(store.id for store in diagnosis.stores)})
     names = (
-        f"stores {_listed(stores)}" if 1 < len(stores) <= _MAX_STORES_LISTED else f"the {counted(len(stores), 'store')}"
+        f"stores {_join_with_slashes(stores)}"
+        if 1 < len(stores) <= _MAX_STORES_LISTED
+        else f"the {counted(len(stores), 'store')}"
     )
-    text = f"{sum(last.leaders.values()):,}; on {names}: {_spread(last, stores)}"
-    if _spread(first, stores) != _spread(last, stores):
-        text += f"; at the start: {_spread(first, stores)}"
+    text = f"{sum(last.leaders.values()):,}; on {names}: {_format_distribution(last, stores)}"
+    if _format_distribution(first, stores) != _format_distribution(last, stores):
+        text += f"; at the start: {_format_distribution(first, stores)}"
     return [("Regions", text)]
 
 
-def _spread(counts: RegionCounts, stores: Sequence[int]) -> str:
+def _format_distribution(counts: RegionCounts, stores: Sequence[int]) -> str:
     replicas, leaders = ([each.get(store, 0) for store in stores] for each in (counts.replicas, counts.leaders))
     if len(stores) > _MAX_STORES_LISTED:
         return f"replicas {min(replicas):,} to {max(replicas):,}, leaders {min(leaders):,} to {max(leaders):,}"
-    return f"replicas {_listed(replicas)}, leaders {_listed(leaders)}"
+    return f"replicas {_join_with_slashes(replicas)}, leaders {_join_with_slashes(leaders)}"
 
 
-def _listed(numbers: Iterable[int]) -> str:
+def _join_with_slashes(numbers: Iterable[int]) -> str:
     return "/".join(map(str, numbers))

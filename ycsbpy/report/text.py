@@ -13,7 +13,7 @@ from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.summary import with_inner
-from ycsbpy.report.styles import as_go_ycsb_names, rows, styled
+from ycsbpy.report.styles import as_go_ycsb_names, format_rows, series_rows
 from ycsbpy.wording import go_duration
 
 if TYPE_CHECKING:
@@ -21,20 +21,22 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Interval, Series, Summary
 
-__all__ = ["RULE", "headlines", "interval_lines", "properties_lines", "summary_table"]
+__all__ = ["SEPARATOR_LINE", "finished_banner", "interval_lines", "properties_lines", "summary_table"]
 
-RULE = "*" * 46
-_PLAIN = OutputSettings()
+SEPARATOR_LINE = "*" * 46
+_DEFAULT_SETTINGS = OutputSettings()
 
 
 def properties_lines(properties: Mapping[str, str]) -> list[str]:
     """List the effective properties, sorted, between lines of asterisks as in go-ycsb."""
     title = " properties ".join(["*" * 17] * 2)
     lines = (replace_control_chars(f'"{name}"="{value}"') for name, value in sorted(properties.items()))
-    return [title, *(line.replace("\n", "\\n") for line in lines), RULE]
+    return [title, *(line.replace("\n", "\\n") for line in lines), SEPARATOR_LINE]
 
 
-def interval_lines(interval: Interval, show: Latency = Latency.BOTH, settings: OutputSettings = _PLAIN) -> list[str]:
+def interval_lines(
+    interval: Interval, show: Latency = Latency.BOTH, settings: OutputSettings = _DEFAULT_SETTINGS
+) -> list[str]:
     """Format the metrics of each series at the end of a reporting interval.
 
     As in go-ycsb, plain lines are cumulative. Tables and JSON cover only the interval. ``show`` selects the latencies
@@ -49,13 +51,13 @@ def interval_lines(interval: Interval, show: Latency = Latency.BOTH, settings: O
     return _table(series, seconds, show, settings, batch_sizes)
 
 
-def headlines(summary: Summary) -> list[str]:
+def finished_banner(summary: Summary) -> list[str]:
     """Return go-ycsb's closing banner, ``Run finished, takes …``. As in go-ycsb, a load is also called a run."""
     word = "Warm-up" if summary.phase == "warmup" else "Run"
-    return [RULE, f"{word} finished, takes {go_duration(summary.elapsed_ns)}"]
+    return [SEPARATOR_LINE, f"{word} finished, takes {go_duration(summary.elapsed_ns)}"]
 
 
-def summary_table(summary: Summary, show: Latency, settings: OutputSettings = _PLAIN) -> list[str]:
+def summary_table(summary: Summary, show: Latency, settings: OutputSettings = _DEFAULT_SETTINGS) -> list[str]:
     """Format a phase's final metrics in the go-ycsb style that ``settings`` selects."""
     return _table(with_inner(summary.series, summary.inner), summary.seconds, show, settings, summary.block_sizes)
 
@@ -72,5 +74,5 @@ def _table(
         if show is Latency.BOTH:  # go-ycsb has one row for each operation, and scripts add them up
             show = Latency.OP
     ranks = settings.percentiles
-    rows = rows(series, seconds, show, ranks, batch_sizes)
-    return styled(settings.style, rows, ranks, as_go_ycsb=settings.as_go_ycsb, width=settings.width)
+    rows = series_rows(series, seconds, show, ranks, batch_sizes)
+    return format_rows(settings.style, rows, ranks, as_go_ycsb=settings.as_go_ycsb, width=settings.width)

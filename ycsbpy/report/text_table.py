@@ -10,17 +10,17 @@ from ycsbpy.config.values import printable
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-__all__ = ["pair_lines", "table_lines", "wrapped"]
+__all__ = ["format_titled_lines", "table_lines", "wrap_text"]
 
 _WIDTH = 80
 
 
-def wrapped(text: str) -> list[str]:
+def wrap_text(text: str) -> list[str]:
     """Wrap text to 80 columns, without control characters."""
     return textwrap.wrap(printable(text, 2000), _WIDTH, subsequent_indent="  ", break_on_hyphens=False)
 
 
-def pair_lines(pairs: Sequence[tuple[str, str]]) -> list[str]:
+def format_titled_lines(pairs: Sequence[tuple[str, str]]) -> list[str]:
     """Format (title, text) pairs in two columns. A repeated title is left blank."""
     margin, lines, before = 3 + max((len(title) for title, _ in pairs), default=0), [], ""
     for title, text in pairs:
@@ -46,11 +46,11 @@ def table_lines(rows: Sequence[Sequence[str]], numeric_columns: Collection[int])
     lines = []
     for first, *rest in rows:
         if not any(rest):
-            lines += wrapped(first)
+            lines += wrap_text(first)
             continue
         cells = [first, *rest]
         if len(first) > widths[0]:
-            lines += wrapped(f"  {first}")
+            lines += wrap_text(f"  {first}")
             cells = ["", *rest]
         padded = (f"{gap}{cell:{'>' if at in numeric_columns else '<'}{widths[at]}}" for at, cell in enumerate(cells))
         lines.append("".join(padded).rstrip())

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from enum import StrEnum
 
-__all__ = ["Topic"]
+__all__ = ["DetailTitle"]
 
 
-class Topic(StrEnum):
+class DetailTitle(StrEnum):
     CALLS = "Calls"
     EXPECTED = "Expected"
     EVENTS = "Events"

@@ -26,7 +26,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.measure.known_fields import from_json_value
 from ycsbpy.measure.windows import Window, WindowLog, window_json_lines
 from ycsbpy.report.document import read_document, write_document
-from ycsbpy.report.files import write_somewhere
+from ycsbpy.report.files import write_with_fallback
 from ycsbpy.wording import seconds
 
 if TYPE_CHECKING:
@@ -34,12 +34,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.document import Document
 
-__all__ = ["Unfinished", "journal_path_prefixes", "recovered"]
+__all__ = ["JournalFolder", "journal_path_prefixes", "recover_report"]
 
 _JOURNAL_MARKER = ".unfinished-"
 
 
-class Unfinished:
+class JournalFolder:
     """The folder that journals one run's partial results. Its path begins with ``prefix``. Raises ``OSError``."""
 
     def __init__(self, prefix: Path) -> None:
@@ -63,7 +63,7 @@ class Unfinished:
         self.save_document(document)
         self._saved_bytes = os.fstat(self._fd).st_size
 
-    def copy_windows(self, earlier: Unfinished) -> None:
+    def copy_windows(self, earlier: JournalFolder) -> None:
         """Copy the saved windows from an earlier journal that became unwritable or was deleted."""
         with (self._folder / "windows").open("ab") as file:
             for offset in range(0, earlier._saved_bytes, MIB):
@@ -91,7 +91,7 @@ def journal_path_prefixes(report: str) -> list[Path]:
     ]
 
 
-def recovered(name: str, notify: Callable[[str], None]) -> str:
+def recover_report(name: str, notify: Callable[[str], None]) -> str:
     """Recover a killed run's report if there is one, and return the path that ``ycsbpy report`` should read.
 
     ``name`` is the report that the run should have written, or its journal folder, or empty for the last run without a
@@ -117,8 +117,8 @@ def recovered(name: str, notify: Callable[[str], None]) -> str:
     if Path(name).is_file() and _mtime_ns(path) > _mtime_ns(folder / "document"):
         notify(f"an earlier run was killed; to recover it: ycsbpy report {folder}")
         return name
-    document, target = _read_saved_run(folder), str(_free_name(path if name else Path("run.json")))
-    write_somewhere(target, lambda destination: write_document(document, destination))
+    document, target = _read_saved_run(folder), str(_unused_report_path(path if name else Path("run.json")))
+    write_with_fallback(target, lambda destination: write_document(document, destination))
     shutil.rmtree(folder, ignore_errors=True)
     earlier = f"; {name} is of an earlier run" if target != str(path) and Path(name).is_file() else ""
     phase = document.phases[-1]
@@ -150,7 +150,7 @@ def _is_running(folder: Path) -> bool:
     return False
 
 
-def _free_name(path: Path) -> Path:
+def _unused_report_path(path: Path) -> Path:
     """Return a name for a recovered report, such that neither its JSON nor its HTML file exists yet."""
     endings = chain(["", ".recovered"], (f".recovered{number}" for number in count(2)))
     names = (path.with_name(f"{path.stem}{ending}.json") for ending in endings)

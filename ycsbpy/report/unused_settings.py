@@ -14,25 +14,27 @@ if TYPE_CHECKING:
 
 __all__ = ["unused_settings"]
 
-_WARNING_OF_0_6 = "the scenario does not use "
+_LEGACY_UNUSED_WARNING_PREFIX = "the scenario does not use "
 """Reports of releases before 0.7.0 name a scenario's unused properties only in this warning."""
 
 
 def unused_settings(document: Document) -> dict[str, str]:
     """Return the settings that had no effect on a run, each with the reason."""
     unused: dict[str, str] = {}
-    for patterns, reason in _unmet_conditions(document):
+    for patterns, reason in _inapplicable_properties(document):
         for pattern in patterns.split():
             unused |= dict.fromkeys(matching(document.everything, pattern), reason)
     for warning in document.warnings:
-        if warning.startswith(_WARNING_OF_0_6):
-            unused |= dict.fromkeys(warning.removeprefix(_WARNING_OF_0_6).split(", "), "the scenario does not use it")
+        if warning.startswith(_LEGACY_UNUSED_WARNING_PREFIX):
+            unused |= dict.fromkeys(
+                warning.removeprefix(_LEGACY_UNUSED_WARNING_PREFIX).split(", "), "the scenario does not use it"
+            )
     unused |= document.environment.get("unused_settings", {})
     parameters = document.environment.get("unused_parameters", ())
     return unused | dict.fromkeys(parameters, "no operation of this run uses it")
 
 
-def _unmet_conditions(document: Document) -> Iterator[tuple[str, str]]:
+def _inapplicable_properties(document: Document) -> Iterator[tuple[str, str]]:
     """Yield name patterns of the properties that do not apply to this run, each with the reason.
 
     These properties cause no warning, because workload files often set them just in case.
@@ -43,10 +45,10 @@ def _unmet_conditions(document: Document) -> Iterator[tuple[str, str]]:
     if any(phase.engine == "python" for phase in document.phases[-1:]):
         yield "native.threads", "the clients ran in Python"
     if value("workload") in CORE_NAMES and "workload_class" not in document.environment:
-        yield from _unmet_in_core_workload(document)
+        yield from _inapplicable_core_properties(document)
 
 
-def _unmet_in_core_workload(document: Document) -> Iterator[tuple[str, str]]:
+def _inapplicable_core_properties(document: Document) -> Iterator[tuple[str, str]]:
     value = document.everything.get
     if document.database != "tikv" and "server" in document.driver:
         yield "tikv.* txn.timestamps", "it is for TiKV"

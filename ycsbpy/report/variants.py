@@ -14,8 +14,8 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import is_limited_by_client
-from ycsbpy.report.measured import differing
-from ycsbpy.report.model_changes import changed_statements
+from ycsbpy.report.measured import differing_settings
+from ycsbpy.report.model_changes import changed_statement_warnings
 from ycsbpy.report.run_facts import RunInfo
 from ycsbpy.report.subject import Subject
 from ycsbpy.report.why import is_too_short
@@ -31,24 +31,24 @@ if TYPE_CHECKING:
     from ycsbpy.statistics.comparison import Estimate, Range
 
 __all__ = [
-    "LEVEL",
-    "SERVER",
-    "WORKLOAD",
+    "SERVER_VARIABLE",
+    "SIGNIFICANCE_LEVEL",
+    "WORKLOAD_VARIABLE",
     "Point",
     "Variant",
     "format_metric",
-    "grouped",
+    "group_into_variants",
     "has_changed_statements",
-    "name_of",
     "run_info_of",
+    "variant_name",
 ]
 
-WORKLOAD = "workload"
-SERVER = "server"
+WORKLOAD_VARIABLE = "workload"
+SERVER_VARIABLE = "server"
 """The variable that replaces ``database`` in displayed results, with values such as ``MariaDB 10.11``."""
-_RANKS = (50.0, 99.0, 99.9)
-LEVEL = 0.05
-_LIMITS = {Limit.CLIENT: "This client", Limit.MAX_RATE: "--max-rate"}
+_PERCENTILES = (50.0, 99.0, 99.9)
+SIGNIFICANCE_LEVEL = 0.05
+_CAPACITY_LIMIT_LABELS = {Limit.CLIENT: "This client", Limit.MAX_RATE: "--max-rate"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +75,7 @@ class Point:
     is_embedded: bool = False
     is_private: bool = False
     subject: Subject | None = field(default=None, repr=False)
-    _made_by: tuple[str, ...] = field(default=(), repr=False)
+    _build_signature: tuple[str, ...] = field(default=(), repr=False)
     """The version of ycsbpy and its property names, which also distinguish builds between two releases."""
     _run_info: RunInfo = field(default_factory=RunInfo, repr=False)
     limit_rule: str = field(default="", repr=False)
@@ -100,7 +100,7 @@ class Point:
             is_embedded=document.is_embedded,
             is_private=document.is_private,
             subject=Subject.of(document),
-            _made_by=_version_of(document),
+            _build_signature=_version_of(document),
             _run_info=RunInfo.of(named),
         )
         if not named.has_metrics or (failure and failure.exit_code != ObjectiveMissed.exit_code):
@@ -110,10 +110,10 @@ class Point:
         if point._run_info.is_limited_by_client and not has_its_rate:
             figures[RATE] = figures[RATE]._replace(at_least=True)
         for kind in (TOTAL, *sorted(named.kinds)):
-            found = named.latencies(kind, _RANKS, LEVEL)
-            figures |= {f"{kind}.p{rank:g}".removeprefix(f"{TOTAL}."): found[rank] for rank in _RANKS}
-        figures |= named.overall(LEVEL)
-        limit, rule = _limit(named)
+            found = named.latencies(kind, _PERCENTILES, SIGNIFICANCE_LEVEL)
+            figures |= {f"{kind}.p{rank:g}".removeprefix(f"{TOTAL}."): found[rank] for rank in _PERCENTILES}
+        figures |= named.overall_estimates(SIGNIFICANCE_LEVEL)
+        limit, rule = _find_bottleneck(named)
         why = " ".join(map(str, named.run.findings))
         return replace(
             point,
@@ -135,11 +135,11 @@ def _version_of(document: Document) -> tuple[str, ...]:
     return (str(document.environment.get("versions", {}).get("ycsbpy")), *known)
 
 
-def _limit(named: NamedDocument) -> tuple[str, str]:
+def _find_bottleneck(named: NamedDocument) -> tuple[str, str]:
     """Return a run's bottleneck in a few words, and the diagnosis rule that found it, if any."""
     run, capacity = named.run, named.document.capacity
-    if capacity is not None and capacity.limit in _LIMITS:
-        return _LIMITS[capacity.limit], ""
+    if capacity is not None and capacity.limit in _CAPACITY_LIMIT_LABELS:
+        return _CAPACITY_LIMIT_LABELS[capacity.limit], ""
     if is_limited_by_client(named):
         return next((each.title for each in run.findings if each.rule == "client_cpu"), "This client"), ""
     if run.findings:
@@ -162,7 +162,7 @@ class Variant:
 
     @property
     def name(self) -> str:
-        return name_of(self.values)
+        return variant_name(self.values)
 
     @property
     def failures(self) -> list[Problem]:
@@ -186,7 +186,7 @@ class Variant:
         partial = {
             name for name in THROUGHPUT_TITLES if len(self.estimates(name)) < len(self.estimates(RATE))
         }  # old reports
-        return {name: typical(self.estimates(name), LEVEL) for name in names if name not in partial}
+        return {name: typical(self.estimates(name), SIGNIFICANCE_LEVEL) for name in names if name not in partial}
 
     def estimates(self, name: str) -> list[Estimate]:
         """Return the named metric of each run that has it."""
@@ -200,22 +200,22 @@ def format_metric(name: str, value: float) -> str:
 
 def has_changed_statements(variants: Sequence[Variant]) -> bool:
     """Whether the variants' runs span releases between which a built-in scenario's statements changed."""
-    return bool(changed_statements([point.settings for variant in variants for point in variant.points]))
+    return bool(changed_statement_warnings([point.settings for variant in variants for point in variant.points]))
 
 
-def name_of(values: Mapping[str, str]) -> str:
+def variant_name(values: Mapping[str, str]) -> str:
     """Return the name of the variant with these values: ``workload=a threadcount=8``."""
-    words = (value if name in ("label", SERVER) else f"{name}={value}" for name, value in values.items())
+    words = (value if name in ("label", SERVER_VARIABLE) else f"{name}={value}" for name, value in values.items())
     return " ".join(words) or "all runs"
 
 
-def grouped(points: Sequence[Point]) -> tuple[Variant, ...]:
+def group_into_variants(points: Sequence[Point]) -> tuple[Variant, ...]:
     """Group separate runs into variants by the settings in which they differ.
 
     Labels define variants only if each label has several runs; otherwise they may just name nightly builds.
     """
     points = sorted(points, key=lambda point: point.started_s)
-    names = differing([point.settings for point in points])
+    names = differing_settings([point.settings for point in points])
     if min(Counter(point.label for point in points).values()) > 1:
         names.append("label")
 
@@ -229,7 +229,7 @@ def grouped(points: Sequence[Point]) -> tuple[Variant, ...]:
     count = len(groups(names))
     has_labels = all(point.label for point in points) and len(groups(["label"])) == len(groups([*names, "label"]))
     # Keep only the settings that distinguish the variants, preferring the command and the workload.
-    for name in sorted(names, key=lambda name: name in ("command", WORKLOAD)):
+    for name in sorted(names, key=lambda name: name in ("command", WORKLOAD_VARIABLE)):
         if len(groups(fewer := [other for other in names if other != name])) == count:
             names = fewer
     if has_labels and len(groups(["label"])) == count > 1:

@@ -31,7 +31,15 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown, DominantCall, Finding
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Lead", "is_too_short", "shown_breakdowns", "shown_findings", "shown_gap", "where_time_went", "why_lines"]
+__all__ = [
+    "DiagnosisIntro",
+    "describe_latency_breakdown",
+    "describe_measurement_gap",
+    "diagnosis_lines",
+    "is_too_short",
+    "shown_breakdowns",
+    "shown_findings",
+]
 
 _LATENCY_PART_GROUPS = {
     "waiting in the client": ("client", *CLIENT_WAIT_PARTS),
@@ -48,7 +56,7 @@ _LATENCY_PART_GROUPS = {
     "in the server or unexplained": ("server",),
     "waiting for its calls": ("calls",),
 }
-_AWAITED = {
+_WAIT_PHRASES = {
     "client": "for a free client",
     "python": "for Python",
     "engine": "for its engine",
@@ -61,18 +69,18 @@ _AWAITED = {
     "sleep": "while it sleeps",
     "quota": "for its resource group",
 }
-_NOT_DIVIDED = (*UNATTRIBUTED_PARTS, "rest", "calls")
+_ALL_UNATTRIBUTED_PARTS = (*UNATTRIBUTED_PARTS, "rest", "calls")
 _MIN_SHOWN_FRACTION = 0.1
 _MAX_PART_GROUPS_SHOWN = 3
-_NOTABLE_GAP_NS = 2_000_000
-_SERVER_WORK, _LONG_WORK_NS = ("running", "tidb"), 2_000_000
-_ABOUT_NO_CALL = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic", "ddl_job")
-_WITHOUT_CAUSE = (*_ABOUT_NO_CALL, UNEXPLAINED_TIME, SLOW_STORES)
+_NOTABLE_UNATTRIBUTED_NS = 2_000_000
+_SERVER_WORK_PARTS, _LONG_SERVER_WORK_NS = ("running", "tidb"), 2_000_000
+_RULES_UNRELATED_TO_CALLS = (FEW_CLIENTS, "client_cpu", "other_programs", "other_traffic", "ddl_job")
+_RULES_WITHOUT_ROOT_CAUSE = (*_RULES_UNRELATED_TO_CALLS, UNEXPLAINED_TIME, SLOW_STORES)
 _MAX_STATEMENT_CHARS = 220
 _MAX_SOURCE_LOCATIONS = 3
 
 
-class Lead(NamedTuple):
+class DiagnosisIntro(NamedTuple):
     """The opening text of a diagnosis, on where the time went.
 
     ``statement`` is shown on its own line, between ``before`` and ``after``.
@@ -83,33 +91,36 @@ class Lead(NamedTuple):
     after: str = ""
 
 
-def why_lines(summary: Summary) -> list[tuple[str, str]]:
+def diagnosis_lines(summary: Summary) -> list[tuple[str, str]]:
     """Return (title, text) pairs for the latency breakdown, each bottleneck, and what could not be measured."""
     diagnosis = summary.diagnosis
     if diagnosis is None:
         return []
-    lines = [*_lead(summary), *map(str, shown_findings(summary))]
-    if gap := shown_gap(summary):
+    lines = [*_intro_lines(summary), *map(str, shown_findings(summary))]
+    if gap := describe_measurement_gap(summary):
         lines.append(f"Not measured: {gap}.")
     return [("Why", safe_text(line)) for line in lines if line]
 
 
-def shown_gap(summary: Summary) -> str:
+def describe_measurement_gap(summary: Summary) -> str:
     """Describe what the diagnosis could not measure, if that matters; otherwise empty.
 
     It matters if no cause was found and at least half of the latency is unattributed.
     """
     diagnosis = summary.diagnosis
-    if diagnosis is None or any(each.rule not in _WITHOUT_CAUSE for each in diagnosis.findings):
+    if diagnosis is None or any(each.rule not in _RULES_WITHOUT_ROOT_CAUSE for each in diagnosis.findings):
         return ""
     times = diagnosis.missed or diagnosis.breakdowns
-    min_ns = 0 if counters_of(diagnosis) is None else _NOTABLE_GAP_NS
-    unknown = ((_of(each, (*_NOT_DIVIDED, *IN_STORES, *TIDB_STORE_WAIT_PARTS, "tidb")), each.mean_ns) for each in times)
+    min_ns = 0 if counters_of(diagnosis) is None else _NOTABLE_UNATTRIBUTED_NS
+    unknown = (
+        (_sum_parts_ns(each, (*_ALL_UNATTRIBUTED_PARTS, *IN_STORES, *TIDB_STORE_WAIT_PARTS, "tidb")), each.mean_ns)
+        for each in times
+    )
     return diagnosis.gap if not times or any(ns >= max(min_ns, mean_ns / 2) for ns, mean_ns in unknown) else ""
 
 
-def _lead(summary: Summary) -> list[str]:
-    before, statement, after = where_time_went(summary)
+def _intro_lines(summary: Summary) -> list[str]:
+    before, statement, after = describe_latency_breakdown(summary)
     return [before, f"  {statement}", after] if statement else [before]
 
 
@@ -142,79 +153,92 @@ def shown_breakdowns(summary: Summary) -> list[Breakdown]:
     return shown
 
 
-def where_time_went(summary: Summary) -> Lead:
+def describe_latency_breakdown(summary: Summary) -> DiagnosisIntro:
     """Describe where the main operations spent their time, or state that the phase was too short for that."""
     diagnosis, shown = summary.diagnosis, shown_breakdowns(summary)
     if diagnosis is not None and diagnosis.is_short and summary.accounting.ok:
-        return Lead(_too_short(summary))
+        return DiagnosisIntro(_too_short_message(summary))
     if diagnosis is None or not shown:
-        return Lead("")
+        return DiagnosisIntro("")
     # A capacity search diagnoses the step that overloaded the database.
     rate = "" if diagnosis.rate == summary.throughput else f" at {per_second(diagnosis.rate)} ops/s"
-    times, endings = ". ".join(_sentence(each, rate) for each in shown), [diagnosis.ruled_out]
+    times, endings = ". ".join(_format_breakdown(each, rate) for each in shown), [diagnosis.ruled_out]
     is_scenario_time = any(each.of("scenario") > each.mean_ns / 2 for each in shown)
     if summary.accounting.ok and not (diagnosis.findings or is_scenario_time or total_stall_ns(summary)):
         endings.append("No bottleneck stands out")
     ending = " ".join(f"{sentence}." for sentence in endings if sentence)
-    subject = dominant_call_of(diagnosis)
-    is_only_call = subject is not None and subject.share >= 1 - _MIN_SHOWN_FRACTION and subject.per_operation < 2
-    works_long = any(_of(each, _SERVER_WORK) >= _LONG_WORK_NS for each in shown)
-    is_about_call = works_long or any(each.rule not in _ABOUT_NO_CALL for each in diagnosis.findings)
-    if subject is None or (is_only_call and not is_about_call):
-        return Lead(f"{times}. {ending}".strip())
-    is_one_word = " " not in subject.text
-    text = times + _format_call_fraction(subject) + _name_of(subject, is_one_word=is_one_word)
+    call = dominant_call_of(diagnosis)
+    is_only_call = call is not None and call.share >= 1 - _MIN_SHOWN_FRACTION and call.per_operation < 2
+    works_long = any(_sum_parts_ns(each, _SERVER_WORK_PARTS) >= _LONG_SERVER_WORK_NS for each in shown)
+    is_about_call = works_long or any(each.rule not in _RULES_UNRELATED_TO_CALLS for each in diagnosis.findings)
+    if call is None or (is_only_call and not is_about_call):
+        return DiagnosisIntro(f"{times}. {ending}".strip())
+    is_one_word = " " not in call.text
+    text = times + _format_call_fraction(call) + _format_call_name(call, is_one_word=is_one_word)
     if is_one_word:
-        return Lead(f"{text}. {ending}".strip())
-    return Lead(f"{text}:", printable(subject.text, _MAX_STATEMENT_CHARS), ending)
+        return DiagnosisIntro(f"{text}. {ending}".strip())
+    return DiagnosisIntro(f"{text}:", printable(call.text, _MAX_STATEMENT_CHARS), ending)
 
 
-def _too_short(summary: Summary) -> str:
+def _too_short_message(summary: Summary) -> str:
     if summary.phase == "load":
         return "The load was too short to find a bottleneck."
     return "The run was too short to find a bottleneck" + ("." if summary.stopped_by else "; try --duration 10s.")
 
 
-def _format_call_fraction(subject: DominantCall) -> str:
-    if subject.server_share:
-        return f". The server spends {subject.server_share:.0%} of its time on "
-    if subject.share >= 1 - _MIN_SHOWN_FRACTION / 2:
+def _format_call_fraction(call: DominantCall) -> str:
+    if call.server_share:
+        return f". The server spends {call.server_share:.0%} of its time on "
+    if call.share >= 1 - _MIN_SHOWN_FRACTION / 2:
         return ". That is "
-    return f". {subject.share:.0%} of {subject.operation}'s service time is "
+    return f". {call.share:.0%} of {call.operation}'s service time is "
 
 
-def _name_of(subject: DominantCall, *, is_one_word: bool) -> str:
-    name = subject.text if is_one_word else "this statement"
-    if subject.text == "commit":
+def _format_call_name(call: DominantCall, *, is_one_word: bool) -> str:
+    name = call.text if is_one_word else "this statement"
+    if call.text == "commit":
         name = "its commit"
-    if subject.places:
-        name += f" ({', '.join(sorted(subject.places, key=lambda location: (len(location), location))[:_MAX_SOURCE_LOCATIONS])})"
-    return f"{name}, sent {subject.per_operation:,.0f} times" if subject.per_operation >= 2 else name
+    if call.places:
+        name += f" ({', '.join(sorted(call.places, key=lambda location: (len(location), location))[:_MAX_SOURCE_LOCATIONS])})"
+    return f"{name}, sent {call.per_operation:,.0f} times" if call.per_operation >= 2 else name
 
 
-def _sentence(time: Breakdown, rate: str) -> str:
+def _format_breakdown(breakdown: Breakdown, rate: str) -> str:
     """Describe an operation's mean latency and its largest parts in one sentence."""
-    name = "An operation" if time.operation == TOTAL else time.operation
-    text = f"{name} takes {duration(time.mean_ns)} on average{rate}"
-    if _of(time, _NOT_DIVIDED) >= (1 - _MIN_SHOWN_FRACTION / 2) * time.mean_ns and not time.of("unexplained"):
+    name = "An operation" if breakdown.operation == TOTAL else breakdown.operation
+    text = f"{name} takes {duration(breakdown.mean_ns)} on average{rate}"
+    if _sum_parts_ns(breakdown, _ALL_UNATTRIBUTED_PARTS) >= (
+        1 - _MIN_SHOWN_FRACTION / 2
+    ) * breakdown.mean_ns and not breakdown.of("unexplained"):
         return text
-    groups = sorted(_LATENCY_PART_GROUPS, key=lambda group: -_of(time, _LATENCY_PART_GROUPS[group]))[
+    groups = sorted(_LATENCY_PART_GROUPS, key=lambda group: -_sum_parts_ns(breakdown, _LATENCY_PART_GROUPS[group]))[
         :_MAX_PART_GROUPS_SHOWN
     ]
-    shown = [group for group in groups if _of(time, _LATENCY_PART_GROUPS[group]) >= _MIN_SHOWN_FRACTION * time.mean_ns]
-    if time.of("client") > time.service_ns:  # the second-largest part explains why no client is free
+    shown = [
+        group
+        for group in groups
+        if _sum_parts_ns(breakdown, _LATENCY_PART_GROUPS[group]) >= _MIN_SHOWN_FRACTION * breakdown.mean_ns
+    ]
+    if breakdown.of("client") > breakdown.service_ns:  # the second-largest part explains why no client is free
         shown = groups[:2]
-    return f"{text}: " + ", ".join(_format_part_group(time, group) for group in shown or groups[:1])
+    return f"{text}: " + ", ".join(_format_part_group(breakdown, group) for group in shown or groups[:1])
 
 
-def _format_part_group(time: Breakdown, group: str) -> str:
+def _format_part_group(breakdown: Breakdown, group: str) -> str:
     """Format one group of latency parts, as in ``27 ms waiting in the server for locks``."""
-    ns, largest = _of(time, _LATENCY_PART_GROUPS[group]), max(_LATENCY_PART_GROUPS[group], key=time.of)
-    text = f"{duration(ns)} {'unexplained' if largest == 'rest' and time.of('network') else group}"
-    if largest not in _AWAITED or time.of(largest) < ns / 2:
+    ns, largest = (
+        _sum_parts_ns(breakdown, _LATENCY_PART_GROUPS[group]),
+        max(_LATENCY_PART_GROUPS[group], key=breakdown.of),
+    )
+    text = f"{duration(ns)} {'unexplained' if largest == 'rest' and breakdown.of('network') else group}"
+    if largest not in _WAIT_PHRASES or breakdown.of(largest) < ns / 2:
         return text
-    return f"{text} {_AWAITED[largest]}" if time.of(largest) >= 0.9 * ns else f"{text} (mostly {_AWAITED[largest]})"
+    return (
+        f"{text} {_WAIT_PHRASES[largest]}"
+        if breakdown.of(largest) >= 0.9 * ns
+        else f"{text} (mostly {_WAIT_PHRASES[largest]})"
+    )
 
 
-def _of(time: Breakdown, parts: Iterable[str]) -> float:
-    return sum(time.parts_ns.get(part, 0.0) for part in parts)
+def _sum_parts_ns(breakdown: Breakdown, parts: Iterable[str]) -> float:
+    return sum(breakdown.parts_ns.get(part, 0.0) for part in parts)

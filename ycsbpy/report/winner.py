@@ -6,29 +6,29 @@ import re
 from functools import cache, partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.report.caveats import some_of
+from ycsbpy.report.caveats import format_first_names
 from ycsbpy.report.comparable import (
-    by_test,
-    different_work,
-    level_for_servers,
+    describe_work_difference,
+    find_equivalent_variants,
+    group_by_test,
+    server_significance_level,
     shared_noise,
     throughput_metric,
-    without_effect,
 )
 from ycsbpy.report.comparison_rows import change_text
-from ycsbpy.report.measured import differing
-from ycsbpy.report.variants import LEVEL, Variant, name_of, run_info_of
+from ycsbpy.report.measured import differing_settings
+from ycsbpy.report.variants import SIGNIFICANCE_LEVEL, Variant, run_info_of, variant_name
 from ycsbpy.statistics.comparison import RATE, Change, SharedNoise, Speed, compare
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-__all__ = ["Decision", "decisions", "limited_by_client", "ranking_metric"]
+__all__ = ["WinnerDecision", "limited_by_client", "pick_winners", "ranking_metric"]
 
-_AMOUNT = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kKMGT])i?B?|([^\d:.]*))")
+_NUMBER_WITH_UNIT = re.compile(r"(\d+(?:\.\d+)?) ?(?:([kKMGT])i?B?|([^\d:.]*))")
 
 
-class Decision(NamedTuple):
+class WinnerDecision(NamedTuple):
     """The best variant of one test, or ``None`` if no lead is proven, with an explanation."""
 
     best: Variant | None
@@ -38,23 +38,25 @@ class Decision(NamedTuple):
     """The comparisons with the leading variant, if they were too close to call."""
 
 
-def decisions(variants: Sequence[Variant]) -> Iterator[Decision]:
+def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
     """Pick the best variant for each test and data size. Variants with a failed run are excluded."""
     measured = [variant for variant in variants if variant.points and not variant.failures]
-    contests = by_test(measured)
+    contests = group_by_test(measured)
     if len(contests) == len(measured) > 1:
-        title = _title(ranking_metric(measured))
-        yield Decision(None, f"No best {title}: the variants are different tests or data sizes")
-    varied = differing([variant.values for variant in measured])
+        title = _metric_title(ranking_metric(measured))
+        yield WinnerDecision(None, f"No best {title}: the variants are different tests or data sizes")
+    varied = differing_settings([variant.values for variant in measured])
     contests = [rivals for rivals in contests if len(rivals) > 1]
     noise_of = cache(partial(shared_noise, variants))
     for rivals in contests:
-        within = differing([variant.values for variant in rivals])
+        within = differing_settings([variant.values for variant in rivals])
         test = {name: value for name, value in rivals[0].values.items() if name in varied and name not in within}
-        level = 2 * LEVEL / len(rivals) / len(contests)  # any variant of any test could be ahead by chance
+        level = 2 * SIGNIFICANCE_LEVEL / len(rivals) / len(contests)  # any variant of any test could be ahead by chance
         metric = throughput_metric(rivals) if ranking_metric(rivals) == RATE else "p99"
-        level = min(level, level_for_servers(variants, metric))  # a winner must not contradict the table of servers
-        yield _decision(rivals, test, metric, level, noise_of(metric))
+        level = min(
+            level, server_significance_level(variants, metric)
+        )  # a winner must not contradict the table of servers
+        yield _pick_winner(rivals, test, metric, level, noise_of(metric))
 
 
 def ranking_metric(variants: Sequence[Variant]) -> str:
@@ -68,50 +70,54 @@ def limited_by_client(variants: Sequence[Variant]) -> list[Variant]:
     return [each for each in variants if any(run_info_of(point).is_limited_by_client for point in each.points)]
 
 
-def _decision(
+def _pick_winner(
     rivals: Sequence[Variant], test: Mapping[str, str], metric: str, level: float, noise: SharedNoise
-) -> Decision:
+) -> WinnerDecision:
     def name(variant: Variant) -> str:
-        return name_of({name: value for name, value in variant.values.items() if name not in test})
+        return variant_name({name: value for name, value in variant.values.items() if name not in test})
 
-    title = subject = _title(metric)
+    title = subject = _metric_title(metric)
     if test:
-        subject += " for " + name_of(test).replace("workload=workload", "workload").replace("workload=", "workload ")
+        subject += " for " + variant_name(test).replace("workload=workload", "workload").replace(
+            "workload=", "workload "
+        )
     by_rate = metric != "p99"
     bound = "a lower bound" if by_rate else "an upper bound"
     first, *others = sorted(rivals, key=lambda variant: variant.figures[metric].value, reverse=by_rate)
-    if reason := different_work(rivals) or without_effect(rivals).get(first.name):
-        return Decision(None, f"No best {subject}: {reason}")
+    if reason := describe_work_difference(rivals) or find_equivalent_variants(rivals).get(first.name):
+        return WinnerDecision(None, f"No best {subject}: {reason}")
     if limited_by_client(others):  # any of them could be ahead with a faster client
         limited = limited_by_client(rivals)
         if len(limited) == len(rivals):
-            return Decision(None, f"No best {subject}: the client limited all variants, so each {title} is {bound}")
+            return WinnerDecision(
+                None, f"No best {subject}: the client limited all variants, so each {title} is {bound}"
+            )
         text = f"the client limited {len(limited)} of {len(rivals)} variants, whose {title} is {bound}"
-        return Decision(None, f"No best {subject}: {text} ({some_of(map(name, limited))})")
+        return WinnerDecision(None, f"No best {subject}: {text} ({format_first_names(map(name, limited))})")
     if unbounded := [each for each in others if any(run.at_least for run in each.estimates(metric))]:
         text = f"a search that ends below the database's limit gives {bound}"
-        return Decision(None, f"No best {subject}: {text} ({some_of(map(name, unbounded))})")
+        return WinnerDecision(None, f"No best {subject}: {text} ({format_first_names(map(name, unbounded))})")
     changes = [
         compare(each.estimates(metric), first.estimates(metric), level, more_is_faster=by_rate, shared=noise)
         for each in others
     ]
     best = name(first)
-    if _syncs(first) == {False} and any(True in _syncs(each) for each in others):
+    if _sync_modes(first) == {False} and any(True in _sync_modes(each) for each in others):
         best += ", which does not wait for syncs"
     if limited_by_client([first]):
         best += f"; the client limited it, so its {title} is {bound}"
     if close := [each for each, change in zip(others, changes, strict=True) if change.speed is not Speed.FASTER]:
-        text = f"Best {subject}: too close to call ({some_of(map(name, [first, *close]))})"
-        return Decision(None, text, close_changes=changes)
+        text = f"Best {subject}: too close to call ({format_first_names(map(name, [first, *close]))})"
+        return WinnerDecision(None, text, close_changes=changes)
     text = f"Best {subject}: {best} ({change_text(changes[0].change)} against {name(others[0])})"
-    return Decision(first, text, tuple(_notes_on_extremes(first, rivals)))
+    return WinnerDecision(first, text, tuple(_notes_on_extremes(first, rivals)))
 
 
-def _title(metric: str) -> str:
+def _metric_title(metric: str) -> str:
     return metric if metric == "p99" else "throughput"
 
 
-def _syncs(variant: Variant) -> set[bool | None]:
+def _sync_modes(variant: Variant) -> set[bool | None]:
     """Return the distinct values of ``Setup.syncs`` (whether writes wait for a disk sync) in a variant's runs."""
     return {info.server.syncs for info in map(run_info_of, variant.points) if info.server and info.has_writes}
 
@@ -119,7 +125,7 @@ def _syncs(variant: Variant) -> set[bool | None]:
 def _notes_on_extremes(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:
     """Yield a note for each of the best variant's values that is the largest or smallest one tested."""
     for name, value in best.values.items():
-        sizes = _sizes({each.values[name] for each in rivals})
+        sizes = _parse_amounts({each.values[name] for each in rivals})
         if name == "label" or len(set(sizes.values())) < 2:
             continue
         if sizes[value] == max(sizes.values()):
@@ -128,11 +134,11 @@ def _notes_on_extremes(best: Variant, rivals: Sequence[Variant]) -> Iterator[str
             yield f"{name}={value} is the smallest value tried, so a smaller one may be better still"
 
 
-def _sizes(values: set[str]) -> dict[str, float]:
+def _parse_amounts(values: set[str]) -> dict[str, float]:
     """Parse values such as ``8``, ``512MB`` or ``30s`` as numbers; empty unless all have the same unit."""
     sizes, units = {}, set()
     for value in values:
-        if not (found := _AMOUNT.fullmatch(value)):
+        if not (found := _NUMBER_WITH_UNIT.fullmatch(value)):
             return {}
         number, prefix, unit = found.groups()
         sizes[value] = float(number) * 1024 ** " KMGT".index((prefix or " ").upper())

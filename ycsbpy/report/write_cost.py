@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import safe_text
 from ycsbpy.ops import READING_KINDS
-from ycsbpy.report.caveats import some_of
+from ycsbpy.report.caveats import format_first_names
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -15,17 +15,17 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
 __all__ = [
-    "different_settings",
+    "describe_acknowledgement",
+    "describe_durability",
+    "differing_server_settings",
+    "durability_mismatch_warning",
     "has_writes",
     "layout_text",
     "settings_text",
     "setup_of",
-    "short_text",
-    "unequal_writes",
-    "write_text",
 ]
 
-_WHEN = {True: "after a sync", False: "before a sync"}
+_SYNC_PHRASES = {True: "after a sync", False: "before a sync"}
 
 
 def setup_of(summary: Summary) -> Setup | None:
@@ -38,20 +38,20 @@ def has_writes(summary: Summary) -> bool:
     return any(ended.ok for kind, ended in summary.by_kind.items() if kind not in READING_KINDS)
 
 
-def write_text(setup: Setup | None) -> str:
+def describe_durability(setup: Setup | None) -> str:
     """Describe when a write is acknowledged, with the settings responsible; empty if unknown.
 
     For example: ``acknowledged after a sync, on 2 of 3 replicas (w=majority)``.
     """
     if setup is None or (setup.syncs is None and not setup.copies):
         return ""
-    text = f"acknowledged {short_text(setup)}"
+    text = f"acknowledged {describe_acknowledgement(setup)}"
     return f"{text} ({settings_text(setup.write_settings)})" if setup.write_settings else text
 
 
-def short_text(setup: Setup) -> str:
+def describe_acknowledgement(setup: Setup) -> str:
     """Describe when a write is acknowledged, without the settings: ``after a sync, on 2 of 3 replicas``."""
-    when = "before or after a sync" if setup.syncs is None else _WHEN[setup.syncs]
+    when = "before or after a sync" if setup.syncs is None else _SYNC_PHRASES[setup.syncs]
     if _only_leader_syncs(setup):
         when = "after a sync of only the leader"
     if not setup.copies:
@@ -74,13 +74,13 @@ def settings_text(settings: Mapping[str, str]) -> str:
     return safe_text(", ".join(f"{name}={value}" for name, value in settings.items()))
 
 
-def unequal_writes(runs: Iterable[tuple[str, Setup | None]]) -> str:
+def durability_mismatch_warning(runs: Iterable[tuple[str, Setup | None]]) -> str:
     """Return a warning if the named runs are known to differ in write durability; otherwise empty."""
     names: dict[str, list[str]] = {}
     known, unknown = [], []
     for name, setup in runs:
-        if setup is not None and write_text(setup):
-            names.setdefault(short_text(setup), []).append(name)
+        if setup is not None and describe_durability(setup):
+            names.setdefault(describe_acknowledgement(setup), []).append(name)
             known.append(setup)
         else:
             unknown.append(name)
@@ -88,9 +88,9 @@ def unequal_writes(runs: Iterable[tuple[str, Setup | None]]) -> str:
     leaders = {_only_leader_syncs(each) for each in known if each.syncs and each.copies > 1}
     if len(syncs) < 2 and len(copies) < 2 and len(leaders) < 2:
         return ""
-    parts = [f"{text} ({some_of(names[text])})" for text in sorted(names)]
+    parts = [f"{text} ({format_first_names(names[text])})" for text in sorted(names)]
     if unknown:
-        parts.append(f"it is not known when ({some_of(unknown)})")
+        parts.append(f"it is not known when ({format_first_names(unknown)})")
     return f"a write is acknowledged {'; '.join(parts)}"
 
 
@@ -99,7 +99,7 @@ def _quoted_layout(layout: str) -> str:
     return f'"{layout}"' if layout else "none named"
 
 
-def different_settings(setups: Sequence[Setup | None]) -> dict[str, list[str]]:
+def differing_server_settings(setups: Sequence[Setup | None]) -> dict[str, list[str]]:
     """Return the settings that differ between servers, with their values. An absent setting is no difference."""
     values: dict[str, dict[str, None]] = {}
     for setup in filter(None, setups):

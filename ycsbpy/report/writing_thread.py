@@ -11,8 +11,8 @@ if TYPE_CHECKING:
 
 __all__ = ["WritingThread"]
 
-_LAST_S = 1.0
-"""How long ``finish`` waits for a slow reader after ``give_up``."""
+_FINAL_JOIN_TIMEOUT_S = 1.0
+"""How long ``finish`` waits for a slow reader after ``stop_waiting``."""
 _SIGNAL_POLL_S = 0.2
 """How often ``finish`` lets Python handle signals. A signal that arrives just before a wait does not end that wait."""
 
@@ -24,33 +24,33 @@ class WritingThread:
     from ending.
     """
 
-    def __init__(self, texts: Iterable[bytes], file: Any) -> None:
-        self.problem: OSError | None = None
+    def __init__(self, chunks: Iterable[bytes], file: Any) -> None:
+        self.error: OSError | None = None
         """The first write error. Later chunks are discarded."""
-        self._over = threading.Event()
-        self._thread = threading.Thread(target=self._write, args=(texts, file), name="ycsbpy-writing", daemon=True)
+        self._done = threading.Event()
+        self._thread = threading.Thread(target=self._write, args=(chunks, file), name="ycsbpy-writing", daemon=True)
         self._thread.start()
 
-    def give_up(self) -> None:
+    def stop_waiting(self) -> None:
         """Make ``finish`` stop waiting for a blocked pipe."""
-        self._over.set()
+        self._done.set()
 
     def finish(self) -> bool:
-        """Wait until all chunks are written or ``give_up`` is called. Return whether the thread finished."""
-        while not self._over.wait(_SIGNAL_POLL_S):
+        """Wait until all chunks are written or ``stop_waiting`` is called. Return whether the thread finished."""
+        while not self._done.wait(_SIGNAL_POLL_S):
             pass
-        self._thread.join(_LAST_S)
+        self._thread.join(_FINAL_JOIN_TIMEOUT_S)
         return not self._thread.is_alive()
 
-    def _write(self, texts: Iterable[bytes], file: Any) -> None:
-        for text in texts:
-            left = memoryview(text)
+    def _write(self, chunks: Iterable[bytes], file: Any) -> None:
+        for chunk in chunks:
+            left = memoryview(chunk)
             try:
-                while left and self.problem is None:
+                while left and self.error is None:
                     written = file.write(left)
                     if written is None:  # another program has made the pipe non-blocking
                         select.select([], [file], [])
                     left = left[written or 0 :]
             except OSError as error:
-                self.problem = error
-        self._over.set()
+                self.error = error
+        self._done.set()

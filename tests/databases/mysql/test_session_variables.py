@@ -7,7 +7,7 @@ from ycsbpy.databases.mysql.variables import session_variables
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import PropertyError
-from ycsbpy.report.measured import differing
+from ycsbpy.report.measured import differing_settings
 
 
 def literals(properties):
@@ -57,4 +57,6 @@ def test_bad_variables_are_refused_without_a_server(name, value, reason):
 def test_runs_differ_if_only_one_has_a_variable():
     configs = [make_config(values, extra=driver_properties("mysql")) for values in ({}, {"mysql.session.a": 1})]
     of_an_earlier_release = {}
-    assert differing([of_an_earlier_release, *(config.everything() for config in configs)]) == ["mysql.session.a"]
+    assert differing_settings([of_an_earlier_release, *(config.everything() for config in configs)]) == [
+        "mysql.session.a"
+    ]

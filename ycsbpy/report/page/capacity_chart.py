@@ -5,8 +5,8 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.capacity_curve import describe_capacity, higher_rate, rounded_rate
-from ycsbpy.report.chart import Band, Level, Line, Panel, render_chart
+from ycsbpy.report.capacity_curve import describe_capacity, explain_rejected_rate, rounded_rate
+from ycsbpy.report.chart import AxisBand, ChartLine, Panel, ReferenceLine, render_chart
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -20,7 +20,8 @@ def capacity_section(capacity: Capacity) -> str:
     """Render the HTML section of a capacity result, with its uncertainty and its latency chart."""
     reasons = [f"{rounded_rate(each.rate)} ops/s missed: {each.reason}." for each in capacity.points if each.reason]
     notes = "\n".join(
-        f"<p>{escape(line)}</p>" for line in (*describe_capacity(capacity)[1:], *higher_rate(capacity), *reasons)
+        f"<p>{escape(line)}</p>"
+        for line in (*describe_capacity(capacity)[1:], *explain_rejected_rate(capacity), *reasons)
     )
     return f"<h2>Latency at each rate</h2>\n{notes}\n{_capacity_chart(capacity)}\n<h2>The run at this rate</h2>"
 
@@ -32,11 +33,11 @@ def overlaid_curves(searches: Sequence[tuple[str, int, Capacity]]) -> str:
         rank = float(capacity.shown_objective.figure[1:])
         if points := [point for point in capacity.points if point.percentiles_ns.get(rank)]:
             values = [(point.rate, point.percentiles_ns[rank] / 1e3) for point in points]
-            lines.append(Line(name, values, colour, hollow=[not point.met for point in points]))
+            lines.append(ChartLine(name, values, colour, hollow=[not point.met for point in points]))
     if not lines:
         return ""
     title = ", ".join(dict.fromkeys(objective.name for objective in objectives))
-    levels = [Level(objective.limit / 1e3, str(objective)) for objective in objectives]
+    levels = [ReferenceLine(objective.limit / 1e3, str(objective)) for objective in objectives]
     panel = Panel(title, lines, unit="us", log=True, dots=True, levels=levels)
     end = 1.05 * max(line.end for line in lines)
     return render_chart("curves", "Latency at each rate", [panel], begin=0, end=end, axis="rate")
@@ -53,13 +54,13 @@ def _capacity_chart(capacity: Capacity) -> str:
         return ""
     hollow = [not point.met for point in points]
     lines = [
-        Line(name, [(point.rate, point.percentiles_ns[rank] / 1e3) for point in points], shade, hollow=hollow)
+        ChartLine(name, [(point.rate, point.percentiles_ns[rank] / 1e3) for point in points], shade, hollow=hollow)
         for name, rank, shade in ((objective.figure, float(objective.figure[1:]), "p99"), ("p50", 50.0, "p50"))
     ]
-    limit = Level(objective.limit / 1e3, str(objective))
+    limit = ReferenceLine(objective.limit / 1e3, str(objective))
     panel = Panel(f"{capacity.kind} latency", lines, unit="us", log=True, dots=True, levels=[limit])
     end = 1.05 * points[-1].rate
     is_certain = capacity.high is not None and not capacity.stalls
     low, high = (capacity.low, capacity.high or end) if is_certain else (capacity.rate, capacity.rate)
-    bands = [Band(low, high, f"{rounded_rate(capacity.rate)} ops/s")] if capacity.rate else []
+    bands = [AxisBand(low, high, f"{rounded_rate(capacity.rate)} ops/s")] if capacity.rate else []
     return render_chart("capacity", "Latency at each rate", [panel], begin=0, end=end, axis="rate", bands=bands)

@@ -30,14 +30,19 @@ def verdict_list(lines: Iterable[tuple[str, str]]) -> str:
 
 
 def table(
-    head: Sequence[str], rows: Iterable[Sequence[str]], *, kind: str = "", texts: int = 1, rare: Collection[int] = ()
+    head: Sequence[str],
+    rows: Iterable[Sequence[str]],
+    *,
+    kind: str = "",
+    text_columns: int = 1,
+    optional_columns: Collection[int] = (),
 ) -> str:
     """Render a table from HTML cells.
 
-    The first ``texts`` columns are text, and the rest are numbers. Narrow screens hide the columns in ``rare``.
+    The first ``text_columns`` columns are text, and the rest are numbers. Narrow screens hide the columns in ``optional_columns``.
     """
-    kinds = ["" if column < texts else "number" for column in range(len(head))]
-    kinds = [f"{kind} rare" if column in rare else kind for column, kind in enumerate(kinds)]
+    kinds = ["" if column < text_columns else "number" for column in range(len(head))]
+    kinds = [f"{kind} rare" if column in optional_columns else kind for column, kind in enumerate(kinds)]
 
     def line(tag: str, cells: Sequence[str]) -> str:
         shown = (f'<{tag} class="{kind}">{cell}</{tag}>' for kind, cell in zip(kinds, cells, strict=True))

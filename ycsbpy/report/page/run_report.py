@@ -12,19 +12,19 @@ from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.report.call_counts import call_lines, call_rows, event_rows, statement_rows
 from ycsbpy.report.capacity_curve import describe_capacity
-from ycsbpy.report.details import circumstances, details, overall_text
-from ycsbpy.report.document import other_warnings, write_whole
+from ycsbpy.report.details import overall_text, phase_details, run_context_lines
+from ycsbpy.report.document import non_problem_warnings, write_whole
 from ycsbpy.report.page.capacity_chart import capacity_section
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.spectrum_chart import percentile_chart
-from ycsbpy.report.page.template import file_page
-from ycsbpy.report.page.time_charts import IMPORTANT, time_series_chart
-from ycsbpy.report.page.why_section import key_map_section, sessions_section, store_settings, why_section
+from ycsbpy.report.page.template import standalone_page
+from ycsbpy.report.page.time_charts import IMPORTANT_EVENT_KINDS, time_series_chart
+from ycsbpy.report.page.why_section import diagnosis_section, key_map_section, sessions_section, store_settings_section
 from ycsbpy.report.run_facts import client_setup
 from ycsbpy.report.stages import stage_rows
 from ycsbpy.report.subject import Subject, subject_text
-from ycsbpy.report.topics import Topic
+from ycsbpy.report.topics import DetailTitle
 from ycsbpy.report.write_cost import settings_text, setup_of
 from ycsbpy.wording import clock, counted, duration
 
@@ -43,8 +43,16 @@ _MAX_EVENTS = 1000
 """Above this number of cluster events, the page shows only the important ones."""
 _MAX_EXPANDED_EVENTS = 12
 """A list with more events than this is collapsed by default."""
-_SHOWN_ABOVE = (Topic.CALLS, Topic.EXPECTED, Topic.EVENTS, Topic.DATA, Topic.ERRORS, Topic.SLOS, Topic.PLAN_CACHE)
-_SLOW = 2.0
+_TOPICS_WITH_SECTIONS = (
+    DetailTitle.CALLS,
+    DetailTitle.EXPECTED,
+    DetailTitle.EVENTS,
+    DetailTitle.DATA,
+    DetailTitle.ERRORS,
+    DetailTitle.SLOS,
+    DetailTitle.PLAN_CACHE,
+)
+_SLOW_STORE_FACTOR = 2.0
 """A store is highlighted if its p99 exceeds the median store's by this factor."""
 
 
@@ -62,15 +70,15 @@ def run_report(document: Document) -> str:
         title = str(worst) if len(str(worst)) <= _MAX_HEADLINE_CHARS else worst.title
     kind = "bad" if problems else "good"
     subject = subject_text([Subject.of(document)])
-    parts = [_origin(document), heading(subject, title, kind), verdict(document, title)]
+    parts = [_byline(document), heading(subject, title, kind), verdict_section(document, title)]
     if document.capacity is not None:
         parts.append(capacity_section(document.capacity))
     events = document.events
     if len(events) > _MAX_EVENTS:
-        events = tuple(event for event in events if event.kind in IMPORTANT)[:_MAX_EVENTS]
-    parts += [_phase(summary, events, number) for number, summary in enumerate(document.phases)]
+        events = tuple(event for event in events if event.kind in IMPORTANT_EVENT_KINDS)[:_MAX_EVENTS]
+    parts += [_phase_section(summary, events, number) for number, summary in enumerate(document.phases)]
     parts += [environment_section(document)]
-    return file_page(page_title(subject, title, kind), "\n".join(parts))
+    return standalone_page(page_title(subject, title, kind), "\n".join(parts))
 
 
 def write_page(document: Document, path: str) -> None:
@@ -91,7 +99,7 @@ def headline(summary: Summary) -> str:
     )
 
 
-def _origin(document: Document) -> str:
+def _byline(document: Document) -> str:
     """Render the line that states when and on which server the command ran."""
     cluster = document.cluster
     where = document.driver.get("server") or cluster.get("pd", document.database)
@@ -102,10 +110,10 @@ def _origin(document: Document) -> str:
     return f'<p class="soft">{label}ycsbpy {escape(document.command)} on {escape(where)}{escape(version)}, {when}</p>'
 
 
-def verdict(document: Document, title: str) -> str:
+def verdict_section(document: Document, title: str) -> str:
     """Render the list of failures, passed checks, warnings and SLO verdicts, except the one used as ``title``."""
     lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in document.headlines]
-    lines += [("warn", text) for text in other_warnings(document)]
+    lines += [("warn", text) for text in non_problem_warnings(document)]
     lines = [(kind, text) for kind, text in lines if text != title]
     if document.is_embedded:
         lines.append(("warn", "The stores were embedded ones: these results are not a benchmark of TiKV"))
@@ -120,20 +128,28 @@ def verdict(document: Document, title: str) -> str:
     return verdict_list(lines)
 
 
-def _phase(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str:
+def _phase_section(summary: Summary, events: Sequence[ClusterEvent], number: int) -> str:
     name = f"-{number}" if number else ""
-    parts = [_operations(summary.glance(), summary.glances()), why_section(summary)]
+    parts = [_operations_table(summary.glance(), summary.glances()), diagnosis_section(summary)]
     if rows := stage_rows(summary):
         parts.append(f"<h2>Stages</h2>\n{table(rows[0], rows[1:], kind='operations')}")
     if chart := time_series_chart(f"time{name}", summary, events):
-        parts.append(f"<h2>Over time</h2>\n{_time_notes(summary)}\n{chart}\n{_events(summary, events)}")
-    parts += [sessions_section(summary), _calls(summary), key_map_section(summary), _stores(summary), _errors(summary)]
+        parts.append(f"<h2>Over time</h2>\n{_time_notes(summary)}\n{chart}\n{_events_list(summary, events)}")
+    parts += [
+        sessions_section(summary),
+        _calls_section(summary),
+        key_map_section(summary),
+        _stores_section(summary),
+        _errors_section(summary),
+    ]
     if chart := percentile_chart(f"spectrum{name}", summary):
-        parts.append(f"<h2>Latency spectrum</h2>\n<p class=soft>{_SPECTRUM}</p>\n{chart}")
+        parts.append(f"<h2>Latency spectrum</h2>\n<p class=soft>{_SPECTRUM_CAPTION}</p>\n{chart}")
     return "\n".join(["<section>", *filter(None, parts), "</section>"])
 
 
-_SPECTRUM = "The latency that a share of the operations did not exceed. Each step to the right is ten times rarer."
+_SPECTRUM_CAPTION = (
+    "The latency that a share of the operations did not exceed. Each step to the right is ten times rarer."
+)
 
 
 def _time_notes(summary: Summary) -> str:
@@ -145,7 +161,7 @@ def _time_notes(summary: Summary) -> str:
     return "\n".join(notes)
 
 
-def _operations(total: Glance, kinds: Sequence[Glance]) -> str:
+def _operations_table(total: Glance, kinds: Sequence[Glance]) -> str:
     glances = [*kinds, replace(total, name="All")] if len(kinds) > 1 else kinds
     columns = result_columns(glances)
     rows = [[escape(glance.name)] for glance in glances]
@@ -153,26 +169,28 @@ def _operations(total: Glance, kinds: Sequence[Glance]) -> str:
         for row, glance, cell in zip(rows, glances, column.cells, strict=True):
             row.append(f'<span class="bad">{cell}</span>' if column.counts_errors and glance.failed else cell)
     extra = [index for index, column in enumerate(columns, 1) if column.is_extra]
-    return table(["Operation", *(column.title for column in columns)], rows, kind="operations", rare=extra)
+    return table(["Operation", *(column.title for column in columns)], rows, kind="operations", optional_columns=extra)
 
 
-def _calls(summary: Summary) -> str:
+def _calls_section(summary: Summary) -> str:
     if not summary.calls:
         return ""
     cells = [[escape(cell) for cell in row] for row in call_rows(summary)]
     if len(cells) < len(cells[0]):  # a column for each operation fits a phone better
         cells = [list(column) for column in zip(*cells, strict=True)]
     head, *rows = cells
-    remarks = [f"<p>{escape(text)}.</p>" for title, text in call_lines(summary) if title is Topic.CALLS]
-    remarks += [f"<p>{title} in {escape(text)}.</p>" for title, text in call_lines(summary) if title is Topic.EXPECTED]
-    parts = [*_statements(summary), "<h2>Database calls</h2>", *remarks, table(head, rows, kind="operations")]
+    remarks = [f"<p>{escape(text)}.</p>" for title, text in call_lines(summary) if title is DetailTitle.CALLS]
+    remarks += [
+        f"<p>{title} in {escape(text)}.</p>" for title, text in call_lines(summary) if title is DetailTitle.EXPECTED
+    ]
+    parts = [*_statements_section(summary), "<h2>Database calls</h2>", *remarks, table(head, rows, kind="operations")]
     if events := [[escape(cell) for cell in row] for row in event_rows(summary)]:
         parts.append("<p class=soft>The scenario has counted these events itself.</p>")
-        parts.append(table(["Operation", "Event", "Count"], events, texts=2))
+        parts.append(table(["Operation", "Event", "Count"], events, text_columns=2))
     return "\n".join(parts)
 
 
-def _statements(summary: Summary) -> list[str]:
+def _statements_section(summary: Summary) -> list[str]:
     cells = [[escape(cell) for cell in row] for row in statement_rows(summary)]
     if not cells:
         return []
@@ -180,13 +198,17 @@ def _statements(summary: Summary) -> list[str]:
         "<p class=soft>A statement is timed until its response; the commands of a pipeline divide its time equally. "
         "The share is its part of the time of all statements of its operation.</p>"
     )
-    return ["<h2>Statements</h2>", remark, table(cells[0], cells[1:], kind="statements", texts=2, rare=(3, 5))]
+    return [
+        "<h2>Statements</h2>",
+        remark,
+        table(cells[0], cells[1:], kind="statements", text_columns=2, optional_columns=(3, 5)),
+    ]
 
 
-_REQUESTS = '<p class="soft">A failed request is retried if possible, so its operation can still succeed.</p>'
+_STORES_CAPTION = '<p class="soft">A failed request is retried if possible, so its operation can still succeed.</p>'
 
 
-def _stores(summary: Summary) -> str:
+def _stores_section(summary: Summary) -> str:
     """Render the table of requests per store, highlighting stores that are much slower than the others."""
     totals = index_windows(summary.windows).stores
     if not totals:
@@ -197,7 +219,7 @@ def _stores(summary: Summary) -> str:
     rows = []
     for colour, store in enumerate(sorted(totals)):
         counts = totals[store].service
-        slow = len(p99) > 1 and p99[store] > _SLOW * usual
+        slow = len(p99) > 1 and p99[store] > _SLOW_STORE_FACTOR * usual
         time, mean = duration(p99[store]), duration(counts.sum_ns / max(1, counts.total))
         rows.append([
             f'<span class="swatch c{colour % 8}"></span>{store}',
@@ -210,20 +232,20 @@ def _stores(summary: Summary) -> str:
             f"{totals[store].failed:,}",
         ])  # fmt: skip
     head = ["Leader store", "Address", "Requests", "mean", "p50", "p99", "max", "failed"]
-    return f"<h2>Stores</h2>\n{_REQUESTS}\n{table(head, rows, kind='stores', texts=2, rare=(1, 4))}"
+    return f"<h2>Stores</h2>\n{_STORES_CAPTION}\n{table(head, rows, kind='stores', text_columns=2, optional_columns=(1, 4))}"
 
 
-def _errors(summary: Summary) -> str:
+def _errors_section(summary: Summary) -> str:
     if not summary.errors:
         return ""
     rows = [
         [escape(error.kind), escape(error.error), error.outcome.lower(), escape(error.example), f"{error.count:,}"]
         for error in summary.errors
     ]
-    return f"<h2>Errors</h2>\n{table(['', 'Error', 'Outcome', 'First message', 'Count'], rows, texts=4, rare=(3,))}"
+    return f"<h2>Errors</h2>\n{table(['', 'Error', 'Outcome', 'First message', 'Count'], rows, text_columns=4, optional_columns=(3,))}"
 
 
-def _events(summary: Summary, events: Sequence[ClusterEvent]) -> str:
+def _events_list(summary: Summary, events: Sequence[ClusterEvent]) -> str:
     """Render the list of cluster events, with their times since the phase began."""
     if not events:
         return ""
@@ -240,9 +262,14 @@ def _events(summary: Summary, events: Sequence[ClusterEvent]) -> str:
 
 def environment_section(document: Document) -> str:
     """Render the section with a run's servers, versions and settings, and how to reproduce it."""
-    pairs = [(title, text) for phase in document.phases for title, text in details(phase) if title not in _SHOWN_ABOVE]
-    pairs += circumstances(document)
+    pairs = [
+        (title, text)
+        for phase in document.phases
+        for title, text in phase_details(phase)
+        if title not in _TOPICS_WITH_SECTIONS
+    ]
+    pairs += run_context_lines(document)
     setups = [setup for summary in document.phases if (setup := setup_of(summary)) is not None]
     pairs += [("Server settings", text) for text in dict.fromkeys(settings_text(setup.settings) for setup in setups)]
-    stores = "".join(dict.fromkeys(map(store_settings, document.phases)))
+    stores = "".join(dict.fromkeys(map(store_settings_section, document.phases)))
     return setup_section([*pairs, *client_setup(document)], document.config, "all have their default values", stores)

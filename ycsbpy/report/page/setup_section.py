@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.topics import Topic
+from ycsbpy.report.topics import DetailTitle
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -13,16 +13,18 @@ if TYPE_CHECKING:
 __all__ = ["setup_section"]
 
 
-def setup_section(pairs: Iterable[tuple[str, str]], properties: Mapping[str, str], without: str, more: str = "") -> str:
+def setup_section(
+    pairs: Iterable[tuple[str, str]], properties: Mapping[str, str], empty_text: str, extra_html: str = ""
+) -> str:
     """Render the section "What was run" from (title, text) pairs and the run's properties.
 
-    ``without`` is shown if there are no properties. ``more`` is appended as HTML.
+    ``empty_text`` is shown if there are no properties. ``extra_html`` is appended as HTML.
     """
     items = []
     for name, text in pairs:
         if text:
-            shown = f"<code>{escape(text)}</code>" if name is Topic.COMMAND else escape(text)
+            shown = f"<code>{escape(text)}</code>" if name is DetailTitle.COMMAND else escape(text)
             items.append(f"<dt>{escape(name)}</dt><dd>{shown}</dd>")
     settings = " ".join(f"<code>{escape(name)}={escape(value)}</code>" for name, value in properties.items())
-    items.append(f"<dt>Properties</dt><dd>{settings or without}</dd>")
-    return f"<section>\n<h2>What was run</h2>\n<dl>{''.join(items)}</dl>{more}\n</section>"
+    items.append(f"<dt>Properties</dt><dd>{settings or empty_text}</dd>")
+    return f"<section>\n<h2>What was run</h2>\n<dl>{''.join(items)}</dl>{extra_html}\n</section>"

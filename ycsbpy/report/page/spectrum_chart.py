@@ -5,15 +5,15 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.chart import Line, Panel, render_chart
+from ycsbpy.report.chart import ChartLine, Panel, render_chart
 
 if TYPE_CHECKING:
     from ycsbpy._native.recording import LatencyCounts
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["percentile_chart", "spectrum"]
+__all__ = ["percentile_chart", "percentile_points"]
 
-_STEPS = 16
+_POINTS_PER_DECADE = 16
 """The number of points between 90 % and 99 %, between 99 % and 99.9 %, and so on."""
 
 
@@ -22,14 +22,16 @@ def percentile_chart(name: str, summary: Summary) -> str:
 
     With a target rate, each kind of operation has two lines: response time and service time.
     """
-    lines: list[Line] = []
+    lines: list[ChartLine] = []
     for colour, kind in enumerate(kind for kind in sorted(summary.by_kind) if kind in summary.series):
         series = summary.series[kind]
         if series.response is None:
-            lines.append(Line(kind, spectrum(series.service), colour))
+            lines.append(ChartLine(kind, percentile_points(series.service), colour))
         else:
-            lines.append(Line(f"{kind}, since it was due", spectrum(series.response), colour))
-            lines.append(Line(f"{kind}, since it was sent", spectrum(series.service), f"c{colour} dashed"))
+            lines.append(ChartLine(f"{kind}, since it was due", percentile_points(series.response), colour))
+            lines.append(
+                ChartLine(f"{kind}, since it was sent", percentile_points(series.service), f"c{colour} dashed")
+            )
     lines = [line for line in lines if line.points]
     if not lines:
         return ""
@@ -38,10 +40,10 @@ def percentile_chart(name: str, summary: Summary) -> str:
                   axis="percentile")  # fmt: skip
 
 
-def spectrum(counts: LatencyCounts) -> list[tuple[float, float]]:
+def percentile_points(counts: LatencyCounts) -> list[tuple[float, float]]:
     """Return (percentile, microseconds) points, up to the percentile that only one operation exceeds."""
     if not counts.total:
         return []
-    last = math.floor(_STEPS * math.log10(counts.total))
-    ranks = [100 * (1 - 10 ** (-step / _STEPS)) for step in range(last + 1)]
+    last = math.floor(_POINTS_PER_DECADE * math.log10(counts.total))
+    ranks = [100 * (1 - 10 ** (-step / _POINTS_PER_DECADE)) for step in range(last + 1)]
     return [(rank, min(counts.value_at_percentile(rank), counts.max_ns) / 1e3) for rank in ranks]

@@ -8,19 +8,19 @@ from html import escape
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.server_facts import Setup
-from ycsbpy.report.caveats import some_of
-from ycsbpy.report.chart import BARS_WIDTH, Line, Panel, render_chart
+from ycsbpy.report.caveats import format_first_names
+from ycsbpy.report.chart import BARS_WIDTH, ChartLine, Panel, render_chart
 from ycsbpy.report.page.capacity_chart import overlaid_curves
 from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
 from ycsbpy.report.page.setup_section import setup_section
-from ycsbpy.report.page.template import file_page
+from ycsbpy.report.page.template import standalone_page
 from ycsbpy.report.server_changes import change_table, change_title, server_changes
-from ycsbpy.report.subject import listed, subject_text
-from ycsbpy.report.sweep_result import flows_of, overall_table, with_names_of_servers
-from ycsbpy.report.topics import Topic
-from ycsbpy.report.variants import SERVER, WORKLOAD, Variant, name_of, run_info_of
+from ycsbpy.report.subject import join_names, subject_text
+from ycsbpy.report.sweep_result import overall_table, traffic_by_variant, with_server_names
+from ycsbpy.report.topics import DetailTitle
+from ycsbpy.report.variants import SERVER_VARIABLE, WORKLOAD_VARIABLE, Variant, run_info_of, variant_name
 from ycsbpy.report.winner import ranking_metric
-from ycsbpy.report.write_cost import layout_text, settings_text, short_text, write_text
+from ycsbpy.report.write_cost import describe_acknowledgement, describe_durability, layout_text, settings_text
 from ycsbpy.statistics.comparison import RATE
 from ycsbpy.wording import counted
 
@@ -29,23 +29,25 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.sweep_result import SweepResult
 
-    _Series = Mapping[str, Sequence["_Dot"]]
+    _DotsByLine = Mapping[str, Sequence["_VariantDot"]]
     """The points of each chart line, by the line's name."""
 
 __all__ = ["sweep_report"]
 
-_INTERVALS = "Vertical lines are 95 % intervals. They assume how much runs differ, and each further run corrects that."
+_INTERVALS_CAPTION = (
+    "Vertical lines are 95 % intervals. They assume how much runs differ, and each further run corrects that."
+)
 _NOT_KNOWN = "not known"
 _MAX_COMMANDS_SHOWN = 5
 _MAX_TITLE_CHARS = 110
 _METRIC_TITLES = {RATE: "Operations per second", "p99": "p99", "p50": "p50"}
-_FAR_APART = 4
+_LOG_AXIS_MIN_RATIO = 4
 """If the rates of lines differ by this factor, their axis is logarithmic. Otherwise the slow ones would overlap."""
 _COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
 """The order in which lines get their colours. The second blue comes last."""
 
 
-class _Dot(NamedTuple):
+class _VariantDot(NamedTuple):
     """A variant at its position on the horizontal axis."""
 
     position: float
@@ -54,11 +56,11 @@ class _Dot(NamedTuple):
 
 def sweep_report(result: SweepResult) -> str:
     """Render a sweep's result as a complete HTML page."""
-    result = with_names_of_servers(result)
+    result = with_server_names(result)
     size = counted(len(result.points), "run")
     if not result.is_trend:
         size += f" of {counted(len(result.variants), 'variant')}"
-    subject, kind = _subject(result) or size, "bad" if result.exit_code else "good"
+    subject, kind = _describe_sweep(result) or size, "bad" if result.exit_code else "good"
     lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in result.problems]
     headline, verdicts = subject, result.verdicts
     if failed := sum(bool(point.failure) for point in result.points):
@@ -84,47 +86,47 @@ def sweep_report(result: SweepResult) -> str:
         rows = [[*cells, runs, limit] for cells, (_, runs, *_, limit) in zip(others, result.table(), strict=False)]
         tables = _table(rows, "operations") if rows else ""
     else:
-        tables = _table(result.table(), "operations variants", rare=(1, 4))
+        tables = _table(result.table(), "operations variants", optional_columns=(1, 4))
         if overall := overall_table(result):
             tables += f"<h2>Overall results</h2>\n{_table(overall, 'operations')}"
-    tables += _servers(result.rows) + _limits(result.rows)
-    tables += _paragraphs("Database calls", flows_of(result.rows))
+    tables += _durability_section(result.rows) + _bottlenecks_section(result.rows)
+    tables += _paragraphs("Database calls", traffic_by_variant(result.rows))
     if not result.variants[0].values:
         parts += [
-            _over_dates(result.variants),
+            _trend_section(result.variants),
             "<h2>Each run</h2>" if result.is_trend else "<h2>All runs</h2>",
             tables,
         ]
     else:
-        charts = _over_values(result.variants)
+        charts = _charts_by_varied_value(result.variants)
         parts += [*charts[:1], "<h2>Each variant</h2>", tables, *charts[1:]]
         if not result.is_sweep:
-            parts.append(_over_dates(result.variants))
-    parts.append(_setup(result))
-    return file_page(page_title(subject, headline, kind), "\n".join(filter(None, parts)))
+            parts.append(_trend_section(result.variants))
+    parts.append(_sweep_setup_section(result))
+    return standalone_page(page_title(subject, headline, kind), "\n".join(filter(None, parts)))
 
 
-def _table(cells: Sequence[Sequence[str]], kind: str, rare: Sequence[int] = ()) -> str:
+def _table(cells: Sequence[Sequence[str]], kind: str, optional_columns: Sequence[int] = ()) -> str:
     head, *rows = ([escape(cell) for cell in row] for row in cells)
     rows = [[name if any(rest) else f"<b>{name}</b>", *rest] for name, *rest in rows]
-    return table(head, rows, kind=kind, rare=rare)
+    return table(head, rows, kind=kind, optional_columns=optional_columns)
 
 
-def _subject(result: SweepResult) -> str:
+def _describe_sweep(result: SweepResult) -> str:
     """Describe what the runs measured: ``Workload A on TiKV, by threadcount``. Empty if no run has a report."""
     subjects = [point.subject for point in result.points if point.subject]
     named = set()
     if len({each.work for each in subjects}) > 1:
-        named.add(WORKLOAD)
+        named.add(WORKLOAD_VARIABLE)
     if len({each.database for each in subjects}) > 1:
-        named |= {"database", SERVER}
+        named |= {"database", SERVER_VARIABLE}
     varied = [name for name in result.variants[0].values if name not in named]
     if subjects and varied:
-        return f"{subject_text(subjects)}, by {listed(varied, 'setting')}"
+        return f"{subject_text(subjects)}, by {join_names(varied, 'setting')}"
     return subject_text(subjects)
 
 
-def _over_values(variants: Sequence[Variant]) -> list[str]:
+def _charts_by_varied_value(variants: Sequence[Variant]) -> list[str]:
     """Chart each metric against the varied values, starting with the metric that ranks the variants.
 
     The x axis is the numeric variable with the most values. Each combination of the other variables is a line.
@@ -138,17 +140,19 @@ def _over_values(variants: Sequence[Variant]) -> list[str]:
     groups: dict[str, list[Variant]] = {}
     for variant in variants:
         others = {name: value for name, value in variant.values.items() if name != axis}
-        groups.setdefault(name_of(others) if others else "", []).append(variant)
+        groups.setdefault(variant_name(others) if others else "", []).append(variant)
     has_bars = not is_numeric[axis]
     step = BARS_WIDTH / len(groups) if has_bars else min(0.02 * len(names), 0.5 / len(groups))  # side by side
     series = {
-        name: [_Dot(names.index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each) for each in group]
+        name: [
+            _VariantDot(names.index(each.values[axis]) + step * (at - (len(groups) - 1) / 2), each) for each in group
+        ]
         for at, (name, group) in enumerate(groups.items())
     }
     charts: list[str] = []
     for name in dict.fromkeys([ranking_metric(variants), *_METRIC_TITLES]):
         panel, title = _panel(series, name, bars=has_bars), f"{_METRIC_TITLES[name]} against {axis}"
-        notes = [] if charts else [_INTERVALS]
+        notes = [] if charts else [_INTERVALS_CAPTION]
         if not charts and any(variant.failures and variant.figures for variant in variants):
             notes.append(f"A hollow {'bar' if has_bars else 'dot'} has a failed run.")
         if any(run.at_least for variant in variants for run in variant.estimates(name)):
@@ -160,11 +164,13 @@ def _over_values(variants: Sequence[Variant]) -> list[str]:
             f"values-{name}", title, [panel], begin=-0.5, end=len(names) - 0.5, axis="names", names=names
         )
         charts.append(f"<h2>{escape(title)}</h2>\n{note}{chart}")
-    curves = _over_rates(groups if is_numeric[axis] else {variant.name: [variant] for variant in variants})
+    curves = _latency_throughput_chart(
+        groups if is_numeric[axis] else {variant.name: [variant] for variant in variants}
+    )
     return [*charts, f"<h2>Latency against throughput</h2>\n{curves}"]
 
 
-def _over_rates(groups: Mapping[str, Sequence[Variant]]) -> str:
+def _latency_throughput_chart(groups: Mapping[str, Sequence[Variant]]) -> str:
     """Chart latency against throughput, with a line through the variants of each group.
 
     For capacity sweeps, each variant's last search is a separate curve.
@@ -174,20 +180,21 @@ def _over_rates(groups: Mapping[str, Sequence[Variant]]) -> str:
     if len(searches) == len(variants):
         return overlaid_curves([(name, colour, found) for colour, (name, found) in enumerate(searches.items())])
     series = {
-        name: [_Dot(each.figures[RATE].value, each) for each in group if each.figures] for name, group in groups.items()
+        name: [_VariantDot(each.figures[RATE].value, each) for each in group if each.figures]
+        for name, group in groups.items()
     }
-    panel = Panel("p99", _lines(series, "p99"), unit="us", log=True, dots=True, unordered=True)
+    panel = Panel("p99", _chart_lines(series, "p99"), unit="us", log=True, dots=True, unordered=True)
     end = 1.05 * max(variant.figures[RATE].value for variant in variants)
     return render_chart("rates", "Latency against throughput", [panel], begin=0, end=end, axis="rate")
 
 
-def _over_dates(variants: Sequence[Variant]) -> str:
+def _trend_section(variants: Sequence[Variant]) -> str:
     """Render the section "Trend", with a dot for each run; empty if no variant has several runs."""
     series = {}
     for variant in variants:
         if len(variant.points) > 1 and variant.figures:
             title = variant.name if variant.values else ""
-            series[title] = [_Dot(run.started_s, Variant({}, (run,))) for run in variant.points if run.started_s]
+            series[title] = [_VariantDot(run.started_s, Variant({}, (run,))) for run in variant.points if run.started_s]
     dates = [dot.position for dots in series.values() for dot in dots]
     if not dates:
         return ""
@@ -197,16 +204,16 @@ def _over_dates(variants: Sequence[Variant]) -> str:
     return f'<h2>Trend</h2>\n<p class="soft">Each dot is a run, with its 95 % interval.</p>\n{chart}'
 
 
-def _panel(series: _Series, name: str, *, bars: bool = False) -> Panel:
-    lines = _lines({title: sorted(dots, key=lambda dot: dot.position) for title, dots in series.items()}, name)
+def _panel(series: _DotsByLine, name: str, *, bars: bool = False) -> Panel:
+    lines = _chart_lines({title: sorted(dots, key=lambda dot: dot.position) for title, dots in series.items()}, name)
     if name != RATE:
         return Panel(name, lines, unit="us", log=not bars, dots=True, bars=bars)
     rates = [rate for line in lines for _, rate in line.points if rate]
-    is_wide = not bars and len(lines) > 1 and bool(rates) and max(rates) > _FAR_APART * min(rates)
+    is_wide = not bars and len(lines) > 1 and bool(rates) and max(rates) > _LOG_AXIS_MIN_RATIO * min(rates)
     return Panel(_METRIC_TITLES[name], lines, log=is_wide, dots=True, bars=bars)
 
 
-def _lines(series: _Series, name: str) -> list[Line]:
+def _chart_lines(series: _DotsByLine, name: str) -> list[ChartLine]:
     size, lines = 1.0 if name == RATE else 1e3, []
     for colour, (title, placed) in enumerate(series.items()):
         shown = [(at, each.figures[name], bool(each.failures)) for at, each in placed if each.figures]
@@ -215,7 +222,7 @@ def _lines(series: _Series, name: str) -> list[Line]:
         if colour >= len(_COLOURS):
             style += " dashed"
         lines.append(
-            Line(
+            ChartLine(
                 title or "all operations",
                 [(at, each.value / size) for at, each, _ in shown],
                 style,
@@ -226,14 +233,14 @@ def _lines(series: _Series, name: str) -> list[Line]:
     return lines
 
 
-def _servers(rows: Sequence[Variant]) -> str:
+def _durability_section(rows: Sequence[Variant]) -> str:
     """Render the section "Durability", with a row for each server setup and the variants that used it."""
     names: dict[tuple[str, str, str], list[str]] = {}
     for row in rows:
         for point in row.points:
             if point.figures and point.subject is not None:
                 setup = run_info_of(point).server or Setup()
-                writes = short_text(setup) if write_text(setup) else _NOT_KNOWN
+                writes = describe_acknowledgement(setup) if describe_durability(setup) else _NOT_KNOWN
                 settings = settings_text({**setup.write_settings, **setup.settings})
                 settings = "; ".join(filter(None, [layout_text(setup), settings]))
                 names.setdefault((point.subject.database, writes, settings), []).append(row.name)
@@ -241,13 +248,13 @@ def _servers(rows: Sequence[Variant]) -> str:
         return ""
     servers, cells = [server for server, _, _ in names], []
     for (server, writes, settings), variants in names.items():
-        name = server if servers.count(server) == 1 else f"{server} ({some_of(variants)})"
+        name = server if servers.count(server) == 1 else f"{server} ({format_first_names(variants)})"
         cells.append([escape(text) for text in (name, writes, settings)])
     head = ["Server", "A write is acknowledged", "Settings"]
-    return f"<h2>Durability</h2>\n{table(head, cells, kind='servers', texts=3)}"
+    return f"<h2>Durability</h2>\n{table(head, cells, kind='servers', text_columns=3)}"
 
 
-def _limits(rows: Sequence[Variant]) -> str:
+def _bottlenecks_section(rows: Sequence[Variant]) -> str:
     names: dict[str, list[str]] = {}
     for row in rows:
         for point in [point for point in row.points if point.limit == row.limit][-1:]:
@@ -264,27 +271,27 @@ def _paragraphs(title: str, texts: Sequence[tuple[str, str]]) -> str:
     return f"<h2>{title}</h2>\n{items}" if texts else ""
 
 
-def _setup(result: SweepResult) -> str:
+def _sweep_setup_section(result: SweepResult) -> str:
     """Render the section on when and where the runs were made, with the properties that they share."""
     points = sorted((point for point in result.points if point.started_s), key=lambda point: point.started_s)
     if not points:
         return ""
     ends = (f"{datetime.fromtimestamp(point.started_s, UTC):%Y-%m-%d %H:%M}" for point in (points[0], points[-1]))
-    found: dict[str, dict[str, None]] = {title: {} for title in (Topic.COMMAND, Topic.SERVER)}
+    found: dict[str, dict[str, None]] = {title: {} for title in (DetailTitle.COMMAND, DetailTitle.SERVER)}
     for point in points:
         for title, text in run_info_of(point).setup:
-            if title == Topic.CLUSTER:
-                found[Topic.SERVER][f"TiKV: {text}"] = None
-            elif title in (Topic.DRIVER, Topic.LIBRARY) and run_info_of(point).path.engine == "native":
+            if title == DetailTitle.CLUSTER:
+                found[DetailTitle.SERVER][f"TiKV: {text}"] = None
+            elif title in (DetailTitle.DRIVER, DetailTitle.LIBRARY) and run_info_of(point).path.engine == "native":
                 # The library only prepared the table.
-                found.setdefault(Topic.DRIVER, {})["ycsbpy's native engine"] = None
+                found.setdefault(DetailTitle.DRIVER, {})["ycsbpy's native engine"] = None
             else:
                 found.setdefault(title, {})[text] = None
     pairs = [("Date", f"{' to '.join(dict.fromkeys(ends))} UTC")]
     for title, texts in found.items():
-        if title in (Topic.DRIVER, Topic.LIBRARY):
+        if title in (DetailTitle.DRIVER, DetailTitle.LIBRARY):
             pairs.append((title, "; ".join(filter(None, texts))))
-        elif title != Topic.COMMAND or len(texts) <= _MAX_COMMANDS_SHOWN:
+        elif title != DetailTitle.COMMAND or len(texts) <= _MAX_COMMANDS_SHOWN:
             pairs += [(title, text) for text in texts]
     first, *others = (run_info_of(point).properties for point in points)
     shared = {name: text for name, text in first.items() if all(other.get(name) == text for other in others)}

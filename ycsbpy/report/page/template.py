@@ -8,7 +8,7 @@ from functools import cache
 from html import escape
 from importlib.resources import files
 
-__all__ = ["file_page", "page", "script", "style"]
+__all__ = ["page", "script", "standalone_page", "style"]
 
 
 @cache
@@ -32,17 +32,17 @@ def page(title: str, body: str, *, head: str = "") -> str:
     )
 
 
-def file_page(title: str, body: str) -> str:
+def standalone_page(title: str, body: str) -> str:
     """Return a self-contained HTML document, which can be mailed and archived.
 
     Its content security policy forbids network requests and other scripts, in case a name from the cluster contains
     markup.
     """
-    policy = f"default-src 'none'; style-src {_hash(style())}; script-src {_hash(script())}; img-src data:"
+    policy = f"default-src 'none'; style-src {_csp_hash(style())}; script-src {_csp_hash(script())}; img-src data:"
     head = f'<meta http-equiv="Content-Security-Policy" content="{policy}">\n<style>{style()}</style>'
     return page(title, f"{body}\n<script>{script()}</script>", head=head)
 
 
-def _hash(text: str) -> str:
+def _csp_hash(text: str) -> str:
     digest = hashlib.sha256(text.encode()).digest()
     return f"'sha256-{base64.b64encode(digest).decode()}'"

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import Window, without_short_end
-from ycsbpy.report.chart import EventMarker, Level, Line, Panel, render_chart
+from ycsbpy.report.chart import ChartLine, EventMarker, Panel, ReferenceLine, render_chart
 from ycsbpy.report.table_regions import regions_of
 
 if TYPE_CHECKING:
@@ -18,15 +18,15 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["IMPORTANT", "time_series_chart"]
+__all__ = ["IMPORTANT_EVENT_KINDS", "time_series_chart"]
 
-_RANKS = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
+_PERCENTILES = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
 _MAX_CHART_VALUES = 100_000
 """The maximum number of values in a chart. Beyond it, windows are merged, so that a page stays below 1 MB."""
-IMPORTANT = {"store", "lost", "back", "replicas", "fault", "ddl"}
+IMPORTANT_EVENT_KINDS = {"store", "lost", "back", "replicas", "fault", "ddl"}
 """The kinds of cluster events that get a label in charts, because they explain most visible changes."""
 _MAX_DOTS = 12
-_ENOUGH_FOR_P999 = 1000
+_MIN_OPERATIONS_FOR_P999 = 1000
 """The minimum operations per window for charting the p99.9. With fewer, it is just the maximum."""
 
 
@@ -35,11 +35,13 @@ def time_series_chart(name: str, summary: Summary, events: Sequence[ClusterEvent
     if not summary.windows:
         return ""
     kinds = sorted(summary.by_kind)
-    lines = 1 + 2 * len(kinds) * len(_RANKS) + len(summary.windows[0].stores)
+    lines = 1 + 2 * len(kinds) * len(_PERCENTILES) + len(summary.windows[0].stores)
     windows = without_short_end(_join_windows(summary.windows, 1 + len(summary.windows) * lines // _MAX_CHART_VALUES))
-    panels = [_rate(summary, windows), *(_latency(kind, summary, windows) for kind in kinds)]
+    panels = [_throughput_panel(summary, windows), *(_latency_panel(kind, summary, windows) for kind in kinds)]
     panels += [
-        panel for panel in (_errors(windows), _stores(windows), *_inside_stores(summary, windows)) if panel.lines
+        panel
+        for panel in (_errors_panel(windows), _store_latency_panel(windows), *_store_metrics_panels(summary, windows))
+        if panel.lines
     ]
     return render_chart(
         name,
@@ -58,36 +60,38 @@ def _join_windows(windows: Sequence[Window], size: int) -> Iterator[Window]:
         yield reduce(Window.until, windows[begin : begin + size])
 
 
-def _middle(window: Window) -> float:
+def _midpoint_s(window: Window) -> float:
     return (window.start_ns + window.end_ns) / 2 / NS_PER_SECOND
 
 
-def _rate(summary: Summary, windows: Sequence[Window]) -> Panel:
+def _throughput_panel(summary: Summary, windows: Sequence[Window]) -> Panel:
     sizes = summary.block_sizes
     batch = 1 if sizes else summary.batch
-    points = [(_middle(window), batch * window.glance(block_sizes=sizes).rate) for window in windows]
-    lines = [Line("successful", points, "rate", whole=summary.throughput)]
+    points = [(_midpoint_s(window), batch * window.glance(block_sizes=sizes).rate) for window in windows]
+    lines = [ChartLine("successful", points, "rate", summary_value=summary.throughput)]
     levels = []
     if summary.targets:
         targets = [(at, summary.target_at(at)) for at, _ in points]
-        lines.append(Line("target", targets, "target dashed", whole=summary.target))
+        lines.append(ChartLine("target", targets, "target dashed", summary_value=summary.target))
     elif summary.target is not None:
-        levels.append(Level(summary.target, "target"))
+        levels.append(ReferenceLine(summary.target, "target"))
     return Panel("Records per second" if sizes else "Operations per second", lines, filled=True, levels=levels)
 
 
-def _latency(kind: str, summary: Summary, windows: Sequence[Window]) -> Panel:
+def _latency_panel(kind: str, summary: Summary, windows: Sequence[Window]) -> Panel:
     glance = summary.glance(kind)
     totals = {"p50": glance.p50_ns, "p99": glance.p99_ns}
-    if glance.count >= _ENOUGH_FOR_P999 * len(windows):
+    if glance.count >= _MIN_OPERATIONS_FOR_P999 * len(windows):
         totals["p99.9"] = glance.p999_ns
-    counts = [(_middle(window), series.latencies() if (series := window.get(kind)) else None) for window in windows]
+    counts = [(_midpoint_s(window), series.latencies() if (series := window.get(kind)) else None) for window in windows]
     lines = [
-        Line(name, _percentiles(counts, _RANKS[name]), name.replace(".", ""), total / 1e3 if glance.count else None)
+        ChartLine(
+            name, _percentiles(counts, _PERCENTILES[name]), name.replace(".", ""), total / 1e3 if glance.count else None
+        )
         for name, total in totals.items()
     ]
     levels = [
-        Level(verdict.objective.limit / 1e3, str(verdict.objective))
+        ReferenceLine(verdict.objective.limit / 1e3, str(verdict.objective))
         for verdict in summary.objectives
         if verdict.objective.kind == kind and verdict.objective.figure.startswith("p")
     ]
@@ -99,27 +103,29 @@ def _percentiles(counts: Iterable[tuple[float, CoarseCounts | None]], rank: floa
     return [(at, each.value_at_percentile(rank) / 1e3 if each and each.total else None) for at, each in counts]
 
 
-def _errors(windows: Sequence[Window]) -> Panel:
+def _errors_panel(windows: Sequence[Window]) -> Panel:
     """Return the panel of unsuccessful operations per second. It has no lines if all operations succeeded."""
     names = sorted({name for window in windows for name in window.series if not is_successful(name)})
     lines = []
     for colour, name in enumerate(names, 1):
         counts = [series.count if (series := window.get(name)) else 0 for window in windows]
-        rates = [(_middle(window), count / window.seconds) for window, count in zip(windows, counts, strict=True)]
-        lines.append(Line(name.replace("-", " ").replace("_", " ").lower(), rates, colour))
+        rates = [(_midpoint_s(window), count / window.seconds) for window, count in zip(windows, counts, strict=True)]
+        lines.append(ChartLine(name.replace("-", " ").replace("_", " ").lower(), rates, colour))
     return Panel("Errors per second", lines)
 
 
-def _stores(windows: Sequence[Window]) -> Panel:
+def _store_latency_panel(windows: Sequence[Window]) -> Panel:
     """Return the panel with each store's p99 service time for the Regions that it leads."""
     lines = []
     for colour, store in enumerate(sorted({store for window in windows for store in window.stores})):
-        counts = [(_middle(window), part.service if (part := window.stores.get(store)) else None) for window in windows]
-        lines.append(Line(f"store {store}", _percentiles(counts, 99.0), colour))
+        counts = [
+            (_midpoint_s(window), part.service if (part := window.stores.get(store)) else None) for window in windows
+        ]
+        lines.append(ChartLine(f"store {store}", _percentiles(counts, 99.0), colour))
     return Panel("p99 of each leader store", lines, unit="us", log=True)
 
 
-def _inside_stores(summary: Summary, windows: Sequence[Window]) -> list[Panel]:
+def _store_metrics_panels(summary: Summary, windows: Sequence[Window]) -> list[Panel]:
     """Return panels of each store's Region counts, CPU use and Raft log sync time. Each store keeps its colour."""
     if summary.diagnosis is None or summary.diagnosis.rate != summary.throughput:  # from another search step
         return []
@@ -131,18 +137,18 @@ def _inside_stores(summary: Summary, windows: Sequence[Window]) -> list[Panel]:
         name, colour = f"store {store.id}", colours[store.id]
         if store.rate("cpu"):
             points = [(point.second, point.cpu and 100 * point.cpu) for point in store.points]
-            cpu.append(Line(name, points, colour, 100 * store.rate("cpu")))
+            cpu.append(ChartLine(name, points, colour, 100 * store.rate("cpu")))
         if store.count("sync"):
             points = [(point.second, point.sync_ns and point.sync_ns / 1e3) for point in store.points]
-            syncs.append(Line(name, points, colour, store.mean_ns("sync") / 1e3))
+            syncs.append(ChartLine(name, points, colour, store.mean_ns("sync") / 1e3))
     dots = all(len(store.points) <= _MAX_DOTS for store in stores)
     counts = regions_of(summary)
     held, led = [], []
     for store_id in sorted({store_id for each in counts for store_id in each.replicas}) if counts[1:] else ():
         name, colour = f"store {store_id}", colours.get(store_id, 0)
         steps = [*((each.second, each) for each in counts), (max(summary.seconds, counts[-1].second), counts[-1])]
-        held.append(Line(name, [(at, each.replicas.get(store_id, 0)) for at, each in steps], colour))
-        led.append(Line(name, [(at, each.leaders.get(store_id, 0)) for at, each in steps], colour))
+        held.append(ChartLine(name, [(at, each.replicas.get(store_id, 0)) for at, each in steps], colour))
+        led.append(ChartLine(name, [(at, each.leaders.get(store_id, 0)) for at, each in steps], colour))
     return [
         Panel("Regions of the tables on each store", held, stepped=True),
         Panel("Regions that each store leads", led, stepped=True),
@@ -156,7 +162,7 @@ def _event_markers(summary: Summary, events: Iterable[ClusterEvent]) -> list[Eve
         EventMarker(
             (event.wall_ns - summary.started_wall_ns) / NS_PER_SECOND,
             event.text,
-            event.text if event.kind in IMPORTANT else "",
+            event.text if event.kind in IMPORTANT_EVENT_KINDS else "",
         )
         for event in events
     ]

@@ -12,29 +12,29 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import PARTS, counters_of
 from ycsbpy.measure.store_facts import summarize_stores
 from ycsbpy.measure.waits import ACTIVITY_LABELS
-from ycsbpy.report.chart import Line, Panel, render_chart
+from ycsbpy.report.chart import ChartLine, Panel, render_chart
 from ycsbpy.report.page.parts import table
 from ycsbpy.report.plan_cache import plan_cache_lines
-from ycsbpy.report.why import shown_findings, shown_gap, where_time_went
+from ycsbpy.report.why import describe_latency_breakdown, describe_measurement_gap, shown_findings
 from ycsbpy.wording import clock, counted, duration, per_second
 
 if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["key_map_section", "sessions_section", "store_settings", "why_section"]
+__all__ = ["diagnosis_section", "key_map_section", "sessions_section", "store_settings_section"]
 
 _MIN_LEGEND_FRACTION = 0.01
 """Parts of a latency bar below this fraction appear only in a tooltip, not in the legend."""
-_SHADES, _ROW, _LABELS = 12, 9, 6
+_HEAT_MAP_SHADES, _HEAT_MAP_ROW_PX, _HEAT_MAP_LABEL_COUNT = 12, 9, 6
 
 
-def why_section(summary: Summary) -> str:
+def diagnosis_section(summary: Summary) -> str:
     """Render the section "Why", with the bottlenecks and the latency breakdown."""
     diagnosis = summary.diagnosis
     if diagnosis is None or not (diagnosis.breakdowns or diagnosis.gap):
         return ""
-    lead = where_time_went(summary)
+    lead = describe_latency_breakdown(summary)
     findings = "".join(
         f"<li><b>{escape(each.title)}:</b> {escape(each.evidence)}. <span class=soft>{escape(each.advice)}.</span></li>"
         for each in shown_findings(summary)
@@ -46,8 +46,8 @@ def why_section(summary: Summary) -> str:
         lead.after and f"<p>{escape(lead.after)}</p>",
         findings and f'<ol class="findings">{findings}</ol>',
         *(f"<p><b>{title}:</b> {escape(text)}</p>" for title, text in plan_cache_lines(summary)),
-        (gap := shown_gap(summary)) and f'<p class="warn">Not measured: {escape(gap)}.</p>',
-        *(_bar(each) for each in bars.values() if _has_several_parts(each)),
+        (gap := describe_measurement_gap(summary)) and f'<p class="warn">Not measured: {escape(gap)}.</p>',
+        *(_breakdown_bar(each) for each in bars.values() if _has_several_parts(each)),
     ]
     return "\n".join(filter(None, parts))
 
@@ -61,7 +61,7 @@ def sessions_section(summary: Summary) -> str:
     if waits is None or len(waits.times_s) < 2:
         return ""
     layers = [
-        Line(
+        ChartLine(
             ACTIVITY_LABELS[activity],
             [*zip(waits.times_s, values, strict=False)],
             f"wait-{activity}",
@@ -81,11 +81,11 @@ def sessions_section(summary: Summary) -> str:
         end=summary.seconds if is_of_this_phase else waits.times_s[-1],
         wall_s=summary.started_wall_ns / NS_PER_SECOND if is_of_this_phase else None,
     )
-    left_out = "Only waits for locks are shown" if counters and counters.is_tidb else "Idle sessions are not shown"
+    caveat = "Only waits for locks are shown" if counters and counters.is_tidb else "Idle sessions are not shown"
     return (
         "<h2>Sessions</h2>\n"
         f"<p class=soft>What the sessions of {counted(summary.clients, 'client')} did in the server, by "
-        f"{counted(waits.samples, 'sample')}. {left_out}.</p>\n{chart}"
+        f"{counted(waits.samples, 'sample')}. {caveat}.</p>\n{chart}"
     )
 
 
@@ -93,7 +93,7 @@ def _has_several_parts(breakdown: Breakdown) -> bool:
     return sum(ns > 0 for ns in breakdown.parts_ns.values()) > 1
 
 
-def _bar(breakdown: Breakdown) -> str:
+def _breakdown_bar(breakdown: Breakdown) -> str:
     pieces, names, begin = [], [], 0.0
     for part, ns in breakdown.parts_ns.items():
         share, name, style = ns / breakdown.mean_ns, escape(PARTS.get(part, part)), f"part-{escape(part)}"
@@ -117,18 +117,20 @@ def key_map_section(summary: Summary) -> str:
     if keys is None or not max_rate or keys.ends_s[-1] <= 0:
         return ""
     rows, end_s = len(keys.first_keys), keys.ends_s[-1]
-    paths = [""] * (_SHADES + 1)
+    paths = [""] * (_HEAT_MAP_SHADES + 1)
     for (begin, end), column in zip(pairwise((0.0, *keys.ends_s)), keys.rates, strict=True):
         row = 0
-        for shade, group in groupby(math.ceil(rate / max_rate * _SHADES) for rate in column):
+        for shade, group in groupby(math.ceil(rate / max_rate * _HEAT_MAP_SHADES) for rate in column):
             height = len([*group])
             paths[shade] += f"M{begin:g} {row}H{end:g}v{height}H{begin:g}z"
             row += height
-    cells = "".join(f'<path opacity="{shade / _SHADES:.2f}" d="{path}"/>' for shade, path in enumerate(paths) if shade)
-    step = math.ceil(rows / _LABELS)
-    height = rows * max(_ROW, 22 // step)
+    cells = "".join(
+        f'<path opacity="{shade / _HEAT_MAP_SHADES:.2f}" d="{path}"/>' for shade, path in enumerate(paths) if shade
+    )
+    step = math.ceil(rows / _HEAT_MAP_LABEL_COUNT)
+    height = rows * max(_HEAT_MAP_ROW_PX, 22 // step)
     labels = "".join(
-        f'<text x="0" y="{row * height // rows + 10}">{escape(_short(key))}<title>{escape(key)}</title></text>'
+        f'<text x="0" y="{row * height // rows + 10}">{escape(_shorten_key(key))}<title>{escape(key)}</title></text>'
         for row, key in [*enumerate(keys.first_keys)][::step]
     )
     hottest = [f"Region {region} on store {store} got {share:.0%}" for region, store, share in keys.hot_regions[:1]]
@@ -144,17 +146,17 @@ def key_map_section(summary: Summary) -> str:
     )
 
 
-def _short(key: str) -> str:
+def _shorten_key(key: str) -> str:
     """Shorten a key for an axis label, by removing the table prefix and then truncating."""
     _, _, without_table = key.partition(":")
     name = without_table if len(key) > 14 and without_table else key
     return name if len(name) <= 14 else f"{name[:13]}…"
 
 
-def store_settings(summary: Summary) -> str:
+def store_settings_section(summary: Summary) -> str:
     """Render the stores' versions, cores, labels and settings as a collapsed table."""
     if summary.diagnosis is None or not summary.diagnosis.stores:
         return ""
     rows = [[escape(name), escape(text)] for name, text in summarize_stores(summary.diagnosis.stores).items()]
-    listed = table(["Name", "Value"], rows, kind="settings", texts=2)
+    listed = table(["Name", "Value"], rows, kind="settings", text_columns=2)
     return f"<details><summary>Versions, labels and settings of the stores</summary>\n{listed}</details>"

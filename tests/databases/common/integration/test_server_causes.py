@@ -17,7 +17,7 @@ from slow_disk import SlowMariaDB, SlowMongoDB, SlowMySQL, SlowPostgreSQL, SlowR
 import ycsbpy
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.report.document import read_document
-from ycsbpy.report.write_cost import write_text
+from ycsbpy.report.write_cost import describe_durability
 
 ENOUGH_ON_ONE = {f"other_reader-{kind.name}" for kind in SLOW_DISKS if kind is not SlowRedis}
 """The test of a healthy run shows that we read the requests of these servers."""
@@ -53,7 +53,7 @@ def test_a_run_has_the_counters_and_says_when_writes_are_acknowledged(loaded):
     assert counters_of(diagnosis).of("requests") > 0
     is_old_etcd = "version" in diagnosis.setup.write_settings
     when = "before or after a sync" if is_old_etcd else "after a sync"
-    assert write_text(diagnosis.setup).startswith(f"acknowledged {when}, on one server")
+    assert describe_durability(diagnosis.setup).startswith(f"acknowledged {when}, on one server")
 
 
 @pytest.mark.parametrize(
@@ -148,7 +148,10 @@ def test_the_settings_that_decide_what_a_write_costs(server, loaded, change, und
     tell = server.sql if hasattr(server, "sql") else lambda command: server.cli(*command.split())
     tell(change)
     try:
-        assert write_text(a_few_updates(loaded).setup) == f"acknowledged before a sync, on one server ({settings})"
+        assert (
+            describe_durability(a_few_updates(loaded).setup)
+            == f"acknowledged before a sync, on one server ({settings})"
+        )
     finally:
         tell(undo)
 
@@ -156,7 +159,7 @@ def test_the_settings_that_decide_what_a_write_costs(server, loaded, change, und
 @on(SlowMongoDB)
 def test_the_write_concern_decides_what_a_write_costs(server, loaded):
     setup = a_few_updates(loaded, **{"mongodb.url": f"mongodb://{server.address}/?w=1"}).setup
-    assert write_text(setup) == "acknowledged before a sync, on one server (w=1, journal=false)"
+    assert describe_durability(setup) == "acknowledged before a sync, on one server (w=1, journal=false)"
 
 
 @pytest.mark.release

@@ -7,7 +7,7 @@ from shared_servers import on
 from slow_disk import SlowMariaDB
 
 import ycsbpy
-from ycsbpy.report.write_cost import short_text, write_text
+from ycsbpy.report.write_cost import describe_acknowledgement, describe_durability
 
 
 def setup_of_a_load(server, table):
@@ -18,7 +18,10 @@ def setup_of_a_load(server, table):
 @on(SlowMariaDB)
 def test_a_table_in_memory_is_not_synced(server, table):
     server.sql(f"CREATE TABLE {table} (YCSB_KEY VARCHAR(64) PRIMARY KEY, FIELD0 VARCHAR(100)) ENGINE=MEMORY")
-    assert write_text(setup_of_a_load(server, table)) == "acknowledged before a sync, on one server (ENGINE=MEMORY)"
+    assert (
+        describe_durability(setup_of_a_load(server, table))
+        == "acknowledged before a sync, on one server (ENGINE=MEMORY)"
+    )
 
 
 class WithBinlog(MariaDB):
@@ -33,7 +36,7 @@ class WithBinlog(MariaDB):
 def test_a_replica_counts_only_while_the_source_waits_for_it(table):
     with WithBinlog() as source, WithBinlog() as replica:
         source.sql("SET GLOBAL rpl_semi_sync_master_enabled = 1, GLOBAL rpl_semi_sync_master_timeout = 1")
-        assert short_text(setup_of_a_load(source, table)) == "before a sync, on one server"
+        assert describe_acknowledgement(setup_of_a_load(source, table)) == "before a sync, on one server"
 
         source.sql("SET GLOBAL rpl_semi_sync_master_timeout = 60000")
         replica.sql(
@@ -42,8 +45,8 @@ def test_a_replica_counts_only_while_the_source_waits_for_it(table):
             "START SLAVE"
         )
         assert until(lambda: source.sql("SHOW STATUS LIKE 'Rpl_semi_sync_master_status'").endswith("ON"))
-        assert short_text(setup_of_a_load(source, table)) == "before a sync, on 2 replicas"
+        assert describe_acknowledgement(setup_of_a_load(source, table)) == "before a sync, on 2 replicas"
 
         source.sql("SET GLOBAL rpl_semi_sync_master_timeout = 1")
         with replica.frozen():
-            assert short_text(setup_of_a_load(source, table)) == "before a sync, on one server"
+            assert describe_acknowledgement(setup_of_a_load(source, table)) == "before a sync, on one server"

@@ -13,7 +13,7 @@ from slow_disk import SlowRedis
 
 from ycsbpy.databases.redis import counters
 from ycsbpy.ops import Outcome
-from ycsbpy.report.write_cost import write_text
+from ycsbpy.report.write_cost import describe_durability
 
 SYNC_NS = 40_000_000
 
@@ -36,7 +36,7 @@ def test_a_write_after_a_sync_takes_as_long_as_the_sync(server, table):
 def test_syncs_that_pause_during_a_rewrite_are_not_promised(server, table, request):
     server.cli("config", "set", "no-appendfsync-on-rewrite", "yes")
     request.addfinalizer(lambda: server.cli("config", "set", "no-appendfsync-on-rewrite", "no"))
-    assert write_text(updates(server, table).diagnosis.setup) == (
+    assert describe_durability(updates(server, table).diagnosis.setup) == (
         "acknowledged before or after a sync, on one server (appendfsync=always, no-appendfsync-on-rewrite=yes)"
     )
 

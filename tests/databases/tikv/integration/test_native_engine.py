@@ -25,7 +25,7 @@ from ycsbpy.drivers.registry import driver_class
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import Accounting, Attempts, LatencyStats
 from ycsbpy.ops import Operation, OpKind, Phase
-from ycsbpy.report.rawlines import RawLines
+from ycsbpy.report.rawlines import RawLatencyWriter
 from ycsbpy.runner.common_start import CommonStart
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.phases import run_phase
@@ -406,7 +406,7 @@ def test_waiting_counts_one_stall(tmp_path: Path) -> None:
     period_us, count, stall_s = 1000, 3000, 0.6
 
     async def test() -> Summary:
-        raw = RawLines(f"{tmp_path}/raw.csv", as_go_ycsb=False)
+        raw = RawLatencyWriter(f"{tmp_path}/raw.csv", as_go_ycsb=False)
         async with ScriptedCluster() as cluster:
             cluster.data.update(loaded())
 
@@ -444,7 +444,7 @@ def test_the_engine_has_the_schedule_of_the_python_runners_and_drops_late_operat
     count = times.due_before(times.end_ns)
 
     async def test() -> Summary:
-        raw = RawLines(f"{tmp_path}/raw.csv", as_go_ycsb=False)
+        raw = RawLatencyWriter(f"{tmp_path}/raw.csv", as_go_ycsb=False)
         async with ScriptedCluster() as cluster:
             cluster.data.update(loaded())
 
@@ -655,7 +655,7 @@ def test_every_operation_is_put_down(tmp_path: Path) -> None:
     """The file has one line for each operation, with the latency that was counted."""
 
     async def test() -> None:
-        raw = RawLines(f"{tmp_path}/raw.csv", as_go_ycsb=False)
+        raw = RawLatencyWriter(f"{tmp_path}/raw.csv", as_go_ycsb=False)
         async with ScriptedCluster() as cluster:
             rig = Rig(cluster, updateproportion=0.5, readproportion=0.5, native_threads=2, tikv_conncount=2)
             cluster.data.update(dict(list(loaded().items())[: RECORDS // 2]))
@@ -678,7 +678,7 @@ def test_every_operation_is_put_down(tmp_path: Path) -> None:
 
 def test_go_ycsbs_raw_lines_have_what_is_inside_of_read_modify_writes(tmp_path: Path) -> None:
     async def test() -> None:
-        raw = RawLines(f"{tmp_path}/raw.csv", as_go_ycsb=True)
+        raw = RawLatencyWriter(f"{tmp_path}/raw.csv", as_go_ycsb=True)
         async with ScriptedCluster() as cluster:
             cluster.data.update(loaded())
             rig = Rig(cluster, readmodifywriteproportion=1)
