@@ -20,7 +20,7 @@ from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.capacity_curve import capacity_lines, describe_capacity
-from ycsbpy.runner.phase_runner import PhaseOrder, run_here
+from ycsbpy.runner.phase_runner import PhaseRequest, run_in_process
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
@@ -71,7 +71,7 @@ def search(
 
         interruption = asyncio.ensure_future(interrupt(interrupt_after or 1000))
         driver = Scripted(each)
-        summary = await found(run_here, PhaseOrder(PhasePlan(Phase.RUN, None), Numbered(), driver, clock, stop))
+        summary = await found(run_in_process, PhaseRequest(PhasePlan(Phase.RUN, None), Numbered(), driver, clock, stop))
         interruption.cancel()
         return summary
 
@@ -137,7 +137,9 @@ def test_the_run_of_the_result_has_the_figures_that_were_judged() -> None:
         return Result(Outcome.FAILED, error="cold") if number == 0 else OK
 
     began_ns = clock.now_ns() + SECOND
-    summary = clock.run(found(run_here, PhaseOrder(PhasePlan(Phase.RUN, None), Numbered(), Scripted(each), clock)))
+    summary = clock.run(
+        found(run_in_process, PhaseRequest(PhasePlan(Phase.RUN, None), Numbered(), Scripted(each), clock))
+    )
     assert found.capacity is not None
     point = found.capacity.points[-1]
     assert (point.rate, point.met, point.percentiles_ns[99.0] / 1e6) == (20, True, summary.p99())
@@ -171,14 +173,14 @@ def test_a_rate_that_the_client_cannot_reach_is_no_limit_of_the_cluster() -> Non
         return 41 if too_fast else HIGHEST
 
     async def run(order):
-        plan, summary = order.plan, await run_here(order)
+        plan, summary = order.plan, await run_in_process(order)
         if plan.target and plan.target > highest():
             too_fast.append(plan.target)
         return replace(summary, client_load=ClientLoad(1, 1.0 if len(too_fast) > 1 else 0.85, 0.0))
 
     found = RateSearch([Objective.parse("p99 < 100ms")], 180, lambda _: None)
     plan, driver = PhasePlan(Phase.RUN, None), Scripted(one_at_a_time(clock, highest))
-    clock.run(found(run, PhaseOrder(plan, Numbered(), driver, clock)))
+    clock.run(found(run, PhaseRequest(plan, Numbered(), driver, clock)))
     assert len(too_fast) == 2
     assert (found.capacity.limit, found.capacity.high) == (Limit.CLIENT, None)
     assert all(point.met for point in found.capacity.points)
@@ -286,6 +288,6 @@ def test_a_search_stays_within_the_connections_of_the_server():
     clock, lines = VirtualClock(), []
     found = RateSearch([Objective.parse("p99<500ms")], 60, lines.append)
     plan, driver = PhasePlan(Phase.RUN, None, clients=10), Limited(one_at_a_time(clock))
-    clock.run(found(run_here, PhaseOrder(plan, Numbered(), driver, clock)))
+    clock.run(found(run_in_process, PhaseRequest(plan, Numbered(), driver, clock)))
     assert lines[0] == "warning: too many clients; the search goes on with 10 clients (--threads)"
     assert (found.capacity.clients, found.capacity.rate > 0) == (10, True)

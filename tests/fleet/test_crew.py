@@ -155,11 +155,11 @@ def test_workers_agree(monkeypatch):
     @asynccontextmanager
     async def asking(running, *arguments):
         index = running.job.settings.shard.index
-        answers.append((await running.agree(is_ok=True), await running.agree(is_ok=index != 1)))
+        answers.append((await running.all_workers_ok(is_ok=True), await running.all_workers_ok(is_ok=index != 1)))
         async with prepared_table(running, *arguments):
             yield
         if index:
-            answers.append(await running.agree(is_ok=True))  # the first worker ends instead
+            answers.append(await running.all_workers_ok(is_ok=True))  # the first worker ends instead
 
     monkeypatch.setattr("ycsbpy.jobs.bench.prepared_table", asking)
     run(workers=3)
@@ -201,12 +201,12 @@ def test_workers_stay_for_all_steps_of_a_search(links):
 
 
 def test_a_search_goes_on_if_one_worker_is_refused(monkeypatch):
-    async def run_here(order, run=worker.run_here):
+    async def run_here(order, run=worker.run_in_process):
         if order.plan.clients > 4:
             raise ClusterError("too many clients")
         return await run(order)
 
-    monkeypatch.setattr(worker, "run_here", run_here)
+    monkeypatch.setattr(worker, "run_in_process", run_here)
     results = []
     run_job(replace(job_of(), search=steps(9, 4, results=results)), executor=make_worker_executor("2"))
     assert (str(results[0]), results[1].accounting.ok) == ("too many clients", 41)
@@ -426,7 +426,7 @@ def test_auto_takes_one_process_if_the_server_refuses_several(monkeypatch):
         raise ClusterError("too many clients")
 
     monkeypatch.setattr(workers, "_useful_worker_count", lambda *_: 2)
-    monkeypatch.setattr(worker, "run_here", refuse)
+    monkeypatch.setattr(worker, "run_in_process", refuse)
     summary = run(scenario(), workers="auto")
     assert summary.accounting.ok == 60
     assert any("one process" in problem.text for problem in summary.problems)

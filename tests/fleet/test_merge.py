@@ -25,7 +25,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, Series, Summary
 from ycsbpy.report.document import Document, from_json, to_json, write_document
-from ycsbpy.runner.run_problems import client_is_limit
+from ycsbpy.runner.run_problems import is_client_bound
 
 VALUES: dict[str, Any] = {
     "recordcount": 50, "operationcount": 100, "fieldcount": 1, "fieldlength": 3, "seed": 5, "threadcount": 3,
@@ -157,7 +157,7 @@ def test_the_busiest_load_generator_decides_whether_cpu_time_was_the_limit(busy:
         name: changed(document, elapsed_ns=SECOND, cpu_ns=round((busy if name == "1.json" else 0.4) * SECOND))
         for name, document in documents().items()
     }
-    assert client_is_limit(merge_documents(parts).phases[0]) == is_limit
+    assert is_client_bound(merge_documents(parts).phases[0]) == is_limit
 
 
 def test_objectives_are_those_of_the_whole() -> None:

@@ -35,7 +35,7 @@ from ycsbpy.measure.windows import Window, WindowSeries
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import Document
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import failed_operations
+from ycsbpy.runner.run_problems import failed_operations_problem
 
 SCREENS = Path(__file__).parents[1] / "screens"
 SECOND, MS = 1_000_000_000, 1_000_000
@@ -88,7 +88,7 @@ def summary(*, troubled: bool) -> Summary:
         ErrorCount("READ", "FAILED", "timeout", 214, "store 4 at 10.0.1.7:20160 did not respond within 2 s"),
         ErrorCount("UPDATE", "UNKNOWN", "connection_lost", 2),
     )
-    failed = failed_operations(PhasePlan(Phase.RUN, 57000), reads + updates, errors)
+    failed = failed_operations_problem(PhasePlan(Phase.RUN, 57000), reads + updates, errors)
     assert failed is not None or not troubled
     return Summary(
         phase="run",

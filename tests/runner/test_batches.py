@@ -11,7 +11,7 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
-from ycsbpy.runner.batches import whole
+from ycsbpy.runner.batches import combine_results
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import ScriptedDriver, VirtualClock
@@ -154,8 +154,8 @@ FAILED, LOST = Result(Outcome.FAILED, error="no"), Result(Outcome.UNKNOWN, error
     ],
 )
 def test_what_rows_make_of_the_whole(results: list[Result], read: Outcome, write: Outcome) -> None:
-    assert whole(results, is_write=False).outcome is read
-    assert whole(results, is_write=True).outcome is write
+    assert combine_results(results, is_write=False).outcome is read
+    assert combine_results(results, is_write=True).outcome is write
 
 
 def test_rows_that_fail_are_not_acknowledged() -> None:

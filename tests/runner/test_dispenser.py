@@ -4,7 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ycsbpy._native import workload as native
-from ycsbpy.runner.dispenser import Dispenser, NotBegun
+from ycsbpy.runner.dispenser import OperationDispenser, UnstartedCounts
 from ycsbpy.runner.pacing import LATE_NS, Schedule
 
 
@@ -13,53 +13,53 @@ def per_second(rate: int) -> Schedule:
 
 
 def test_numbers_go_out_once_and_in_order() -> None:
-    dispenser = Dispenser(3)
+    dispenser = OperationDispenser(3)
     assert [dispenser.take() for _ in range(5)] == [0, 1, 2, None, None]
 
 
 def test_all_done_leaves_nothing() -> None:
-    dispenser = Dispenser(2)
+    dispenser = OperationDispenser(2)
     while dispenser.take() is not None:
         assert dispenser.begin(0)
     dispenser.stop("interrupt", 99)
     assert dispenser.stopped_by == ""
-    assert dispenser.not_begun() == NotBegun(2, 0, 0)
+    assert dispenser.count_unstarted() == UnstartedCounts(2, 0, 0)
 
 
 def test_an_interrupt_without_a_schedule_drops_nothing() -> None:
-    dispenser = Dispenser(10)
+    dispenser = OperationDispenser(10)
     dispenser.take()
     dispenser.begin(0)
     dispenser.take()
     dispenser.stop("interrupt", 5)
     assert not dispenser.begin(6)
     assert dispenser.take() is None
-    assert dispenser.not_begun() == NotBegun(10, 0, 9)
+    assert dispenser.count_unstarted() == UnstartedCounts(10, 0, 9)
 
 
 def test_due_and_not_begun_is_dropped() -> None:
-    dispenser = Dispenser(100, per_second(10), deadline_ns=1_000_000_000)
+    dispenser = OperationDispenser(100, per_second(10), deadline_ns=1_000_000_000)
     for _ in range(4):
         dispenser.take()
         assert dispenser.begin(900_000_000)
     dispenser.take()
     assert not dispenser.begin(1_000_000_000)
     assert dispenser.stopped_by == "time limit"
-    assert dispenser.not_begun() == NotBegun(100, 6, 90)
+    assert dispenser.count_unstarted() == UnstartedCounts(100, 6, 90)
 
 
 def test_without_a_count_what_was_due_is_what_was_planned() -> None:
-    dispenser = Dispenser(None, per_second(10), deadline_ns=1_000_000_000)
+    dispenser = OperationDispenser(None, per_second(10), deadline_ns=1_000_000_000)
     for _ in range(4):
         dispenser.take()
         dispenser.begin(0)
     dispenser.stop("time limit", 1_000_000_000)
-    assert dispenser.not_begun() == NotBegun(10, 6, 0)
+    assert dispenser.count_unstarted() == UnstartedCounts(10, 6, 0)
 
 
 def test_late_operations_start_at_once_or_paced_or_never() -> None:
     """Ten operations a second, and at 1 s the first client is free again."""
-    burst, paced, none = (Dispenser(100, per_second(10), catch_up=name) for name in ("burst", "paced", "none"))
+    burst, paced, none = (OperationDispenser(100, per_second(10), catch_up=name) for name in ("burst", "paced", "none"))
     now = 10**9
     for number in range(9):
         due = number * 10**8
@@ -72,11 +72,11 @@ def test_late_operations_start_at_once_or_paced_or_never() -> None:
 
 
 def test_given_up_operations_are_dropped() -> None:
-    dispenser = Dispenser(3, per_second(10), catch_up="none")
+    dispenser = OperationDispenser(3, per_second(10), catch_up="none")
     while (number := dispenser.take()) is not None:
         if dispenser.start_ns(number, number * 10**8, 150_000_000) is not None:
             assert dispenser.begin(200_000_000)
-    assert dispenser.not_begun() == NotBegun(3, 2, 0)
+    assert dispenser.count_unstarted() == UnstartedCounts(3, 2, 0)
 
 
 @given(
@@ -89,7 +89,7 @@ def test_given_up_operations_are_dropped() -> None:
 def test_what_begun_and_what_did_not_make_up_the_plan(
     count: int | None, rate: int | None, deadline: int | None, steps: list[int], interrupt: bool
 ) -> None:
-    dispenser = Dispenser(count, per_second(rate) if rate else None, deadline)
+    dispenser = OperationDispenser(count, per_second(rate) if rate else None, deadline)
     now = 0
     begun = 0
     for step in steps:
@@ -99,7 +99,7 @@ def test_what_begun_and_what_did_not_make_up_the_plan(
         begun += dispenser.begin(now)
     if interrupt:
         dispenser.stop("interrupt", now)
-    planned, dropped, not_started = dispenser.not_begun()
+    planned, dropped, not_started = dispenser.count_unstarted()
     assert dispenser.begun == begun
     assert min(planned, dropped, not_started) >= 0
     assert planned == begun + dropped + not_started

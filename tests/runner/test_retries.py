@@ -12,7 +12,7 @@ from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.measure.summary import Attempts
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.runner.phases import run_phase
-from ycsbpy.runner.plan import PhasePlan, Retries
+from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
 from ycsbpy.runner.retries import InsertRetries
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import ScriptedDriver, Step, VirtualClock
@@ -34,14 +34,14 @@ def run(
     values = {"recordcount": 100, "operationcount": 10, "readproportion": 0, "updateproportion": 0}
     workload = CoreWorkload.from_config(make_config({**values, "insertproportion": 1}), 1)
     driver = ScriptedDriver(clock, script, tables=MemoryTables())
-    retries = Retries(limit, interval)
+    retries = InsertRetryPolicy(limit, interval)
 
     stop = plan.pop("stop", None)
     made = PhasePlan(phase=phase, count=records, insert_retries=retries, **plan)
     return clock.run(run_phase(made, workload, driver, clock, stop=stop)), driver
 
 
-def retries_of_load(retries: Retries, clock: VirtualClock) -> InsertRetries:
+def retries_of_load(retries: InsertRetryPolicy, clock: VirtualClock) -> InsertRetries:
     workload = CoreWorkload.from_config(make_config({"recordcount": 1}), 1)
     return InsertRetries(PhasePlan(Phase.LOAD, 1, insert_retries=retries), workload, clock)
 
@@ -105,7 +105,7 @@ def test_the_operation_lasts_from_the_first_attempt_to_the_last() -> None:
 
 def test_a_stop_ends_the_pauses() -> None:
     clock = VirtualClock()
-    retries = retries_of_load(Retries(1000, 1.0), clock)
+    retries = retries_of_load(InsertRetryPolicy(1000, 1.0), clock)
     calls: list[int] = []
 
     async def insert(_op: object) -> Result:
@@ -114,14 +114,14 @@ def test_a_stop_ends_the_pauses() -> None:
             retries.stopped.set()
         return Result(Outcome.FAILED, error="no")
 
-    method = retries.coroutines(tuple(insert for _ in OpKind))[OpKind.INSERT]
+    method = retries.wrap_async(tuple(insert for _ in OpKind))[OpKind.INSERT]
     assert clock.run(method(NOTHING)).outcome is Outcome.FAILED
     assert len(calls) == 3
 
 
 def test_retries_without_pauses_leave_room_for_others() -> None:
     clock = VirtualClock()
-    retries = retries_of_load(Retries(1000, 0), clock)
+    retries = retries_of_load(InsertRetryPolicy(1000, 0), clock)
     calls: list[int] = []
 
     async def insert(_op: object) -> Result:
@@ -129,22 +129,22 @@ def test_retries_without_pauses_leave_room_for_others() -> None:
         asyncio.get_running_loop().call_soon(retries.stopped.set)
         return Result(Outcome.FAILED, error="no")
 
-    method = retries.coroutines(tuple(insert for _ in OpKind))[OpKind.INSERT]
+    method = retries.wrap_async(tuple(insert for _ in OpKind))[OpKind.INSERT]
     clock.run(method(NOTHING))
     assert len(calls) == 1
 
 
 def test_only_inserts_are_wrapped() -> None:
     methods = tuple(lambda _op, kind=kind: kind for kind in OpKind)
-    wrapped = retries_of_load(Retries(1, 0), VirtualClock()).coroutines(methods)
+    wrapped = retries_of_load(InsertRetryPolicy(1, 0), VirtualClock()).wrap_async(methods)
     for kind in OpKind:
         assert (wrapped[kind] is methods[kind]) == (kind not in (OpKind.INSERT, OpKind.BATCH_INSERT))
 
 
 def test_threads_try_again_too() -> None:
-    retries = retries_of_load(Retries(2, 0), VirtualClock())
+    retries = retries_of_load(InsertRetryPolicy(2, 0), VirtualClock())
     answers = iter([Result(Outcome.FAILED, error="no"), Result(Outcome.OK)])
-    method = retries.blocking(tuple(lambda _op: next(answers) for _ in OpKind))[OpKind.INSERT]
+    method = retries.wrap_sync(tuple(lambda _op: next(answers) for _ in OpKind))[OpKind.INSERT]
     assert method(NOTHING).outcome is Outcome.OK
     assert retries.attempts(1, None) == Attempts(2, {"no": 1})
     retries.stopped.set()

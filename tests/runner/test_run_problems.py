@@ -16,10 +16,10 @@ from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.skipped_records import SKIPPED_RECORDS
 from ycsbpy.measure.summary import Accounting, ErrorCount, LostStore, counts_of, summary_of
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
-from ycsbpy.runner.client_estimate import _reach, is_unsteady
+from ycsbpy.runner.client_estimate import _format_max_rate, is_unsteady
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_monitor import Watch
-from ycsbpy.runner.run_problems import commonest_error, describe_top_error, problems_of
+from ycsbpy.runner.run_monitor import PhaseMonitor
+from ycsbpy.runner.run_problems import commonest_error, describe_top_error, find_problems
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
 
@@ -49,7 +49,7 @@ def test_a_run_that_finds_no_records_has_failed(missing: int, fails: bool) -> No
         await clock.sleep_ns(10 * MS)
         return Result(Outcome.NOT_FOUND) if number < missing else OK
 
-    summary = go(clock, PhasePlan(Phase.RUN, 1000, clients=2, finds_all=True), answer, observer=told)
+    summary = go(clock, PhasePlan(Phase.RUN, 1000, clients=2, expects_all_records=True), answer, observer=told)
     assert [problem.exit_code for problem in summary.problems] == [1] * fails
     if fails:
         assert f"{missing:,} of 1,000 operations found no record" in str(summary.problems[0])
@@ -65,7 +65,7 @@ def test_inserts_do_not_hide_that_reads_find_nothing() -> None:
         return Result(Outcome.NOT_FOUND) if number % 200 == 0 else OK
 
     workload = Numbered(lambda number: OpKind.READ if number % 200 == 0 else OpKind.INSERT)
-    summary = go(clock, PhasePlan(Phase.RUN, 1000, finds_all=True), answer, workload)
+    summary = go(clock, PhasePlan(Phase.RUN, 1000, expects_all_records=True), answer, workload)
     assert "5 of 5 operations found no record" in summary.problems[0].text
 
 
@@ -175,7 +175,7 @@ def test_the_target_of_a_load_is_judged_by_the_real_sizes_of_its_blocks(block_ms
     blocks = go(clock, plan, taking(clock, block_ms * MS))
     steps = {"customers": 500 * 10, "purchases": 500 * 190}
     load = replace(blocks, target=10_000, batch=190, short_batch=500 * 180, records_by_kind=steps, problems=())
-    problems = problems_of(plan, load)
+    problems = find_problems(plan, load)
     assert [problem.cause for problem in problems] == causes
     assert all("per batch of 100 can reach 6,667" in problem.text for problem in problems)
 
@@ -192,7 +192,7 @@ def test_dropped_blocks_of_a_small_step_do_not_count_as_large_ones(block_us, sha
     loaded = with_loaded_records(replace(blocks, target=1000, batch=1000, problems=()), {"READ": 10 * blocks.records})
     assert loaded.accounting.dropped
     assert loaded.target_share == pytest.approx(share, abs=0.002)
-    assert has_problem(problems_of(plan, loaded), ProblemKind.TARGET_MISSED) is is_missed
+    assert has_problem(find_problems(plan, loaded), ProblemKind.TARGET_MISSED) is is_missed
 
 
 @pytest.mark.parametrize("count", [500, 5000], ids=["to its end", "until the time limit"])
@@ -206,7 +206,7 @@ def test_records_that_were_there_already_do_not_make_a_load_late(count, block_us
     loaded = with_loaded_records(continued, {"READ": 3 * blocks.records})
     assert loaded.throughput == pytest.approx(300 * share, rel=0.01)
     assert loaded.target_share == pytest.approx(share, abs=0.005)
-    assert has_problem(problems_of(plan, loaded), ProblemKind.TARGET_MISSED) is is_missed
+    assert has_problem(find_problems(plan, loaded), ProblemKind.TARGET_MISSED) is is_missed
 
 
 def test_a_slower_step_of_a_load_does_not_show_that_the_cluster_has_become_slower():
@@ -222,7 +222,7 @@ def test_a_slower_step_of_a_load_does_not_show_that_the_cluster_has_become_slowe
 
 
 def test_the_reach_of_clients_with_batches_names_their_size() -> None:
-    assert _reach(2, 2 * MS, batch=10) == "2 clients at 2.0 ms per batch of 10 can reach 10,000 per second"
+    assert _format_max_rate(2, 2 * MS, batch=10) == "2 clients at 2.0 ms per batch of 10 can reach 10,000 per second"
 
 
 @pytest.mark.parametrize("clients", [3, 8, 64])
@@ -326,7 +326,7 @@ def test_a_target_that_is_kept_is_no_problem(count: int) -> None:
 
 def test_a_running_phase_tells_its_counts_once_and_leaves_the_advice_to_the_result() -> None:
     told = Told()
-    watch = Watch(PhasePlan(Phase.RUN, 1000, finds_all=True), StopSignal(), told, 0)
+    watch = PhaseMonitor(PhasePlan(Phase.RUN, 1000, expects_all_records=True), StopSignal(), told, 0)
     for second in (1, 2):
         ended = Accounting(200 * second, ok=100 * second, not_found=90 * second, failed=10 * second)
         errors = [ErrorCount("READ", "FAILED", "timeout", ended.failed)]
@@ -339,7 +339,7 @@ def test_a_running_phase_tells_its_counts_once_and_leaves_the_advice_to_the_resu
 
 def test_a_store_that_cannot_be_reached_is_reported_at_once_and_in_the_end() -> None:
     told = Told()
-    watch = Watch(PhasePlan(Phase.RUN, 1000), StopSignal(), told, 0)
+    watch = PhaseMonitor(PhasePlan(Phase.RUN, 1000), StopSignal(), told, 0)
 
     def look(second: int, *lost: LostStore) -> None:
         watch.poll(second * SECOND, {"READ": Accounting(second, ok=second)}, second, (), lost)
@@ -365,7 +365,7 @@ def test_stores_are_looked_at_when_nothing_succeeds_any_more() -> None:
             raise RuntimeError("cannot schedule new futures after interpreter shutdown")
         return [(5, "127.0.0.1:20162")]
 
-    watch = Watch(PhasePlan(Phase.RUN, 1000), StopSignal(), told, 0, unreachable)
+    watch = PhaseMonitor(PhasePlan(Phase.RUN, 1000), StopSignal(), told, 0, unreachable)
     watch.poll(SECOND, {"READ": Accounting(10, ok=10)}, 26, ())
     assert not asked.is_set()
     second = 3

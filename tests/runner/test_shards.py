@@ -18,7 +18,7 @@ from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.bench import run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase, Result
-from ycsbpy.runner.common_start import PAUSE_NS, CommonStart
+from ycsbpy.runner.common_start import PHASE_GAP_NS, CommonStart
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal
@@ -105,7 +105,7 @@ def test_phases_begin_at_the_common_start() -> None:
     warmup = _starting(clock, start, PhasePlan(Phase.WARMUP, None, seconds=2))
     measured = _starting(clock, start, PhasePlan(Phase.RUN, 10))
     assert (warmup.started_wall_ns, warmup.problems) == (start_ns, ())
-    assert measured.started_wall_ns == start_ns + 2 * SECOND + PAUSE_NS
+    assert measured.started_wall_ns == start_ns + 2 * SECOND + PHASE_GAP_NS
 
 
 def test_a_load_generator_that_misses_the_start_says_so() -> None:

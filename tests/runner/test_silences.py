@@ -15,7 +15,7 @@ from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import too_few_clients
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import after_early_warning, cpu_advice, problems_of, with_diagnosis
+from ycsbpy.runner.run_problems import cpu_advice, find_problems, reword_after_client_warning, with_diagnosis
 from ycsbpy.testing import VirtualClock
 
 PLAN = PhasePlan(Phase.RUN, None, clients=4, target=50, seconds=8)
@@ -145,9 +145,9 @@ def test_a_busy_machine_is_shown_beside_too_few_clients():
     summary = go(clock, plan, taking(clock, 40 * MS))
     for waiting, is_shown in ((0.4, True), (0.05, False)):
         summary = replace(summary, client_load=ClientLoad(1, 0.1, waiting))
-        (missed,) = problems_of(plan, summary)
+        (missed,) = find_problems(plan, summary)
         assert (missed.kind, missed.cause) == ("target_missed", "few_clients")
-        for text in (missed.text, after_early_warning(missed, summary).text):
+        for text in (missed.text, reword_after_client_warning(missed, summary).text):
             assert ("Busy machine: the client waited for a core 40% of the time" in text) == is_shown
 
 

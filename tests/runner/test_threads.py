@@ -17,7 +17,7 @@ from ycsbpy.errors import RunError
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.runner.phases import run_phase
-from ycsbpy.runner.plan import PhasePlan, Retries
+from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
 from ycsbpy.workload.base import Workload
@@ -233,7 +233,7 @@ def test_threads_send_batches_and_look_at_what_they_bring() -> None:
     values = {"recordcount": 100, "operationcount": 1000, "fieldcount": 1, "fieldlength": 5, "dataintegrity": True}
     workload = CoreWorkload.from_config(make_config({**values, "readproportion": 1, "updateproportion": 0}), 1)
     driver = Batching(workload.key(42))
-    again = Retries(1, 0.001)
+    again = InsertRetryPolicy(1, 0.001)
     load = PhasePlan(Phase.LOAD, 100, 5, batch=7, insert_retries=again)
     loaded = asyncio.run(run_phase(load, workload, driver, SystemClock()))
     assert sorted(driver.sizes) == [2, *[7] * 14]

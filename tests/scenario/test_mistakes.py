@@ -18,7 +18,7 @@ from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_monitor import Watch
+from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.stop import MISTAKE, StopSignal
 from ycsbpy.scenario.config import configured
 from ycsbpy.testing import VirtualClock
@@ -64,7 +64,7 @@ def _with_a_scenario(tmp_path, monkeypatch):
 )
 def test_which_failures_stop_a_phase(views, buys, message, seconds, plan, stops):
     stop = StopSignal()
-    watch = Watch(PhasePlan(**{"phase": Phase.RUN, "count": None, **plan}), stop, NullObserver(), 0)
+    watch = PhaseMonitor(PhasePlan(**{"phase": Phase.RUN, "count": None, **plan}), stop, NullObserver(), 0)
     errors = [ErrorCount("buy", "FAILED", "any", buys.failed + buys.unknown, message, is_mistake=message == TYPO)]
     for _ in range(2):
         watch.poll(seconds * 10**9, {"view": Accounting(ok=views), "buy": buys}, views + buys.done, errors)

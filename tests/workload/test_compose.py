@@ -13,7 +13,7 @@ import ycsbpy
 from ycsbpy.config import make_config
 from ycsbpy.errors import PropertyError
 from ycsbpy.ops import Phase
-from ycsbpy.runner.native_choice import not_native
+from ycsbpy.runner.native_choice import engine_unsupported_reason
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.workload import compose as parts
 from ycsbpy.workload.core import CoreWorkload
@@ -57,7 +57,7 @@ def test_what_is_composed_is_what_the_properties_say() -> None:
 def test_what_is_composed_runs_in_the_engine() -> None:
     config = make_config({**parts.compose(mix=parts.Mix(read=1)), "recordcount": 10, "tikv.pd": "x:1"})
     native = pytest.importorskip("ycsbpy.databases.tikv.native_driver").TikvNativeDriver
-    assert not not_native(native.from_config(config), make_workload(config, 1), PhasePlan(Phase.RUN, 10))
+    assert not engine_unsupported_reason(native.from_config(config), make_workload(config, 1), PhasePlan(Phase.RUN, 10))
 
 
 def test_it_loads_and_runs() -> None:

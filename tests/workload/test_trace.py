@@ -14,7 +14,7 @@ from ycsbpy.commands.replay import replay_job
 from ycsbpy.config import make_config
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.recorded_times import RecordedTimes
+from ycsbpy.runner.recorded_times import TraceSchedule
 from ycsbpy.testing import VirtualClock
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.trace import traced
@@ -111,8 +111,8 @@ def test_operations_begin_when_they_were_recorded() -> None:
         began.append(clock.now_ns())
         return OK
 
-    times = RecordedTimes([5.0, 5.0, 5.25, 6.5], speed=2)
-    summary = go(clock, PhasePlan(Phase.RUN, 6, clients=3, target=times.rate, recorded=times), answer)
+    times = TraceSchedule([5.0, 5.0, 5.25, 6.5], speed=2)
+    summary = go(clock, PhasePlan(Phase.RUN, 6, clients=3, target=times.rate, trace_schedule=times), answer)
     assert [(at - began[0]) // MS for at in began] == [0, 0, 125, 750, 1000, 1000]  # then it begins again
     assert times.rate == 4
     assert summary.throughput == pytest.approx(6 / 1.125)

@@ -25,7 +25,7 @@ from ycsbpy.report.recording import format_final_metrics
 from ycsbpy.report.stages import stage_lines
 from ycsbpy.report.text import finished_banner, interval_lines, properties_lines
 from ycsbpy.report.why import diagnosis_lines
-from ycsbpy.runner.run_problems import after_early_warning
+from ycsbpy.runner.run_problems import reword_after_client_warning
 from ycsbpy.runner.stop import MISTAKE
 from ycsbpy.wording import per_second
 
@@ -129,7 +129,7 @@ class ResultPrinter(ABC):
             return problem
         for phase in document.phases:
             if problem.kind == ProblemKind.TARGET_MISSED and problem in phase.problems:
-                return after_early_warning(problem, phase)
+                return reword_after_client_warning(problem, phase)
         return problem
 
     def _is_on_screen(self, warning: object) -> bool:

@@ -32,14 +32,14 @@ from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import TOTAL, counts_of, summary_of
 from ycsbpy.measure.windows import added
-from ycsbpy.runner.client_estimate import needed
+from ycsbpy.runner.client_estimate import clients_needed
 from ycsbpy.runner.run_problems import (
     SUMMARY_PROBLEM_KINDS,
-    client_is_limit,
     cpu_advice,
     describe_top_error,
+    find_problems,
     find_script_errors,
-    problems_of,
+    is_client_bound,
 )
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, Ending
@@ -59,7 +59,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import Observer, Progress
     from ycsbpy.measure.summary import Series, Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner
+    from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.statistics.capacity_search import SearchResult, Step
     from ycsbpy.workload.base import Workload
@@ -286,7 +286,7 @@ class _ProgressOnlyObserver(NullObserver):
 class _StepRunner:
     """Runs the initial probe and the fixed-rate steps of a capacity search."""
 
-    def __init__(self, run: PhaseRunner, order: PhaseOrder, notify: Notify) -> None:
+    def __init__(self, run: PhaseRunner, order: PhaseRequest, notify: Notify) -> None:
         plan, driver = order.plan, order.driver
         self.stop = order.stop
         self._notify = notify
@@ -323,7 +323,8 @@ class _StepRunner:
         self.clients = max(
             self.clients,
             min(
-                self._max_clients, _CLIENT_HEADROOM_FACTOR * needed(step.rate / self._plan.batch, self._min_service_ns)
+                self._max_clients,
+                _CLIENT_HEADROOM_FACTOR * clients_needed(step.rate / self._plan.batch, self._min_service_ns),
             ),
         )
         plan = replace(
@@ -352,7 +353,7 @@ class _StepRunner:
         is_fast = total.service.sum_ns / total.service.total < _MAX_SLOWDOWN_RATIO * self._min_service_ns
         return is_fast and total.service.sum_ns > _SATURATED_UTILIZATION * self.clients * summary.elapsed_ns
 
-    async def _run_phase(self, order: PhaseOrder) -> Summary:
+    async def _run_phase(self, order: PhaseRequest) -> Summary:
         plan = order.plan
         try:
             summary = await self._run(order)
@@ -401,7 +402,7 @@ class RateSearch:
         self._max_rate = max_rate
         self._completed_steps: list[tuple[_StepMeasurements, Summary]] = []
 
-    async def __call__(self, run: PhaseRunner, order: PhaseOrder) -> Summary:
+    async def __call__(self, run: PhaseRunner, order: PhaseRequest) -> Summary:
         plan, stop = order.plan, order.stop
         steps = _StepRunner(run, order, self._notify)
         summary = _with_script_errors(await steps.probe(self._max_rate), plan)
@@ -425,7 +426,7 @@ class RateSearch:
             elif _has_fatal_problem(summary):
                 return summary
             elif not self._meets_slos(counter.measurements) and (
-                client_is_limit(summary) or steps.is_limited_by_client_count(summary)
+                is_client_bound(summary) or steps.is_limited_by_client_count(summary)
             ):
                 limit, client_rate = Limit.CLIENT, summary.throughput
             else:
@@ -542,7 +543,7 @@ class RateSearch:
         if any(slo.figure == "errors" for slo in self._slos):
             plan = replace(plan, allowed_errors=AllowedErrors(percent=100))
         seen = [problem for problem in full_summary.problems if problem.kind not in SUMMARY_PROBLEM_KINDS]
-        return replace(summary, problems=problems_of(plan, summary, seen))
+        return replace(summary, problems=find_problems(plan, summary, seen))
 
 
 def _displayed_slo(slos: Sequence[Objective], limiting: int = 0) -> Objective:
@@ -582,7 +583,7 @@ def _client_limit_problem(step: Summary) -> Problem:
         f"it can generate at most {step.throughput:,.0f} operations per second, and the cluster may be able to do more"
     )
     advice = f"give it {cpu_advice(step)}"
-    if not client_is_limit(step):
+    if not is_client_bound(step):
         advice = f"all {step.clients:,} clients were busy and no slower than at low load: use more (--threads)"
     return make_problem(ProblemKind.THIS_CLIENT_IS_THE_LIMIT, f"{text}; {advice}")
 

@@ -26,9 +26,9 @@ from ycsbpy.measure.silences import total_stall_ns
 from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, memory_shortage_message
 from ycsbpy.report.distinct_files import files_with_role
-from ycsbpy.runner.phase_runner import PhaseOrder, run_here
-from ycsbpy.runner.recorded_times import RecordedTimes
-from ycsbpy.runner.run_problems import client_is_limit, target_missed
+from ycsbpy.runner.phase_runner import PhaseRequest, run_in_process
+from ycsbpy.runner.recorded_times import TraceSchedule
+from ycsbpy.runner.run_problems import is_client_bound, missed_target_problem
 from ycsbpy.wording import counted, seconds
 from ycsbpy.workload.trace import ReplayWorkload
 from ycsbpy.workload.trace_formats.reader import FilePath, TraceReader, TraceStream, files_of
@@ -196,7 +196,7 @@ def _max_operations(limits: RunSettings) -> float:
     return min(limits.operations or math.inf, in_time)
 
 
-def _recorded_schedule(reader: TraceReader, store: TraceStore, speed: float | None) -> RecordedTimes | None:
+def _recorded_schedule(reader: TraceReader, store: TraceStore, speed: float | None) -> TraceSchedule | None:
     """Sort the trace's operations and return their schedule, or None without usable timestamps or a ``speed``."""
     if reader.first_unordered:
         store.sort()
@@ -207,7 +207,7 @@ def _recorded_schedule(reader: TraceReader, store: TraceStore, speed: float | No
     recorded = store.times()
     if recorded[0] == recorded[store.count - 1]:
         return None
-    times = RecordedTimes(recorded, speed)
+    times = TraceSchedule(recorded, speed)
     if not _MIN_RATE <= times.rate <= MAX_RATE:
         raise UsageError(
             f"{reader.name}: its times give {times.rate:.3g} operations per second, not {_MIN_RATE} to {MAX_RATE:,.0f}; "
@@ -238,7 +238,7 @@ def _explain_missing_records(store: TraceStore, *, preload: bool) -> str:
 
 
 async def _run_replay(
-    times: RecordedTimes | None, stream: TraceStream, truncated_at: int | None, why_missing: str, order: PhaseOrder
+    times: TraceSchedule | None, stream: TraceStream, truncated_at: int | None, why_missing: str, order: PhaseRequest
 ) -> Summary:
     """Run the replay phase, and add replay-specific problems to its summary.
 
@@ -247,15 +247,15 @@ async def _run_replay(
     plan, workload = order.plan, order.workload
     assert isinstance(workload, ReplayWorkload)
     workload.key_order.waits = 0
-    summary = await run_here(replace(order, plan=replace(plan, recorded=times)))
+    summary = await run_in_process(replace(order, plan=replace(plan, trace_schedule=times)))
     ended, problems = summary.accounting, list(summary.problems)
     waits = min(workload.key_order.waits, ended.done)
     if waits > _KEY_WAIT_WARNING_FRACTION * ended.done:
         waited = f"{waits:,} of {ended.done:,} operations waited for an earlier one on their key"
         missed = next((problem for problem in problems if problem.kind == ProblemKind.TARGET_MISSED), None)
-        has_cause = client_is_limit(summary) or total_stall_ns(summary)
+        has_cause = is_client_bound(summary) or total_stall_ns(summary)
         if missed is not None and not has_cause:  # the generic reason mistakes waiting clients for slow ones
-            problems[problems.index(missed)] = target_missed(summary, ProblemCause.POPULAR_KEYS, waited)
+            problems[problems.index(missed)] = missed_target_problem(summary, ProblemCause.POPULAR_KEYS, waited)
         elif waits >= _MIN_KEY_WAITS_TO_WARN:
             problems.append(
                 make_problem(ProblemKind.POPULAR_KEYS, f"{waited}, so fewer were in flight than there are clients")

@@ -13,7 +13,7 @@ from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.measure.diagnosis import PARTS, Breakdown
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.summary import ClientLoad
-from ycsbpy.runner.run_problems import client_is_limit
+from ycsbpy.runner.run_problems import is_client_bound
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -71,7 +71,7 @@ def with_client_waits(breakdowns: Sequence[Breakdown], summary: Summary, rest: s
     if not busy or not rest_ns:
         return tuple(breakdowns)
     calls_ns = sum((each.service_ns - each.of("scenario")) * each.count for each in breakdowns)
-    if client_is_limit(summary):  # responses come in bursts, and wait whenever the thread is busy
+    if is_client_bound(summary):  # responses come in bursts, and wait whenever the thread is busy
         waited_ns = busy * calls_ns
     else:  # a single-server queue with at most one response per client (Schweitzer's formula)
         clients = max(1.0, summary.clients / load.threads)

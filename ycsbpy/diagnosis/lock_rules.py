@@ -10,7 +10,7 @@ from ycsbpy.diagnosis.causes import CONTENTION_ADVICE, NOTABLE_FRACTION, format_
 from ycsbpy.diagnosis.server_figures import MIN_EVENTS
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY, LOCK_ACTIVITIES, Activity
-from ycsbpy.runner.contention import failed_by_conflicts, lost_attempts
+from ycsbpy.runner.contention import conflict_costs, count_conflict_failures
 from ycsbpy.wording import counted, duration
 
 if TYPE_CHECKING:
@@ -92,10 +92,10 @@ def _describe_aborts(server: ServerMetrics) -> tuple[str, list[str], str]:
     run, counters = server.run, server.counters
     lost = [
         each
-        for each in lost_attempts(run.summary)
+        for each in conflict_costs(run.summary)
         if not run.focus_operations or each.operation in run.focus_operations
     ]
-    facts, failed = [each.text for each in lost[:1]], failed_by_conflicts(run.summary)
+    facts, failed = [each.text for each in lost[:1]], count_conflict_failures(run.summary)
     of_statements = [counts for counts in run.summary.calls.values() if not counts.key_calls]
     ended = failed + sum(counts.repeated_transactions for counts in of_statements)
     deadlocks = round(min(ended, counters.of("deadlocks")))

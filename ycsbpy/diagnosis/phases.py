@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.server_facts import Setup
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner
+    from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner
 
 __all__ = ["ScrapeResult", "StoreWatcher", "run_diagnosed"]
 
@@ -40,7 +40,7 @@ _SCRAPER_START_DELAY_S = 0.5
 _SCRAPER_TIMEOUT_S = 5.0
 
 
-async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, order: PhaseOrder) -> Summary:
+async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, order: PhaseRequest) -> Summary:
     """Run a phase while scraping the TiKV stores, and return its summary with a diagnosis."""
     watcher = StoreWatcher(pd, tls)
     try:

@@ -30,8 +30,8 @@ from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, FEW_CLIENTS, SLOW_NETWOR
 from ycsbpy.measure.problems import BUSY_MACHINE, ProblemKind, has_problem
 from ycsbpy.measure.silences import has_outage
 from ycsbpy.runner.client_estimate import too_few_clients
-from ycsbpy.runner.contention import conflicts_met, failed_by_conflicts, lost_attempts
-from ycsbpy.runner.run_problems import client_is_limit, cpu_advice
+from ycsbpy.runner.contention import conflict_costs, count_conflict_failures, count_conflicts
+from ycsbpy.runner.run_problems import cpu_advice, is_client_bound
 from ycsbpy.wording import counted, duration, seconds
 
 if TYPE_CHECKING:
@@ -143,7 +143,7 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
         summary,
         len(run.requests_by_store),
         has_headroom=has_capacity,
-        knows_writes=has_write_timings or bool(run.hosts),
+        has_write_metrics=has_write_timings or bool(run.hosts),
     )
     return finding and replace(finding, explains_ns=waited.ns)
 
@@ -153,7 +153,7 @@ def detect_client_cpu(run: PhaseMetrics) -> Finding | None:
     summary = run.summary
     load, scenario_fraction = busiest_thread_load(summary), scenario_thread_fraction(summary)
     is_starved = load.waiting >= _CPU_STARVED_FRACTION and run.time_in("core").ns >= NOTABLE_FRACTION * run.service_ns
-    if not (client_is_limit(summary) or (is_starved and not run.stores)):
+    if not (is_client_bound(summary) or (is_starved and not run.stores)):
         return None
     title, advice = "Client's CPU", f"Give it {cpu_advice(summary)}"
     evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
@@ -171,7 +171,7 @@ def detect_client_cpu(run: PhaseMetrics) -> Finding | None:
 def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
     """Detect slow timestamp requests. PD serves them from memory, so they should take no longer than a read."""
     time = run.time_in("timestamps")
-    if time.ns < 2 * _NS_PER_MS or time.fraction < 2 * NOTABLE_FRACTION or client_is_limit(run.summary):
+    if time.ns < 2 * _NS_PER_MS or time.fraction < 2 * NOTABLE_FRACTION or is_client_bound(run.summary):
         return None
     evidence = f"an operation waits {duration(time.ns)} for PD, {format_time_fraction(time)}"
     advice = "Check the CPU of PD's leader and the network to it"
@@ -189,10 +189,10 @@ def detect_other_traffic(run: PhaseMetrics) -> Finding | None:
 
 def detect_conflicts(run: PhaseMetrics) -> Finding | None:
     """Detect operations that wait, fail or retry because they contend for the same keys."""
-    met, failed = conflicts_met(run.summary), failed_by_conflicts(run.summary)
+    met, failed = count_conflicts(run.summary), count_conflict_failures(run.summary)
     lost = [
         each
-        for each in lost_attempts(run.summary)
+        for each in conflict_costs(run.summary)
         if not run.focus_operations or each.operation in run.focus_operations
     ]
     time = run.time_in("latch", "locks")

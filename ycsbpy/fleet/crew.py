@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.runner.phase_runner import PhaseOrder
+    from ycsbpy.runner.phase_runner import PhaseRequest
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
 
@@ -87,7 +87,7 @@ class WorkerPool:
         if failure := self._startup_error():
             raise failure
 
-    async def run_phase(self, request: PhaseOrder) -> Summary:
+    async def run_phase(self, request: PhaseRequest) -> Summary:
         """Run one phase on all workers and return the merged summary. Implements ``PhaseRunner``.
 
         Raises the error of a worker that cannot start, or ``Interrupted`` if the job was stopped before any phase.
@@ -132,7 +132,7 @@ class WorkerPool:
 
     # ---- running a phase
 
-    def _request_step(self, request: PhaseOrder) -> None:
+    def _request_step(self, request: PhaseRequest) -> None:
         for worker in self._workers:
             worker.metrics, worker.queued_response = WorkerMetrics(), None
             if worker.lost_reason:
@@ -141,7 +141,7 @@ class WorkerPool:
                 worker.document = worker.error = None
                 _send(worker, messages.RunStep(_plan_for_shard(request.plan, worker.shard), request.workload.seed))
 
-    async def _wait_for_results(self, request: PhaseOrder, live: CombinedProgress) -> None:
+    async def _wait_for_results(self, request: PhaseRequest, live: CombinedProgress) -> None:
         """Wait until each worker has a result."""
 
         def have_results() -> bool:

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Series
     from ycsbpy.measure.windows import StoreWindow
-    from ycsbpy.runner.phase_runner import PhaseOrder
+    from ycsbpy.runner.phase_runner import PhaseRequest
 
 __all__ = ["CombinedProgress"]
 
@@ -41,7 +41,7 @@ class CombinedProgress:
     SLOs are evaluated on the combined measurements.
     """
 
-    def __init__(self, request: PhaseOrder, workers: Sequence[WorkerState]) -> None:
+    def __init__(self, request: PhaseRequest, workers: Sequence[WorkerState]) -> None:
         self.slos = SloMonitor(request.plan, request.stop, lambda _: self._target)
         self.windows = WindowLog()
         """The per-second timeline of the measured phase. Only the parent keeps it."""

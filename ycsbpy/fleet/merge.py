@@ -28,7 +28,7 @@ from ycsbpy.observe.events import with_recovery
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import non_problem_warnings, revise_document
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, problems_of
+from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, find_problems
 from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import counted
 
@@ -162,7 +162,7 @@ def _merge_phase(title: str, documents: Mapping[Shard, Document], timeline: Wind
     merged = replace(merged, problems=tuple(seen))  # otherwise each shard's delay would be reported again
     # Keep the shard's message: only it has the time after which the shard gave up.
     gave_up = {one.kind: one for part in parts.values() for one in part.problems if one.kind == ProblemKind.GAVE_UP}
-    return replace(merged, problems=tuple(gave_up.get(one.kind, one) for one in problems_of(plan, merged, seen)))
+    return replace(merged, problems=tuple(gave_up.get(one.kind, one) for one in find_problems(plan, merged, seen)))
 
 
 def _shift_windows(part: Summary, origin_ns: int) -> Sequence[Window]:
@@ -217,7 +217,7 @@ def _rebuild_plan(document: Document, merged: Summary) -> PhasePlan:
         batch=merged.batch,
         give_up_after=give_up,
         allowed_errors=allowed,
-        finds_all=finds_all,
+        expects_all_records=finds_all,
         allowed_misses=misses,
     )
 

@@ -24,7 +24,7 @@ from ycsbpy.measure.progress import NullObserver, Progress
 from ycsbpy.measure.summary import Accounting, counts_of
 from ycsbpy.processes.shared_limits import WORKERS, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import CommonStart
-from ycsbpy.runner.phase_runner import run_here
+from ycsbpy.runner.phase_runner import run_in_process
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
 from ycsbpy.tables.insert_position import first_free
 from ycsbpy.workload.core import CoreWorkload, insert_results
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Series, Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner
+    from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
@@ -121,7 +121,7 @@ class Worker:
         await self.stop.unless_requested(self._start.all_gather(0))
         return await run_job_async(job, observer=self._reporter, notify=self._notify, stop=self.stop, start=self._start)
 
-    async def _run_steps(self, job: Job, run: PhaseRunner, request: PhaseOrder) -> Summary:
+    async def _run_steps(self, job: Job, run: PhaseRunner, request: PhaseRequest) -> Summary:
         """Run the steps that the parent's capacity search requests. The driver stays open between steps."""
         summary, workload = None, request.workload
         while (received := await self._steps.get()) is not None:
@@ -141,7 +141,7 @@ class Worker:
             raise errors.Interrupted("the search has ended before its first step")
         return summary
 
-    async def _next_workload(self, request: PhaseOrder, last: Workload, step: messages.RunStep) -> Workload:
+    async def _next_workload(self, request: PhaseRequest, last: Workload, step: messages.RunStep) -> Workload:
         """Return the workload for the next search step, reseeded and with inserts that start after all workers'
         records."""
         workload, free = request.workload, 0
@@ -221,7 +221,7 @@ class _ParentBarrier(CommonStart):
         response: messages.Proceed = await self._request(messages.AtBarrier(value))
         return response.values
 
-    async def agree(self, is_ok: bool) -> bool:
+    async def all_workers_ok(self, is_ok: bool) -> bool:
         return all(await self.all_gather(is_ok))
 
     async def broadcast_from_first(self, value: Any) -> Any:
@@ -252,11 +252,11 @@ class _ProgressSender(NullObserver):
         self._histograms: messages.WindowHistograms | None = None
         self._offset_ns = self._late_ns = 0
 
-    async def run_phase(self, request: PhaseOrder) -> Summary:
+    async def run_phase(self, request: PhaseRequest) -> Summary:
         """Run a measured phase, then send the measurements of its final, partial second."""
         plan = request.plan
         sinks = replace(request.sinks, windows=(*request.sinks.windows, self), keeps_time_line=True)
-        summary = await run_here(replace(request, sinks=sinks))
+        summary = await run_in_process(replace(request, sinks=sinks))
         assert self._histograms is not None
         self._histograms = replace(self._histograms, is_last=True)
         done, failed = summary.accounting.done, sum(error.count for error in summary.errors)

@@ -16,8 +16,8 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import non_problem_warnings, revise_document
-from ycsbpy.runner.native_choice import not_native
-from ycsbpy.runner.processes import processes_beside_server, useful_processes
+from ycsbpy.runner.native_choice import engine_unsupported_reason
+from ycsbpy.runner.processes import max_auto_processes, useful_processes
 from ycsbpy.scenario.workers_property import AUTO, WORKERS, workers_of
 from ycsbpy.wording import counted
 
@@ -171,10 +171,10 @@ def _useful_worker_count(job: Job, database: Database) -> int:
     if not sys.executable or not database.capabilities.keeps_data:  # each process would have a database of its own
         return 1
     plan, driver = phase_plans(job, load_first=False)[-1], database.driver()
-    if job.workload.native_source is not None and not not_native(driver, job.workload, plan):
+    if job.workload.native_source is not None and not engine_unsupported_reason(driver, job.workload, plan):
         return 1  # the engine uses all cores by itself
     if job.search is not None:  # a search chooses its own clients and rates
-        return processes_beside_server(driver)
+        return max_auto_processes(driver)
     return useful_processes(plan, driver)
 
 

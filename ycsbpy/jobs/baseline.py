@@ -14,7 +14,7 @@ from ycsbpy.report.comparison_text import comparison_lines
 from ycsbpy.report.distinct_files import NamedFile, files_with_role, is_same_file
 from ycsbpy.report.document import revise_document
 from ycsbpy.report.sources import folders_in, read_reports
-from ycsbpy.runner.run_problems import without_more_clients
+from ycsbpy.runner.run_problems import drop_more_clients_advice
 from ycsbpy.statistics.comparison import Speed
 
 if TYPE_CHECKING:
@@ -85,7 +85,7 @@ class Baseline:
         if not is_slower or any(each.run.clients > document.phases[-1].clients for each in self.runs):
             return document
         *earlier, run = document.phases
-        run = without_more_clients(run, "the baseline was faster without more clients")
+        run = drop_more_clients_advice(run, "the baseline was faster without more clients")
         return revise_document(document, phases=(*earlier, run))
 
     def _contains_path(self, path: str) -> bool:

@@ -27,7 +27,7 @@ from ycsbpy.jobs.watchers import with_metrics, with_watcher
 from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
 from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.recording import MeasurementWriters, open_measurement_writers
-from ycsbpy.runner.common_start import CommonStart, start_text
+from ycsbpy.runner.common_start import CommonStart, format_start_time
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ def run_job(
     """
     stop, loop = stop or StopSignal(), JobLoop()
     if (start_ns := job.settings.start_at_ns) is not None and start_ns > time.time_ns():
-        notify(start_text(start_ns))
+        notify(format_start_time(start_ns))
     with stop_on_signals(loop, stop, notify):
         return run_and_close(loop, (executor or run_job_async)(job, observer=observer, notify=notify, stop=stop))
 

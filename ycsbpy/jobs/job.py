@@ -19,7 +19,7 @@ from ycsbpy.jobs.journal import RecoveryJournal
 from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operations
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
-from ycsbpy.runner.phase_runner import PhaseOrder, PhaseRunner, Search, run_here
+from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner, Search, run_in_process
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.given_table import table_warnings
@@ -91,7 +91,7 @@ class Job:
     warnings: tuple[str, ...] = ()
     slos: tuple[Objective, ...] = ()
     needs_existing_data: bool = False
-    phase_runner: PhaseRunner = run_here
+    phase_runner: PhaseRunner = run_in_process
     """The function that runs each measured phase, in this process or on workers."""
     search: Search | None = None
     """A capacity search, which runs several phases instead of the single measured phase."""
@@ -164,7 +164,7 @@ class Job:
             has_workload_object=is_object,
         )
 
-    async def measure(self, order: PhaseOrder) -> Summary:
+    async def measure(self, order: PhaseRequest) -> Summary:
         """Run the measured phase, or the capacity search if the job has one."""
         if self.search is None:
             return await self.phase_runner(order)
@@ -199,7 +199,7 @@ class Job:
         return self.command == "load" and self.settings.pre_split != 1
 
     @property
-    def finds_all(self) -> bool:
+    def expects_all_records(self) -> bool:
         """Whether every record that a run reads must exist: no operation deletes records, and they do not expire."""
         return self.command == "run" and self.workload.finds_all and not self.config.integer("tikv.ttl")
 

@@ -17,7 +17,7 @@ from ycsbpy.jobs.memory_check import check_memory
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
-from ycsbpy.runner.native_choice import check_python_allowed, not_native, operations_of
+from ycsbpy.runner.native_choice import check_python_allowed, engine_unsupported_reason, phase_operation_names
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.workload.namesakes import settings_of
 
@@ -78,7 +78,7 @@ def check_driver(job: Job, driver: DriverBase, intent: JobIntent) -> None:
     if job.outputs.history:
         check_recordable(driver)
     plan = phase_plans(job, load_first=False)[-1]
-    if reason := not_native(driver, workload, plan):
+    if reason := engine_unsupported_reason(driver, workload, plan):
         if workload.strict_data is not None:
             raise job.config.error("dataintegrity", f"strict needs the driver native, but {reason}")
         check_python_allowed(reason, workload, plan)
@@ -89,9 +89,9 @@ def check_driver(job: Job, driver: DriverBase, intent: JobIntent) -> None:
 def job_intent(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
     """Summarise what the job will do, for the database's checks. In a new database, a run loads the records first."""
     loads = job.command == "load" or is_new or bool(job.preload)
-    operations = operations_of(job.workload, Phase.RUN) if job.command == "run" else frozenset()
+    operations = phase_operation_names(job.workload, Phase.RUN) if job.command == "run" else frozenset()
     if loads:
-        operations |= operations_of(job.workload, Phase.LOAD)
+        operations |= phase_operation_names(job.workload, Phase.LOAD)
     settings = settings_of(job.workload)
     intent = JobIntent(
         command=job.command,

@@ -24,7 +24,7 @@ from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
 from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.ops import Phase
-from ycsbpy.runner.phase_runner import PhaseOrder
+from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
@@ -91,7 +91,9 @@ async def run_phases(
             sinks = job.journal.attach(files.sinks, measured, running.build_report(), running.notify)
             async with steps_in_order(running, workload):
                 summary = await job.measure(
-                    PhaseOrder(measured, workload, client, clock, stop, observer, sinks, running.start, running.notify)
+                    PhaseRequest(
+                        measured, workload, client, clock, stop, observer, sinks, running.start, running.notify
+                    )
                 )
             running.phases.append(summary)
             running.has_measured = True

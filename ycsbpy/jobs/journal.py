@@ -15,7 +15,7 @@ from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_stream
 from ycsbpy.report.unfinished import JournalFolder, journal_path_prefixes
 from ycsbpy.runner.pacing import due_times
-from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, problems_of
+from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, find_problems
 from ycsbpy.wording import seconds
 
 if TYPE_CHECKING:
@@ -147,7 +147,7 @@ class RecoveryJournal(NullObserver):
 def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     """Summarise the phase as if it had been killed at the end of the last time window."""
     due = 0
-    if (times := plan.recorded or due_times(plan)) is not None:
+    if (times := plan.trace_schedule or due_times(plan)) is not None:
         due = plan.shard.local_count(times.due_before(max(0, counts.elapsed_ns - _START_GRACE_NS)))
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
     phase = plan.summary(counts.finalize_aborted(planned=plan.operations, due=due))
@@ -155,5 +155,5 @@ def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
     if plan.slos:
         text += ", and SLOs are not evaluated"
     incomplete = make_problem(ProblemKind.INCOMPLETE, text, RunError.exit_code)
-    problems = worst_first((incomplete, *problems_of(plan, phase, phase.problems)))
+    problems = worst_first((incomplete, *find_problems(plan, phase, phase.problems)))
     return replace(phase, stopped_by="kill", problems=problems, windows=())

@@ -18,8 +18,8 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
 from ycsbpy.jobs.server_checks import check_server, connect
 from ycsbpy.report.document import non_problem_warnings
-from ycsbpy.runner.phase_runner import PhaseOrder
-from ycsbpy.runner.phases import try_clients
+from ycsbpy.runner.phase_runner import PhaseRequest
+from ycsbpy.runner.phases import check_clients_connect
 
 if TYPE_CHECKING:
     from contextlib import AsyncExitStack
@@ -49,7 +49,7 @@ class WorkerLauncher(Protocol):
 
 
 class StartedWorkers(Protocol):
-    async def run_phase(self, order: PhaseOrder) -> Summary:
+    async def run_phase(self, order: PhaseRequest) -> Summary:
         """Run one phase on the workers. Raises ``Interrupted`` if the job was stopped before any phase."""
 
     async def finish(self) -> Document:
@@ -86,7 +86,7 @@ async def prepare_for_workers(
         await check_server(running, database, resources, stack)
         await drop_data(job, resources.table, running.notify)
     elif job.command == "load" and resources.table is not None and database.capabilities.has_server:
-        await try_clients(
+        await check_clients_connect(
             phase_plans(job, load_first=False)[-1], job.workload, resources.driver, running.stop, running.notify
         )
 
@@ -97,7 +97,7 @@ async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Me
     plan = phase_plans(job, load_first=False)[-1]
     sinks = job.journal.attach(files.sinks, plan, replace(running.build_report(), driver={}), running.notify)
     with closing(SystemClock()) as clock, suppress(Interrupted):
-        order = PhaseOrder(plan, job.workload, None, clock, running.stop, running.observer, sinks)
+        order = PhaseRequest(plan, job.workload, None, clock, running.stop, running.observer, sinks)
         running.phases.append(await job.measure(order))
         running.has_measured = True
     shards = await workers.finish()

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
-from ycsbpy.runner.blocking import to_its_end
+from ycsbpy.runner.blocking import run_to_completion
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -31,7 +31,7 @@ async def open_driver(driver: Driver | SyncDriver, notify: Notify, warn: Notify 
         reports_waits_to(driver, notify)
     try:
         if isinstance(driver, SyncDriver):
-            await to_its_end(driver.open)
+            await run_to_completion(driver.open)
         else:
             await driver.open()
         yield

@@ -61,7 +61,7 @@ async def _advance_steps(running: RunningJob, load: ScenarioLoad, order: StepOrd
             if kind == load.kinds[-1]:
                 return
             is_in_doubt = running.checkpointer is not None and running.checkpointer.is_in_doubt
-            if not await running.agree(is_complete and not is_in_doubt) and not running.stop.reason:
+            if not await running.all_workers_ok(is_complete and not is_in_doubt) and not running.stop.reason:
                 running.stop.request(INCOMPLETE_STEP)
             if running.stop.reason:
                 return
@@ -78,7 +78,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
     has_failed = any(problem.exit_code for problem in running.problems)
     is_written = summary.accounting.ok == summary.accounting.planned and not has_failed
     is_first = job.settings.shard.index == 0
-    if running.stop.reason or not await running.agree(is_written):
+    if running.stop.reason or not await running.all_workers_ok(is_written):
         is_reported = has_failed or any(problem.exit_code for problem in summary.problems)
         if is_first and not is_reported and load.config.has_after_load:
             running.problems.append(
@@ -88,7 +88,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
     problem = await _run_after_load(running, driver, table) if is_first else None
     if problem is not None:
         running.problems.append(problem)
-    if await running.agree(problem is None) and isinstance(checkpointer, StepCheckpointer):
+    if await running.all_workers_ok(problem is None) and isinstance(checkpointer, StepCheckpointer):
         await checkpointer.finish()
         await running.stop.unless_requested(checkpointer.ensure_stored(running.notify, running.warn))
 

@@ -11,7 +11,7 @@ from ycsbpy.config.settings import RunSettings, is_cache
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
-from ycsbpy.runner.plan import PhasePlan, Retries
+from ycsbpy.runner.plan import InsertRetryPolicy, PhasePlan
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
@@ -34,10 +34,10 @@ def phase_plans(job: Job, *, load_first: bool) -> list[PhasePlan]:
         seconds=settings.max_seconds,
         interval=settings.interval_seconds,
         batch=settings.batch,
-        insert_retries=Retries(settings.insert_retries, settings.insert_retry_seconds),
+        insert_retries=InsertRetryPolicy(settings.insert_retries, settings.insert_retry_seconds),
         give_up_after=settings.give_up_seconds,
         allowed_errors=settings.allowed_errors,
-        finds_all=job.finds_all,
+        expects_all_records=job.expects_all_records,
         allowed_misses=job.config.allowed_errors("allowmisses"),
         stops_if_empty=not (job.needs_existing_data or job.config.as_go_ycsb or is_cache(job.config)),
         slos=tuple(one for one in job.slos if shard.is_unsharded or one.of_target or one.figure != "rate"),

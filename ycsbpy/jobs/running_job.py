@@ -67,14 +67,14 @@ class RunningJob:
         """Whether this process pre-splits the table. With workers, only the first does, and the others wait."""
         return self.job.pre_splits and not (self.is_worker and self.job.settings.shard.index > 0)
 
-    async def agree(self, is_ok: bool) -> bool:
+    async def all_workers_ok(self, is_ok: bool) -> bool:
         """Wait at a barrier for all workers, and return whether all of them passed a true ``is_ok``.
 
         Return False if a worker has exited or the job was stopped. Without workers, return ``is_ok`` at once.
         """
         if not self.is_worker or self.start is None:
             return is_ok
-        return bool(await self.stop.unless_requested(self.start.agree(is_ok)))
+        return bool(await self.stop.unless_requested(self.start.all_workers_ok(is_ok)))
 
     def warn(self, line: str) -> None:
         """Show a warning now, and keep it for the report."""

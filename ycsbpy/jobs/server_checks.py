@@ -18,7 +18,7 @@ from ycsbpy.jobs.opening import open_driver, wait_for_cancellations
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.calls import get_custom_calls
-from ycsbpy.runner.phases import try_clients
+from ycsbpy.runner.phases import check_clients_connect
 from ycsbpy.tables.deleted_records import deletes
 from ycsbpy.tables.description import Manifest
 from ycsbpy.tables.extent import on_remaining
@@ -153,7 +153,9 @@ async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncD
     """
     job = running.job
     if job.settings.shard.is_unsharded:
-        await try_clients(phase_plans(job, load_first=False)[-1], job.workload, driver, running.stop, running.notify)
+        await check_clients_connect(
+            phase_plans(job, load_first=False)[-1], job.workload, driver, running.stop, running.notify
+        )
 
 
 async def _read_metadata(table: Table, *, is_needed: bool) -> None:

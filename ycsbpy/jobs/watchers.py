@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Diagnosis
     from ycsbpy.measure.server_facts import LivenessProbe
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.runner.phase_runner import PhaseOrder
+    from ycsbpy.runner.phase_runner import PhaseRequest
 
 __all__ = ["with_metrics", "with_watcher"]
 
@@ -54,7 +54,7 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
     if new_watcher is None or job.settings.shard.index:
         return job
 
-    async def run_watched(order: PhaseOrder) -> Summary:
+    async def run_watched(order: PhaseRequest) -> Summary:
         watcher = database.extend_watcher(new_watcher(driver), job)
         prober = LivenessProber(watcher, database.second_driver if database.user_driver is None else None)
         if job.config.boolean("diagnosis"):
@@ -72,7 +72,7 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
     return replace(job, phase_runner=run_watched)
 
 
-async def _start_watcher_and_run(watcher: Watcher, job: Job, order: PhaseOrder) -> Summary:
+async def _start_watcher_and_run(watcher: Watcher, job: Job, order: PhaseRequest) -> Summary:
     """Start the watcher and run the phase. With a distant ``--start-at``, the watcher starts just before that time."""
     begin = partial(watcher.begin, reads=job.config.boolean("diagnosis"))
     pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _WATCHER_LEAD_TIME_S

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Phase
 
-__all__ = ["BatchedWorkload", "check_batches", "generate_batch", "whole"]
+__all__ = ["BatchedWorkload", "check_batches", "combine_results", "generate_batch"]
 
 
 def check_batches(driver: DriverBase | type[DriverBase], workload: Workload) -> None:
@@ -41,7 +41,7 @@ def generate_batch(workload: Workload, phase: Phase, number: int, size: int, cou
     return [leading, *(workload.draw_as(kind, phase, later) for later in range(first + 1, end))]
 
 
-def whole(results: Sequence[Result], *, is_write: bool) -> Result:
+def combine_results(results: Sequence[Result], *, is_write: bool) -> Result:
     """Combine the per-record results into one result for the batch."""
     worst = max(results, key=lambda result: result.outcome)
     some_done = any(result.outcome is Outcome.OK for result in results)
@@ -82,7 +82,7 @@ class BatchedWorkload(Workload):
                 Result(Outcome.OK) if result.outcome is Outcome.NOT_FOUND and is_absent(row) else result
                 for row, result in zip(rows, results, strict=True)
             ]
-        return whole(results, is_write=operation.kind != OpKind.BATCH_READ)
+        return combine_results(results, is_write=operation.kind != OpKind.BATCH_READ)
 
     def completed(self, phase: Phase, operation: Operation, result: Result) -> None:
         rows, results = self._rows.pop(operation.number), self._results.pop(operation.number, None)

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, TypeVar
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-__all__ = ["to_its_end"]
+__all__ = ["run_to_completion"]
 
 ResultT = TypeVar("ResultT")
 
 
-async def to_its_end(call: Callable[[], ResultT], cancel: Callable[[], object] = lambda: None) -> ResultT:
+async def run_to_completion(call: Callable[[], ResultT], cancel: Callable[[], object] = lambda: None) -> ResultT:
     """Run a call on a thread and wait until it ends, also if this coroutine is cancelled.
 
     ``asyncio.to_thread`` returns at once if it is cancelled. The call would then continue to use objects that the

@@ -18,26 +18,26 @@ if TYPE_CHECKING:
 
 __all__ = [
     "INTERRUPTED",
-    "Methods",
-    "abandoned",
-    "checked",
+    "MethodTable",
     "get_custom_calls",
+    "interrupted_result",
     "method_table",
-    "raised",
+    "require_result",
+    "result_from_exception",
     "with_custom_calls",
 ]
 
 INTERRUPTED = "interrupted"
 """The error name of operations that were interrupted in flight."""
 
-Methods = tuple["Callable[[Operation], Any]", ...]
+MethodTable = tuple["Callable[[Operation], Any]", ...]
 """The function that calls the driver for each operation kind, indexed by ``OpKind``. Each returns a coroutine or a
 ``Result``."""
 
-_READS = (OpKind.READ, OpKind.SCAN, OpKind.BATCH_READ)
+_READ_KINDS = (OpKind.READ, OpKind.SCAN, OpKind.BATCH_READ)
 
 
-def method_table(driver: Driver | SyncDriver, workload: Workload) -> Methods:
+def method_table(driver: Driver | SyncDriver, workload: Workload) -> MethodTable:
     """Return the functions that call the driver for the operations of the workload."""
     if isinstance(workload, BatchedWorkload):
         return _batch_methods(driver, workload)
@@ -48,10 +48,12 @@ def method_table(driver: Driver | SyncDriver, workload: Workload) -> Methods:
     return tuple(_checked_scan(driver, call) if kind == OpKind.SCAN else call for kind, call in enumerate(methods))
 
 
-def with_custom_calls(methods: Methods, driver: Driver | SyncDriver, workload: Workload, phase: Phase) -> Methods:
+def with_custom_calls(
+    methods: MethodTable, driver: Driver | SyncDriver, workload: Workload, phase: Phase
+) -> MethodTable:
     """Add the workload's custom calls to a table of driver methods."""
     by_kind = {**dict(enumerate(methods)), **get_custom_calls(driver, workload, phase)}
-    return tuple(by_kind.get(kind, _never) for kind in range(len(workload.kind_names)))
+    return tuple(by_kind.get(kind, _raise_unhandled_kind) for kind in range(len(workload.kind_names)))
 
 
 def get_custom_calls(
@@ -65,10 +67,10 @@ def get_custom_calls(
 
 
 def _checked_scan(driver: Driver | SyncDriver, scan: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
-    async def awaited(op: Operation) -> Result:
+    async def call_async(op: Operation) -> Result:
         return _not_found_if_empty(await scan(op))
 
-    return awaited if isinstance(driver, Driver) else lambda op: _not_found_if_empty(scan(op))
+    return call_async if isinstance(driver, Driver) else lambda op: _not_found_if_empty(scan(op))
 
 
 def _not_found_if_empty(result: Result) -> Result:
@@ -78,7 +80,7 @@ def _not_found_if_empty(result: Result) -> Result:
     return result
 
 
-def _batch_methods(driver: Driver | SyncDriver, workload: BatchedWorkload) -> Methods:
+def _batch_methods(driver: Driver | SyncDriver, workload: BatchedWorkload) -> MethodTable:
     calls = {
         OpKind.BATCH_READ: driver.batch_read,
         OpKind.BATCH_UPDATE: driver.batch_insert if workload.blind_updates else driver.batch_update,
@@ -88,40 +90,40 @@ def _batch_methods(driver: Driver | SyncDriver, workload: BatchedWorkload) -> Me
     }
     table = workload.table
 
-    async def awaited(op: Operation, call: Callable[..., Awaitable[Sequence[Result]]]) -> Result:
+    async def call_async(op: Operation, call: Callable[..., Awaitable[Sequence[Result]]]) -> Result:
         return workload.record_results(op, await call(table, workload.rows(op)))
 
     def blocking(op: Operation, call: Callable[..., Sequence[Result]]) -> Result:
         return workload.record_results(op, call(table, workload.rows(op)))
 
-    finish: Callable[..., Any] = awaited if isinstance(driver, Driver) else blocking
+    finish: Callable[..., Any] = call_async if isinstance(driver, Driver) else blocking
 
     def method(call: Callable[..., Any]) -> Callable[[Operation], Any]:
         return lambda op: finish(op, call)
 
-    return tuple(method(calls[kind]) if kind in calls else _never for kind in OpKind)
+    return tuple(method(calls[kind]) if kind in calls else _raise_unhandled_kind for kind in OpKind)
 
 
-def _never(op: Operation) -> Any:
+def _raise_unhandled_kind(op: Operation) -> Any:
     raise AssertionError(f"no call does operations of kind {op.kind}")
 
 
-def checked(returned: object) -> Result:
+def require_result(returned: object) -> Result:
     """Return a driver's return value unchanged, or raise ``TypeError`` if it is not a ``Result``."""
     if not isinstance(returned, Result):
         raise TypeError(f"the driver returned {returned!r:.80}, not a Result")
     return returned
 
 
-def abandoned(kind: int) -> Result:
+def interrupted_result(kind: int) -> Result:
     """Return the result for an operation interrupted in flight: failed for a read, unknown for a write."""
-    return Result(Outcome.FAILED if kind in _READS else Outcome.UNKNOWN, error=INTERRUPTED)
+    return Result(Outcome.FAILED if kind in _READ_KINDS else Outcome.UNKNOWN, error=INTERRUPTED)
 
 
-def raised(kind: int, error: BaseException) -> Result:
+def result_from_exception(kind: int, error: BaseException) -> Result:
     """Convert a driver's exception to a result: failed for a read, unknown for a write.
 
     The driver contract forbids exceptions, but the run continues.
     """
-    outcome = Outcome.FAILED if kind in _READS else Outcome.UNKNOWN
+    outcome = Outcome.FAILED if kind in _READ_KINDS else Outcome.UNKNOWN
     return Result(outcome, error=f"raised_{type(error).__name__}", detail=str(error))

@@ -6,7 +6,7 @@ Busy clients alone prove nothing, because any other bottleneck also keeps them b
 operations neither compete for keys nor queue in the cluster.
 
 By Little's law, ``rate * service time`` clients are busy on average. Random arrivals need a few more: with the number
-that ``needed`` returns, at most 0.15 % of Poisson arrivals find all clients busy (Erlang's C formula). Service times
+that ``clients_needed`` returns, at most 0.15 % of Poisson arrivals find all clients busy (Erlang's C formula). Service times
 grow with the load, so the number is a lower bound.
 """
 
@@ -29,7 +29,7 @@ from ycsbpy.measure.problems import (
 from ycsbpy.measure.silences import total_stall_ns
 from ycsbpy.measure.skipped_records import skipped_records
 from ycsbpy.ops import READING_KINDS, TOTAL
-from ycsbpy.runner.contention import contention
+from ycsbpy.runner.contention import describe_contention
 from ycsbpy.wording import counted, duration, per_second
 
 if TYPE_CHECKING:
@@ -41,36 +41,43 @@ if TYPE_CHECKING:
     from ycsbpy.measure.windows import Window
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["ClientEstimate", "has_slow_writes", "is_unsteady", "needed", "records_per_call", "too_few_clients"]
+__all__ = [
+    "ClientCountCheck",
+    "clients_needed",
+    "has_slow_writes",
+    "is_unsteady",
+    "records_per_call",
+    "too_few_clients",
+]
 
-_ENOUGH = 20
+_MIN_WINDOW_OPERATIONS = 20
 """The minimum number of operations for a window's mean service time to be used."""
 _EARLY_WINDOWS = 60
 _STALL_NS = NS_PER_SECOND
 """A latency this high counts as a stall, which makes the mean unrepresentative."""
-_SLOWER = 1.5
+_SLOWDOWN_FACTOR = 1.5
 """The cluster has slowed down if the mean service time exceeds its initial value by this factor."""
-_FAILURES = ("-FAILED", "-UNKNOWN")
-_ALL_BUSY = 0.8
+_FAILURE_SUFFIXES = ("-FAILED", "-UNKNOWN")
+_BUSY_CLIENTS_FRACTION = 0.8
 _MAX_STALL_FRACTION = 0.1
 """No client count is advised if the server was unresponsive for this fraction of the time, which distorts the mean."""
 _SCRIPT_BOUND_FRACTION = 0.75
 """If this fraction of the time is spent in a scenario's code or sleeps, its clients barely load the cluster."""
 _SLOW_WRITE_NS = 4_000_000
 """A write that takes this much longer than a read may wait for a slow sync."""
-_NOTABLE_WRITES = 0.4
+_SLOW_WRITES_FRACTION = 0.4
 """If slow writes take this fraction of the time, more clients are advised only if their cause was measured."""
-_MANY_CALLS = 20
+_HEAVY_OPERATION_CALLS = 20
 """With this many calls or keys per operation, advice on clients is left to the final diagnosis."""
-_BEHIND_NS = 100_000_000
-_SPREAD, _QUEUEING_RATIO_WITH_HEADROOM = 2, 6
+_MAX_MEAN_LAG_NS = 100_000_000
+_QUEUEING_LATENCY_RATIO, _QUEUEING_RATIO_WITH_HEADROOM = 2, 6
 """The ratio of median to minimum latency that indicates queueing. The higher one applies if server metrics show no
 queue."""
-_WITHOUT_TARGET = 4
+_UNPACED_CLIENTS_FACTOR = 4
 """The factor by which to advise more clients when there is no target rate."""
 
 
-def needed(rate: float, service_ns: float) -> int:
+def clients_needed(rate: float, service_ns: float) -> int:
     """Return the number of clients needed to sustain a rate at the given service time."""
     busy = rate * service_ns / NS_PER_SECOND
     return math.ceil(busy + 3 * math.sqrt(busy) + 2)
@@ -83,31 +90,33 @@ def records_per_call(summary: Summary) -> float:
 
 
 def too_few_clients(
-    summary: Summary, stores: int = 1, *, has_headroom: bool | None = None, knows_writes: bool = False
+    summary: Summary, stores: int = 1, *, has_headroom: bool | None = None, has_write_metrics: bool = False
 ) -> Finding | None:
     """Return a finding that advises more clients, if there is evidence that they would help.
 
-    ``has_headroom`` is whether the stores' metrics show no queueing, or ``None`` without metrics. ``knows_writes`` is
+    ``has_headroom`` is whether the stores' metrics show no queueing, or ``None`` without metrics. ``has_write_metrics`` is
     whether the server measured what its writes wait for. The caller has already ruled out that the client was CPU-bound
     or that the target rate was met.
     """
     mean_ns, rate = _mean_ns(summary), _highest_rate(summary)
     is_worthless = not summary.accounting.ok or has_problem(summary.problems, ProblemKind.RECORDS_NOT_FOUND)
-    if not mean_ns or is_worthless or contention(summary):
+    if not mean_ns or is_worthless or describe_contention(summary):
         return None
-    busy = rate * mean_ns / NS_PER_SECOND if rate else _in_flight(summary)
-    if busy < _ALL_BUSY * summary.clients:
+    busy = rate * mean_ns / NS_PER_SECOND if rate else _mean_in_flight(summary)
+    if busy < _BUSY_CLIENTS_FRACTION * summary.clients:
         return None
     if not _is_script_bound(summary) and (
         is_unsteady(summary) or _may_queue(summary, stores, has_headroom=has_headroom)
     ):
         return None
-    if has_slow_writes(summary) and not knows_writes:
+    if has_slow_writes(summary) and not has_write_metrics:
         return None
     if total_stall_ns(summary) >= _MAX_STALL_FRACTION * summary.elapsed_ns > 0:
         return None
-    enough = max(needed(rate, mean_ns), summary.clients + 1) if rate else _WITHOUT_TARGET * summary.clients
-    evidence = _reach(summary.clients, mean_ns, records_per_call(summary))
+    enough = (
+        max(clients_needed(rate, mean_ns), summary.clients + 1) if rate else _UNPACED_CLIENTS_FACTOR * summary.clients
+    )
+    evidence = _format_max_rate(summary.clients, mean_ns, records_per_call(summary))
     return Finding(FEW_CLIENTS, TOO_FEW_CLIENTS, evidence, f"Try --threads {enough}")
 
 
@@ -115,12 +124,12 @@ def has_slow_writes(summary: Summary) -> bool:
     """Whether much of the time went into writes that may have waited for a slow disk or replica. Read latency serves as
     the network baseline."""
     completed = {kind: summary.series[kind].service for kind in summary.by_kind if kind in summary.series}
-    usual_ns = {kind: counts.value_at_percentile(50) for kind, counts in completed.items() if counts.total}
-    writes = [kind for kind in usual_ns if _is_write(summary, kind)]
-    read_ns = min((ns for kind, ns in usual_ns.items() if kind not in writes), default=0)
-    slow = [kind for kind in writes if usual_ns[kind] - read_ns >= _SLOW_WRITE_NS]
-    waited_ns = sum((usual_ns[kind] - read_ns) * completed[kind].total for kind in slow)
-    return not _is_script_bound(summary) and waited_ns > _NOTABLE_WRITES * _service_ns(summary)
+    median_ns = {kind: counts.value_at_percentile(50) for kind, counts in completed.items() if counts.total}
+    writes = [kind for kind in median_ns if _is_write(summary, kind)]
+    read_ns = min((ns for kind, ns in median_ns.items() if kind not in writes), default=0)
+    slow = [kind for kind in writes if median_ns[kind] - read_ns >= _SLOW_WRITE_NS]
+    waited_ns = sum((median_ns[kind] - read_ns) * completed[kind].total for kind in slow)
+    return not _is_script_bound(summary) and waited_ns > _SLOW_WRITES_FRACTION * _total_service_ns(summary)
 
 
 def _is_write(summary: Summary, kind: str) -> bool:
@@ -135,28 +144,28 @@ def is_unsteady(summary: Summary) -> bool:
     if not rate or not mean_ns:
         return False
     completed = [
-        part.service for name, part in summary.series.items() if name != TOTAL and not name.endswith(_FAILURES)
+        part.service for name, part in summary.series.items() if name != TOTAL and not name.endswith(_FAILURE_SUFFIXES)
     ]
     count = max(1, sum(counts.total for counts in completed))
-    usual_ns = sum(counts.value_at_percentile(50) * counts.total for counts in completed) / count
-    if rate * usual_ns / NS_PER_SECOND < _ALL_BUSY * summary.clients:
+    median_ns = sum(counts.value_at_percentile(50) * counts.total for counts in completed) / count
+    if rate * median_ns / NS_PER_SECOND < _BUSY_CLIENTS_FRACTION * summary.clients:
         return True
-    if max(counts.max_ns for counts in latencies) >= _STALL_NS and mean_ns > 2 * usual_ns:
+    if max(counts.max_ns for counts in latencies) >= _STALL_NS and mean_ns > 2 * median_ns:
         return True
     if summary.phase == "load" and len(summary.by_kind) > 1:  # a later step does other work than the first
         return False
     early_ns = next(filter(None, map(_steady_mean_ns, islice(summary.windows, _EARLY_WINDOWS))), math.inf)
-    return mean_ns > _SLOWER * early_ns
+    return mean_ns > _SLOWDOWN_FACTOR * early_ns
 
 
-class ClientEstimate:
+class ClientCountCheck:
     """Warns once, early in a phase, if its clients are too few for its highest rate."""
 
-    def __init__(self, plan: PhasePlan, observer: Observer, so_far: Callable[[], Summary]) -> None:
-        """Set up the check. ``so_far`` returns a summary of the phase up to now."""
+    def __init__(self, plan: PhasePlan, observer: Observer, current_summary: Callable[[], Summary]) -> None:
+        """Set up the check. ``current_summary`` returns a summary of the phase up to now."""
         self._plan = plan
         self._observer = observer
-        self._so_far = so_far
+        self._current_summary = current_summary
         self._is_decided = False
 
     def check_window(self, window: Window) -> None:
@@ -164,48 +173,55 @@ class ClientEstimate:
         if self._is_decided or not (service_ns := _steady_mean_ns(window)):
             return
         self._is_decided = True
-        problem = self._problem(service_ns)
-        if problem is not None and self._would_help(window):
+        problem = self._find_problem(service_ns)
+        if problem is not None and self._would_more_clients_help(window):
             self._observer.problem(problem)
 
-    def _problem(self, service_ns: float) -> Problem | None:
+    def _find_problem(self, service_ns: float) -> Problem | None:
         plan, shards = self._plan, self._plan.shard.count  # the user sets the clients of all load generators
         highest = max([rate for _, rate in plan.target_points], default=plan.shard_target or 0.0)
-        batch = records_per_call(self._so_far()) if plan.steps else plan.batch
+        batch = records_per_call(self._current_summary()) if plan.steps else plan.batch
         rate = highest / batch
-        enough = f"{per_second(highest * shards)} per second need {needed(rate, service_ns) * shards:,} (--threads)"
+        enough = (
+            f"{per_second(highest * shards)} per second need {clients_needed(rate, service_ns) * shards:,} (--threads)"
+        )
         if rate * service_ns > plan.clients * NS_PER_SECOND:
-            reach = _reach(plan.clients * shards, service_ns, batch)
+            reach = _format_max_rate(plan.clients * shards, service_ns, batch)
             return make_problem(ProblemKind.TOO_FEW_CLIENTS, f"{reach}; {enough}")
-        if plan.arrival_seed is not None and plan.clients < needed(rate, service_ns):
+        if plan.arrival_seed is not None and plan.clients < clients_needed(rate, service_ns):
             text = (
                 f"at {duration(service_ns)} per operation, there will not always be a free client for random arrivals"
             )
             return make_problem(ProblemKind.FEW_CLIENTS, f"{text}; {enough}")
         return None
 
-    def _would_help(self, window: Window) -> bool:
-        so_far = self._so_far()
-        if _needs_diagnosis(so_far):
+    def _would_more_clients_help(self, window: Window) -> bool:
+        current_summary = self._current_summary()
+        if _needs_diagnosis(current_summary):
             return False
         service_ns = sum(part.service.sum_ns for part in window.series.values())
-        if service_ns >= _ALL_BUSY * self._plan.clients * (window.end_ns - window.start_ns):
-            return too_few_clients(so_far) is not None
+        if service_ns >= _BUSY_CLIENTS_FRACTION * self._plan.clients * (window.end_ns - window.start_ns):
+            return too_few_clients(current_summary) is not None
         # With free clients, the cluster is not full yet. If operations wait all the same, the client lacks CPU time.
         waited_ns = sum(part.latencies().sum_ns for part in window.series.values()) - service_ns
-        return waited_ns < _BEHIND_NS * sum(part.count for part in window.series.values()) and not contention(so_far)
+        return waited_ns < _MAX_MEAN_LAG_NS * sum(
+            part.count for part in window.series.values()
+        ) and not describe_contention(current_summary)
 
 
 def _needs_diagnosis(summary: Summary) -> bool:
     """Whether a scenario may be limited by locks, scans or too many calls, which only the final diagnosis can show."""
     counts = sum(summary.calls.values(), CallCounts())
-    if counts.own_ns - counts.own_in_transactions_ns >= _SCRIPT_BOUND_FRACTION * _service_ns(summary):
+    if counts.own_ns - counts.own_in_transactions_ns >= _SCRIPT_BOUND_FRACTION * _total_service_ns(summary):
         return False
     has_custom_statements = bool(counts.statements) and not counts.key_calls
-    return has_custom_statements or max(counts.calls, counts.keys_found) >= _MANY_CALLS * summary.accounting.done
+    return (
+        has_custom_statements
+        or max(counts.calls, counts.keys_found) >= _HEAVY_OPERATION_CALLS * summary.accounting.done
+    )
 
 
-def _reach(clients: int, service_ns: float, batch: float) -> str:
+def _format_max_rate(clients: int, service_ns: float, batch: float) -> str:
     max_rate = per_second(clients * batch * NS_PER_SECOND / service_ns)
     unit = "per operation" if batch == 1 else f"per batch of {batch:,.0f}"
     return f"{counted(clients, 'client')} at {duration(service_ns)} {unit} can reach {max_rate} per second"
@@ -219,7 +235,7 @@ def _may_queue(summary: Summary, stores: int, *, has_headroom: bool | None) -> b
     successful = [summary.series[name].service for name in summary.by_kind if name in summary.series]
     if not successful or has_headroom is False:
         return True
-    spread = _QUEUEING_RATIO_WITH_HEADROOM if has_headroom else _SPREAD
+    spread = _QUEUEING_RATIO_WITH_HEADROOM if has_headroom else _QUEUEING_LATENCY_RATIO
     return any(counts.value_at_percentile(50) >= spread * counts.min_ns for counts in successful if counts.total)
 
 
@@ -227,7 +243,7 @@ def _steady_mean_ns(window: Window) -> float:
     """Return a window's mean service time, or 0 if it is unreliable: few operations, a stall, or the first window (cold
     caches)."""
     total = window.get() if window.start_ns and window.has_histograms else None
-    if total is None or total.count < _ENOUGH or total.service.max_ns >= _STALL_NS:
+    if total is None or total.count < _MIN_WINDOW_OPERATIONS or total.service.max_ns >= _STALL_NS:
         return 0.0
     return max(1.0, total.service.sum_ns / total.count)
 
@@ -236,20 +252,22 @@ def _service_times(summary: Summary) -> list[LatencyCounts]:
     return [part.service for name, part in summary.series.items() if name != TOTAL]
 
 
-def _service_ns(summary: Summary) -> int:
+def _total_service_ns(summary: Summary) -> int:
     return sum(counts.sum_ns for counts in _service_times(summary))
 
 
 def _mean_ns(summary: Summary) -> float:
-    return _service_ns(summary) / max(1, sum(counts.total for counts in _service_times(summary)))
+    return _total_service_ns(summary) / max(1, sum(counts.total for counts in _service_times(summary)))
 
 
-def _in_flight(summary: Summary) -> float:
-    return _service_ns(summary) / max(1, summary.elapsed_ns)
+def _mean_in_flight(summary: Summary) -> float:
+    return _total_service_ns(summary) / max(1, summary.elapsed_ns)
 
 
 def _is_script_bound(summary: Summary) -> bool:
-    return sum(counts.own_ns for counts in summary.calls.values()) >= _SCRIPT_BOUND_FRACTION * _service_ns(summary)
+    return sum(counts.own_ns for counts in summary.calls.values()) >= _SCRIPT_BOUND_FRACTION * _total_service_ns(
+        summary
+    )
 
 
 def _highest_rate(summary: Summary) -> float:

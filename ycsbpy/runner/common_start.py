@@ -15,9 +15,9 @@ if TYPE_CHECKING:
     from ycsbpy.clock import Clock
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["CommonStart", "start_text"]
+__all__ = ["CommonStart", "format_start_time"]
 
-PAUSE_NS = NS_PER_SECOND
+PHASE_GAP_NS = NS_PER_SECOND
 """The time between a warm-up and the measured phase, in which each load generator ends its last operations and connects
 again."""
 
@@ -31,7 +31,7 @@ class CommonStart:
         that phase is ready."""
         self.late_ns = 0
         """How late the most recent phase started."""
-        self._first = first
+        self._get_first_start = first
         self._next_ns: int | None = None
 
     @classmethod
@@ -43,7 +43,7 @@ class CommonStart:
 
         return cls(first)
 
-    async def agree(self, is_ok: bool) -> bool:
+    async def all_workers_ok(self, is_ok: bool) -> bool:
         """Wait for all workers, and return whether ``is_ok`` is true for all of them.
 
         Shards that were started separately cannot communicate, so each gets its own ``is_ok`` back.
@@ -59,17 +59,17 @@ class CommonStart:
 
         The clients then connect with no other connections in between, so a load balancer spreads them evenly.
         """
-        await self.agree(is_ok=True)
+        await self.all_workers_ok(is_ok=True)
 
     async def wait(self, plan: PhasePlan, clock: Clock) -> int:
         """Wait for the phase's scheduled start, and return that scheduled time."""
-        start_ns = await self._first(clock) if self._next_ns is None else self._next_ns
-        self._next_ns = start_ns + round((plan.seconds or 0) * NS_PER_SECOND) + PAUSE_NS
+        start_ns = await self._get_first_start(clock) if self._next_ns is None else self._next_ns
+        self._next_ns = start_ns + round((plan.seconds or 0) * NS_PER_SECOND) + PHASE_GAP_NS
         await clock.sleep_until_ns(start_ns)
         return start_ns
 
 
-def start_text(wall_ns: int) -> str:
+def format_start_time(wall_ns: int) -> str:
     """Format the start time of the first phase for the user, in the local time zone."""
     wall_s = wall_ns / NS_PER_SECOND
     return f"begins at {datetime.fromtimestamp(wall_s, UTC).astimezone():%F %T %Z}, in {seconds(wall_s - time.time())}"

@@ -12,8 +12,8 @@ from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.measure.long_work import report_elapsed_time
-from ycsbpy.runner.blocking import to_its_end
-from ycsbpy.runner.native_choice import check_python_allowed, not_native
+from ycsbpy.runner.blocking import run_to_completion
+from ycsbpy.runner.native_choice import check_python_allowed, engine_unsupported_reason
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
     from ycsbpy.drivers.native_path import EngineAdapter
     from ycsbpy.measure.sinks import Sinks
-    from ycsbpy.runner.engine import CountingEngine, ReadyEngine
+    from ycsbpy.runner.engine import EngineCountsReader, ReadyEngine
     from ycsbpy.runner.look_ahead import LookAhead
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ConnectedClients", "connected_clients"]
 
-_QUIET_S = 5.0
+_FIRST_PROGRESS_DELAY_S = 5.0
 
 
 @dataclass(slots=True)
@@ -52,19 +52,19 @@ class ConnectedClients:
         check_python_allowed(reason, self.workload, self.plan)
         self.why_python = reason
         if self.look_ahead is not None:
-            self.workload = self.look_ahead.rest_in_python()
+            self.workload = self.look_ahead.remaining_workload()
         driver = unwrapped(self.driver)
         connect = self.workload._ycsbpy_connect(self.driver, self.plan.phase, self.plan.busy_clients)  # noqa: SLF001
         if not await self.stop.unless_requested(connect) and capabilities_of(driver).expects_clients:
-            await self.stop.unless_requested(_expect_clients(driver, self.plan.busy_clients))
+            await self.stop.unless_requested(_announce_client_count(driver, self.plan.busy_clients))
 
-    async def serving_engine(self) -> CountingEngine | None:
+    async def start_serving_engine(self) -> EngineCountsReader | None:
         """Start an engine that serves the calls of clients in Python, if the driver has one."""
         if self.adapter is None:
             return None
-        from ycsbpy.runner.engine import serving_engine
+        from ycsbpy.runner.engine import start_call_engine
 
-        return await serving_engine(self.adapter, self.workload.table, self.stop, self.plan.busy_clients)
+        return await start_call_engine(self.adapter, self.workload.table, self.stop, self.plan.busy_clients)
 
 
 @asynccontextmanager
@@ -82,10 +82,10 @@ async def connected_clients(
     """Keep a phase's clients connected within the ``with`` block. If ``prefill`` is false, no operations are generated,
     so the clients cannot run."""
     clients = ConnectedClients(plan, workload, driver, adapter, stop)
-    reason = not_native(driver, workload, plan)
+    reason = engine_unsupported_reason(driver, workload, plan)
     async with AsyncExitStack() as stack:
         with report_elapsed_time(
-            notify, f"connecting {counted(plan.all_clients or plan.clients, 'client')}:", _QUIET_S
+            notify, f"connecting {counted(plan.all_clients or plan.clients, 'client')}:", _FIRST_PROGRESS_DELAY_S
         ):
             if adapter is not None and not reason:
                 reason = await _connect_engine(clients, adapter, sinks, stack, prefill=prefill)
@@ -125,8 +125,8 @@ async def _connect_engine(
     return ""
 
 
-async def _expect_clients(driver: Any, count: int) -> None:
+async def _announce_client_count(driver: Any, count: int) -> None:
     expect = partial(driver.expect_clients, count)
-    result = await to_its_end(expect) if isinstance(driver, SyncDriver) else expect()
+    result = await run_to_completion(expect) if isinstance(driver, SyncDriver) else expect()
     if isawaitable(result):
         await result

@@ -14,16 +14,23 @@ from ycsbpy.wording import counted
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["Lost", "conflict_fraction", "conflicts_met", "contention", "failed_by_conflicts", "lost_attempts"]
+__all__ = [
+    "ConflictCost",
+    "conflict_costs",
+    "conflict_fraction",
+    "count_conflict_failures",
+    "count_conflicts",
+    "describe_contention",
+]
 
-_NOTABLE = 0.1
+_MIN_CONFLICT_FRACTION = 0.1
 _MIN_CONFLICTS = 5
-_RARE = 0.01
+_MIN_WASTED_TIME_FRACTION = 0.01
 """Conflicts that waste less than this fraction of the total time do not limit the throughput."""
-_ERRORS = CONFLICT_ERRORS | {"locked"}
+_CONFLICT_ERRORS = CONFLICT_ERRORS | {"locked"}
 
 
-class Lost(NamedTuple):
+class ConflictCost(NamedTuple):
     """The estimated time that a scenario's operation wasted on conflicts with other clients, and a description."""
 
     operation: str
@@ -31,24 +38,24 @@ class Lost(NamedTuple):
     text: str
 
 
-def contention(summary: Summary) -> str:
+def describe_contention(summary: Summary) -> str:
     """Describe the evidence that clients competed for keys; empty if there is none."""
     if summary.clients < 2:
         return ""
     all_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
-    for lost in lost_attempts(summary):
-        if lost.wasted_ns >= _RARE * all_ns:
+    for lost in conflict_costs(summary):
+        if lost.wasted_ns >= _MIN_WASTED_TIME_FRACTION * all_ns:
             return lost.text
-    met, done = conflicts_met(summary), summary.accounting.done
-    if met >= max(_MIN_CONFLICTS, _NOTABLE * done):
-        return f"{done:,} operations met {met:,} locks and conflicts"
+    conflicts, done = count_conflicts(summary), summary.accounting.done
+    if conflicts >= max(_MIN_CONFLICTS, _MIN_CONFLICT_FRACTION * done):
+        return f"{done:,} operations met {conflicts:,} locks and conflicts"
     locks_ns = sum(sums.get("locks_ns", 0) for sums in summary.times.values())
-    if locks_ns > _NOTABLE * all_ns > 0:
+    if locks_ns > _MIN_CONFLICT_FRACTION * all_ns > 0:
         return f"locks and conflicts took {min(1.0, locks_ns / all_ns):.0%} of the time"
     return ""
 
 
-def lost_attempts(summary: Summary) -> list[Lost]:
+def conflict_costs(summary: Summary) -> list[ConflictCost]:
     """Return the operations with many failed compare-and-swaps or transaction retries, the most wasteful first."""
     if summary.clients < 2:  # a single client's swaps fail on purpose, as in insert-if-absent
         return []
@@ -61,26 +68,26 @@ def lost_attempts(summary: Summary) -> list[Lost]:
             (counts.lost_swaps, counts.swaps, "swap", "were lost"),
             (counts.repeated_transactions, attempts, "transaction attempt", "had a conflict and were retried"),
         ):
-            if lost >= max(_MIN_CONFLICTS, _NOTABLE * tried):
+            if lost >= max(_MIN_CONFLICTS, _MIN_CONFLICT_FRACTION * tried):
                 text = f"{lost / tried:.0%} of {name}'s {counted(tried, what)} {ending}"
-                found.append(Lost(name, calls_ns * lost / tried, text))
+                found.append(ConflictCost(name, calls_ns * lost / tried, text))
     return sorted(found, key=lambda lost: -lost.wasted_ns)
 
 
 def conflict_fraction(summary: Summary, operation: str) -> float:
     """Return the fraction of an operation's attempts that were retried or failed because of a conflict."""
     counts, done = summary.calls.get(operation, CallCounts()), summary.by_kind[operation].done
-    failed = sum(error.count for error in summary.errors if error.error in _ERRORS and error.kind == operation)
+    failed = sum(error.count for error in summary.errors if error.error in _CONFLICT_ERRORS and error.kind == operation)
     lost = counts.repeated_transactions + (counts.lost_swaps if summary.clients > 1 else 0)
     return min(1.0, (failed + lost) / max(1, done + lost, counts.swaps, counts.transactions + lost))
 
 
-def failed_by_conflicts(summary: Summary) -> int:
+def count_conflict_failures(summary: Summary) -> int:
     """Count the operations that failed because of a conflict with another transaction."""
-    return sum(error.count for error in summary.errors if error.error in _ERRORS)
+    return sum(error.count for error in summary.errors if error.error in _CONFLICT_ERRORS)
 
 
-def conflicts_met(summary: Summary) -> int:
+def count_conflicts(summary: Summary) -> int:
     """Count the conflicts with other transactions, whether the operation was then retried or failed."""
     failed = summary.attempts.failed if summary.attempts else {}
-    return max(sum(failed.get(name, 0) for name in _ERRORS), failed_by_conflicts(summary))
+    return max(sum(failed.get(name, 0) for name in _CONFLICT_ERRORS), count_conflict_failures(summary))

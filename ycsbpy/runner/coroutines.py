@@ -11,10 +11,16 @@ from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import ClientLoop, DirectResumeCoroutine, OperationCaller
-from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_custom_calls
+from ycsbpy.runner.calls import (
+    interrupted_result,
+    method_table,
+    require_result,
+    result_from_exception,
+    with_custom_calls,
+)
 from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
-from ycsbpy.runner.python_delays import DelayWatch
-from ycsbpy.runner.read_modify_write import with_inner_times
+from ycsbpy.runner.python_delays import EventLoopWatch
+from ycsbpy.runner.read_modify_write import with_read_update_timing
 from ycsbpy.scenario.awaits import noticing_awaits
 from ycsbpy.scenario.client_count import counting_clients
 from ycsbpy.scenario.db import CLIENT_NUMBER
@@ -23,12 +29,12 @@ from ycsbpy.workload.base import Workload
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
     from ycsbpy.ops import Result
-    from ycsbpy.runner.calls import Methods
+    from ycsbpy.runner.calls import MethodTable
     from ycsbpy.runner.phase_state import PhaseState
 
 __all__ = ["run_coroutines"]
 
-_NEEDED_BY_SHORTCUT = ("_enter_task", "_leave_task")
+_ASYNCIO_PRIVATE_FUNCTIONS = ("_enter_task", "_leave_task")
 """The private asyncio functions that ``DirectResumeCoroutine`` needs. Without them, each scenario call takes slightly more CPU
 time."""
 
@@ -39,7 +45,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     A stop wakes the clients that wait for their next operation. A second stop also cancels the operations in flight.
     """
     plan = phase.plan
-    driver_methods = with_inner_times(method_table(driver, phase.workload), phase)
+    driver_methods = with_read_update_timing(method_table(driver, phase.workload), phase)
     with counting_clients(plan.all_clients or plan.clients):
         methods = with_custom_calls(driver_methods, driver, phase.workload, plan.phase)
     for kind, method in enumerate(methods):
@@ -47,8 +53,8 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
             phase.tallies[phase.workload.kind_names[kind]] = step.tally
     if phase.retries is not None:
         custom_kinds = {kind for kind, method in enumerate(methods) if method not in driver_methods}
-        methods = phase.retries.coroutines(methods, custom_kinds)
-    clients = _Clients(phase, methods)
+        methods = phase.retries.wrap_async(methods, custom_kinds)
+    clients = _CoroutineClients(phase, methods)
     tasks = [clients.start(number) for number in plan.shard.global_numbers(0, plan.busy_clients)]
     watchdog = asyncio.create_task(clients.stop_at_deadline()) if phase.dispenser.schedule else None
 
@@ -60,7 +66,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
             task.cancel()
 
     try:
-        with phase.stop.listening(on_stop), DelayWatch(lambda: phase.dispenser.begun, driver) as watch:
+        with phase.stop.listening(on_stop), EventLoopWatch(lambda: phase.dispenser.begun, driver) as watch:
             await clients.wait_for_all(tasks)
     finally:
         if watchdog is not None:
@@ -68,10 +74,10 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     return ClientsResult(clients.ended_ns, client_load=watch.load, delays=watch)
 
 
-class _Clients(ClientLoop):
+class _CoroutineClients(ClientLoop):
     """Runs the clients of one phase as asyncio tasks."""
 
-    def __init__(self, phase: PhaseState, methods: Methods) -> None:
+    def __init__(self, phase: PhaseState, methods: MethodTable) -> None:
         self._phase = phase
         self._is_aborted = False
         self._cancelled_by_others: set[object] = set()
@@ -93,12 +99,12 @@ class _Clients(ClientLoop):
         """Start one client's task. A scenario's client is wrapped in ``DirectResumeCoroutine``, which makes awaiting native engine
         calls cheaper."""
         client = self.run_one(number)
-        if self._phase.tallies and all(hasattr(asyncio, name) for name in _NEEDED_BY_SHORTCUT):
+        if self._phase.tallies and all(hasattr(asyncio, name) for name in _ASYNCIO_PRIVATE_FUNCTIONS):
             return asyncio.create_task(DirectResumeCoroutine(client))
         return asyncio.create_task(client)
 
     async def run_one(self, number: int) -> None:
-        """Run one client: take operations and call the driver until the phase ends. ``DelayWatch`` finds users' code
+        """Run one client: take operations and call the driver until the phase ends. ``EventLoopWatch`` finds users' code
         by the frame of this function."""
         CLIENT_NUMBER.set(number)
         order = self._phase.workload.key_order
@@ -115,7 +121,7 @@ class _Clients(ClientLoop):
                             await asyncio.sleep(0)
                         await self.run(slot)
                     except asyncio.CancelledError:  # between two operations
-                        if self._phase.stop.reason or not self._survives_cancellation():
+                        if self._phase.stop.reason or not self._try_uncancel():
                             raise
                     if task not in self._cancelled_by_others:
                         break
@@ -125,15 +131,15 @@ class _Clients(ClientLoop):
 
     def _validate_result(self, returned: object) -> Result:
         """Validate a driver's return value whose type is unexpected. Called from the Cython client loop."""
-        return checked(returned)
+        return require_result(returned)
 
     def _result_of_error(self, kind: int, error: Exception | asyncio.CancelledError) -> Result:
         """Convert an exception or cancellation of a driver call to a result. Called from the Cython client loop."""
-        if isinstance(error, asyncio.CancelledError) and not self._survives_cancellation():
-            return abandoned(kind)
-        return raised(kind, error)
+        if isinstance(error, asyncio.CancelledError) and not self._try_uncancel():
+            return interrupted_result(kind)
+        return result_from_exception(kind, error)
 
-    def _survives_cancellation(self) -> bool:
+    def _try_uncancel(self) -> bool:
         """Undo the current client's cancellation, unless the runner caused it. Return whether the client continues."""
         task = asyncio.current_task()
         if self._phase.stop.forced or self._is_aborted or task is None:

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.runner.pacing import Schedule
 
-__all__ = ["Dispenser", "NotBegun"]
+__all__ = ["OperationDispenser", "UnstartedCounts"]
 
 
-class NotBegun(NamedTuple):
+class UnstartedCounts(NamedTuple):
     """The number of planned operations, and how many of them were dropped or not started."""
 
     planned: int
@@ -28,7 +28,7 @@ class NotBegun(NamedTuple):
     not_started: int
 
 
-class Dispenser(DispenserBase):
+class OperationDispenser(DispenserBase):
     """Hands out operation numbers to clients: ``count`` of them, or without limit if that is ``None``.
 
     If several load generators share the phase, only the numbers of one ``shard`` are handed out. ``schedule`` covers
@@ -53,7 +53,7 @@ class Dispenser(DispenserBase):
     ) -> None:
         super().__init__(count, schedule, deadline_ns, shard, catch_up)
 
-    def not_begun(self) -> NotBegun:
+    def count_unstarted(self) -> UnstartedCounts:
         """Count the operations that did not begin. Call this after the end of the phase."""
         due = self.begun + self.dropped
         if self.schedule is not None and self.stopped_by:
@@ -61,14 +61,14 @@ class Dispenser(DispenserBase):
             if self.count is not None:
                 due = min(due, self.count)
         planned = due if self.count is None else self.count
-        return NotBegun(planned, due - self.begun, planned - due)
+        return UnstartedCounts(planned, due - self.begun, planned - due)
 
-    def waits(self) -> Iterable[tuple[int, int]]:
+    def backlog_waits(self) -> Iterable[tuple[int, int]]:
         """Return ``(wait_ns, count)`` pairs for the operations that were due but still waiting when the phase ended.
 
         Operations that were dropped earlier are excluded.
         """
         if self.schedule is None:
             return ()
-        numbers = self.shard.global_numbers(self.begun + self.dropped, self.not_begun().dropped - self.dropped)
+        numbers = self.shard.global_numbers(self.begun + self.dropped, self.count_unstarted().dropped - self.dropped)
         return self.schedule.waits(numbers, self.stopped_ns)

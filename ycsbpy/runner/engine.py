@@ -4,7 +4,7 @@ Python passes the plan to the engine, and reads its counts once per window. Runn
 only for rare queries to the database's adapter. The engine generates built-in workloads itself; Python generates other
 workloads ahead of time (``look_ahead``).
 
-If the clients run in Python, the phase may get an engine that only executes their calls (``serving_engine``).
+If the clients run in Python, the phase may get an engine that only executes their calls (``start_call_engine``).
 """
 
 from __future__ import annotations
@@ -22,8 +22,8 @@ from ycsbpy.errors import RunError
 from ycsbpy.measure.summary import Attempts, ClientLoad, LostStore
 from ycsbpy.measure.windows import StoreWindow
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.runner.blocking import to_its_end
-from ycsbpy.runner.pacing import CATCH_UP, due_times
+from ycsbpy.runner.blocking import run_to_completion
+from ycsbpy.runner.pacing import CATCH_UP_POLICIES, due_times
 from ycsbpy.runner.phase_state import ClientsResult
 
 if TYPE_CHECKING:
@@ -38,12 +38,12 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
-__all__ = ["CountingEngine", "ReadyEngine", "ready_engine", "serving_engine"]
+__all__ = ["EngineCountsReader", "ReadyEngine", "ready_engine", "start_call_engine"]
 
 _CONNECT_TIMEOUT_S = 2.0
 """How long the phase waits for connections before it begins without them."""
 
-_PING_S = 1.0
+_PING_POLL_INTERVAL_S = 1.0
 """The interval for polling connections before the phase starts. A store waits three seconds for a PING response."""
 
 
@@ -68,9 +68,9 @@ async def ready_engine(
         _cancel(native)
 
 
-async def serving_engine(
+async def start_call_engine(
     adapter: EngineAdapter, table: str, stop: StopSignal, clients: int = 1
-) -> CountingEngine | None:
+) -> EngineCountsReader | None:
     """Create and connect an engine for a driver's calls from Python. Return ``None`` if none is needed, or after a
     stop."""
     if (native := adapter.create_call_engine(table, clients)) is None:
@@ -79,13 +79,13 @@ async def serving_engine(
     if stop.reason:
         return None
     await adapter.serve(native)
-    return CountingEngine(native.engine)
+    return EngineCountsReader(native.engine)
 
 
 async def _prepare(native: NativeEngine, stop: StopSignal) -> None:
     cancel = partial(_cancel, native)
     with stop.listening(cancel):
-        await to_its_end(partial(native.connect, _CONNECT_TIMEOUT_S), cancel=cancel)
+        await run_to_completion(partial(native.connect, _CONNECT_TIMEOUT_S), cancel=cancel)
 
 
 def _cancel(native: NativeEngine) -> None:
@@ -123,7 +123,7 @@ class EngineResult(NamedTuple):
     stopped_ns: int
 
 
-class CountingEngine:
+class EngineCountsReader:
     """Reads an engine's counters during a phase. An engine that executes Python's calls counts only requests."""
 
     def __init__(self, engine: PhaseEngine) -> None:
@@ -152,7 +152,7 @@ class CountingEngine:
         return self._engine.addresses()
 
 
-class ReadyEngine(CountingEngine):
+class ReadyEngine(EngineCountsReader):
     """An engine that is connected to the stores. ``ready_engine`` creates it."""
 
     def __init__(self, native: NativeEngine, stop: StopSignal) -> None:
@@ -160,21 +160,21 @@ class ReadyEngine(CountingEngine):
         self._native = native
         self._stop = stop
 
-    async def connected_until(self, begins: Callable[[], Coroutine[Any, Any, int]]) -> int:
+    async def keep_alive_until(self, begins: Callable[[], Coroutine[Any, Any, int]]) -> int:
         """Wait for the phase to start. Meanwhile respond to PINGs, or the stores would close the connections."""
         waiting = asyncio.create_task(begins())
         try:
             while True:
-                done, _ = await asyncio.wait([waiting], timeout=_PING_S)
+                done, _ = await asyncio.wait([waiting], timeout=_PING_POLL_INTERVAL_S)
                 if done:
                     return waiting.result()
-                await to_its_end(partial(self._engine.connect, 0))
+                await run_to_completion(partial(self._engine.connect, 0))
         finally:
             waiting.cancel()
 
     async def close(self) -> None:
         """Close the connections. This is only needed if ``run`` is not called."""
-        await to_its_end(self._native.close)
+        await run_to_completion(self._native.close)
 
     async def run(self, origin_ns: int, deadline_ns: int | None, clock: Clock) -> EngineResult:
         """Run the phase from ``origin_ns`` on and return when its last operation has ended."""
@@ -190,7 +190,7 @@ class ReadyEngine(CountingEngine):
         self._native.start()
         try:
             with stop.listening(on_stop):
-                await to_its_end(engine.join, cancel=partial(engine.stop, at_once=True))
+                await run_to_completion(engine.join, cancel=partial(engine.stop, at_once=True))
         finally:
             await self.close()
         if engine.broken:
@@ -206,7 +206,7 @@ class ReadyEngine(CountingEngine):
 def _clients_result(engine: PhaseEngine, origin_ns: int) -> ClientsResult:
     return ClientsResult(
         ended_ns=int(engine.totals()["ended_ns"]) or origin_ns,
-        attempts=CountingEngine(engine).attempts(),
+        attempts=EngineCountsReader(engine).attempts(),
         client_load=ClientLoad.of(engine.loads()),
     )
 
@@ -225,7 +225,7 @@ def _make_engine(
         count=plan.count,
         shard=(plan.shard.index, plan.shard.count),
         schedule=due_times(plan),
-        catch_up=CATCH_UP[plan.catch_up],
+        catch_up=CATCH_UP_POLICIES[plan.catch_up],
         retries_inserts=plan.phase == Phase.LOAD and queue is None,  # a load in Python may write a key twice
         backoff_ns=[round(pause * NS_PER_SECOND) for pause in plan.insert_retries.backoff],
         transient=TRANSIENT_ERRORS,

@@ -35,7 +35,7 @@ class SloMonitor:
         self._plan = plan
         self._stop = stop
         self._target_at = target_at
-        self._met_ns = 0
+        self._last_met_ns = 0
 
     def begin(self, started_wall_ns: int) -> None:
         """Do nothing. ``WindowSink`` requires this method."""
@@ -56,13 +56,11 @@ class SloMonitor:
         self.verdicts = tuple(slo.judge(metrics) for slo in self._plan.slos)
         # Without operations of a kind, its latency is unknown. If nothing succeeds although operations are due, the
         # cluster stands still, which misses any limit.
-        stands_still = not done and is_due
-        missed = [
-            verdict for verdict in self.verdicts if not verdict.met and (verdict.value is not None or stands_still)
-        ]
+        is_stalled = not done and is_due
+        missed = [verdict for verdict in self.verdicts if not verdict.met and (verdict.value is not None or is_stalled)]
         if not missed:
-            self._met_ns = end_ns
-        elif self._plan.abort_after and end_ns - self._met_ns >= self._plan.abort_after * NS_PER_SECOND:
+            self._last_met_ns = end_ns
+        elif self._plan.abort_after and end_ns - self._last_met_ns >= self._plan.abort_after * NS_PER_SECOND:
             self._abort(missed[0])
 
     def _abort(self, verdict: Verdict) -> None:

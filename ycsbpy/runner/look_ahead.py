@@ -4,7 +4,7 @@
 engine never blocks on that thread, so a slow ``draw`` delays the start of operations, but not their responses.
 
 The queue ends before the first operation that needs the Python driver, such as one with a value that is not ``bytes``.
-The engine sends all earlier operations, and clients in Python run the rest of the phase (``rest_in_python``).
+The engine sends all earlier operations, and clients in Python run the rest of the phase (``remaining_workload``).
 
 A workload may number its inserts in call order. It would then count inserts that were never sent because the time ran
 out, and later phases would read those missing records. In a timed phase, the first insert is therefore generated twice.
@@ -26,7 +26,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.runner.batches import generate_batch
 from ycsbpy.runner.pacing import due_times
-from ycsbpy.runner.python_delays import DrawingWatch
+from ycsbpy.runner.python_delays import GenerationLagWatch
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -41,16 +41,16 @@ if TYPE_CHECKING:
 
 __all__ = ["LookAhead"]
 
-AHEAD_BYTES = 4 << 20
+MAX_QUEUE_BYTES = 4 << 20
 """The queue size at which generation pauses: about 40,000 reads, or 3,000 YCSB inserts."""
-_TRIAL = 1000
+_TRIAL_OPERATIONS = 1000
 """The number of initial operations to check. If any of them needs Python, the whole phase runs in Python."""
-_HEAD_START_S = 0.2
+_PREFILL_TIMEOUT_S = 0.2
 """The time limit for each of two steps before a phase: checking the first operations, and filling the queue."""
-_ENDLESS = 2**62
+_UNLIMITED_COUNT = 2**62
 
 
-class _NumberedInsertsError(Exception):
+class _OrderDependentInsertsError(Exception):
     """Stops generation at the first insert, if the workload's insert keys depend on call order."""
 
 
@@ -68,15 +68,15 @@ class LookAhead:
         """Create the queue. If given, a scenario's ``statements`` are generated instead of the workload's
         operations."""
         self._plan, self._workload = plan, workload
-        self._times = plan.recorded or due_times(plan)
+        self._times = plan.trace_schedule or due_times(plan)
         self.queue = OperationQueue(
             adapter.record_constraints(),
             capabilities_of(driver).data_limits,
-            max_bytes=AHEAD_BYTES,
+            max_bytes=MAX_QUEUE_BYTES,
             blind_updates=bool(workload.blind_updates),
             keeps_key_order=workload.key_order is not None and plan.batch == 1,
             has_ttls=statements is None and bool(workload.own_calls(driver, plan.phase)),  # only in a trace replay
-            due_ns=None if plan.recorded is None else plan.recorded.due_ns,
+            due_ns=None if plan.trace_schedule is None else plan.trace_schedule.due_ns,
         )
         self._count = self._needed_count()
         self._generate_once: Callable[[Phase, int], Any] = workload.draw if plan.batch == 1 else self._generate_batch
@@ -86,19 +86,19 @@ class LookAhead:
             self._generate = statements.generate
         elif plan.seconds is not None and plan.engine != "native" and not is_trace:
             self._generate = self._generate_until_first_insert
-        self._numbered_inserts: list[Any] = []
+        self._order_dependent_inserts: list[Any] = []
         """The results of generating the first insert twice, if they differ."""
         self._is_over = False
         self._error: Exception | None = None
         self._not_sent: list[Any] = []
         """Operations that were generated but that the engine will not send."""
-        self._watch = DrawingWatch(is_paced=self._times is not None)
+        self._watch = GenerationLagWatch(is_paced=self._times is not None)
 
     def _needed_count(self) -> int:
         """Return how many operations to generate. A timed phase gets one that is due after its end, so that it lasts
         its full time."""
         plan = self._plan
-        count = _ENDLESS if plan.operations is None else plan.operations
+        count = _UNLIMITED_COUNT if plan.operations is None else plan.operations
         if self._times is None or plan.seconds is None:
             return count
         return min(count, plan.shard.local_count(self._times.due_before(round(plan.seconds * NS_PER_SECOND))) + 1)
@@ -118,8 +118,8 @@ class LookAhead:
         second = self._generate_once(phase, number)
         if _inserted_keys(second) == keys:
             return first
-        self._numbered_inserts = [first, second]
-        raise _NumberedInsertsError
+        self._order_dependent_inserts = [first, second]
+        raise _OrderDependentInsertsError
 
     def check_first_operations(self) -> str:
         """Generate the first operations, and return why the engine cannot send them, or an empty string.
@@ -132,7 +132,7 @@ class LookAhead:
             self._not_sent.append(_snapshot(generated))
             return generated
 
-        self._generate_before_start(generate_and_keep, min(_TRIAL, self._count))
+        self._generate_before_start(generate_and_keep, min(_TRIAL_OPERATIONS, self._count))
         return self._unsupported_reason()
 
     def prefill_queue(self) -> None:
@@ -141,24 +141,26 @@ class LookAhead:
         self._generate_before_start(self._generate, self._count)
 
     def _generate_before_start(self, generate: Callable[[Phase, int], Any], count: int) -> None:
-        until = time.monotonic() + _HEAD_START_S
+        until = time.monotonic() + _PREFILL_TIMEOUT_S
         while not self._is_over and self.queue.count < count and not self.queue.is_full() and time.monotonic() < until:
             self._generate_chunk(generate, count)
 
-    async def drawing_for(self, run_engine: Callable[[], Awaitable[EngineResult]], state: PhaseState) -> EngineResult:
+    async def run_and_feed_engine(
+        self, run_engine: Callable[[], Awaitable[EngineResult]], state: PhaseState
+    ) -> EngineResult:
         """Run the native engine, and keep its queue of operations filled until it finishes."""
-        drawing = asyncio.create_task(self._keep_drawing(state))
+        feeder = asyncio.create_task(self._keep_queue_filled(state))
         try:
             with self._watch:
                 ended = await run_engine()
         finally:
-            drawing.cancel()
-            await asyncio.wait([drawing])
-        if not drawing.cancelled():
-            drawing.result()
+            feeder.cancel()
+            await asyncio.wait([feeder])
+        if not feeder.cancelled():
+            feeder.result()
         return ended._replace(clients=replace(ended.clients, delays=self._watch))
 
-    async def _keep_drawing(self, state: PhaseState) -> None:
+    async def _keep_queue_filled(self, state: PhaseState) -> None:
         loop, has_space = asyncio.get_running_loop(), asyncio.Event()
         loop.add_reader(self.queue.free_space_fd(), has_space.set)
         try:
@@ -183,9 +185,9 @@ class LookAhead:
             queue.generate_block(
                 generate, plan.phase, plan.shard.global_numbers(queue.count, count - queue.count), plan.batch > 1
             )
-        except _NumberedInsertsError:
+        except _OrderDependentInsertsError:
             pass  # ``_unsupported_reason`` reports it
-        except Exception as error:  # noqa: BLE001  ``reason_for_python`` raises it, if the phase gets that far
+        except Exception as error:  # noqa: BLE001  ``fallback_reason`` raises it, if the phase gets that far
             self._error = error
         self._is_over = self._error is not None or bool(self._unsupported_reason()) or queue.count == self._count
         return queue.put_block()
@@ -202,7 +204,7 @@ class LookAhead:
 
     # -- after the engine has ended
 
-    def reason_for_python(self, state: PhaseState) -> str:
+    def fallback_reason(self, state: PhaseState) -> str:
         """Return why the phase must continue in Python, or an empty string if the phase is over.
 
         Re-raises an exception from the workload's ``draw`` if the phase reached that operation.
@@ -215,19 +217,19 @@ class LookAhead:
             raise self._error
         return "" if _has_ended(state) else self._unsupported_reason()
 
-    def rest_in_python(self) -> Workload:
+    def remaining_workload(self) -> Workload:
         """Return the workload for continuing in Python. It starts with the operations that were generated but not
         sent."""
         generated = self._not_sent
         if not generated and self.queue.unsupported_reason:
             generated = [self.queue.rejected_operation]
-        generated = [*generated, *self._numbered_inserts]
+        generated = [*generated, *self._order_dependent_inserts]
         if self._plan.batch > 1:
             generated = [operation for batch in generated for operation in batch]
-        return _ContinuedWorkload(self._workload, generated, generates_on_demand=bool(self._numbered_inserts))
+        return _ContinuedWorkload(self._workload, generated, generates_on_demand=bool(self._order_dependent_inserts))
 
     def _unsupported_reason(self) -> str:
-        if self._numbered_inserts:
+        if self._order_dependent_inserts:
             return "the workload's inserts depend on the order of generation, and a timed run must leave none unsent"
         if not self.queue.unsupported_reason:
             return ""

@@ -28,11 +28,11 @@ class ScriptErrorWatch:
         self._awaited: dict[str, set[object]] = {}
         """For each failing operation name, the calls that were in flight when it was first suspected."""
 
-    def is_certain(self, failures: Mapping[str, int], begun: int, enough: int) -> bool:
+    def should_stop(self, failures: Mapping[str, int], begun: int, min_failures: int) -> bool:
         """Whether there are enough script errors to stop the phase.
 
         ``failures`` has the failure count of each operation that has never succeeded, ``begun`` counts all started
-        operations, and ``enough`` is the minimum number of failures.
+        operations, and ``min_failures`` is the minimum number of failures.
         """
         in_flight, failed = self._in_flight(), 0
         for name, count in failures.items():
@@ -40,8 +40,8 @@ class ScriptErrorWatch:
             if running.isdisjoint(self._awaited.setdefault(name, running)):
                 failed += count
         if self._is_load:
-            return failed >= enough
+            return failed >= min_failures
         # In a small sample, a rare operation can exceed the threshold by chance. The margin is over 4 standard
         # deviations.
         beyond_chance = RARE_OPERATION_FRACTION / 2 * begun + math.sqrt(begun)
-        return failed >= max(enough, RARE_OPERATION_FRACTION * begun, beyond_chance)
+        return failed >= max(min_failures, RARE_OPERATION_FRACTION * begun, beyond_chance)

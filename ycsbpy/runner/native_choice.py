@@ -14,10 +14,10 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["check_python_allowed", "not_native", "operations_of"]
+__all__ = ["check_python_allowed", "engine_unsupported_reason", "phase_operation_names"]
 
 
-def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
+def engine_unsupported_reason(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
     """Return why the native engine cannot run a phase, or an empty string if it can. The driver need not be open."""
     if plan.engine == "python":
         return "engine=python is set"
@@ -32,21 +32,21 @@ def not_native(driver: DriverBase, workload: Workload, plan: PhasePlan) -> str:
     if (adapter := engine_adapter_of(driver)) is None:
         return f"the driver is {driver.name}"
     return adapter.unsupported_reason(
-        EngineRequirements(operations_of(workload, plan.phase), plan.batch, workload.strict_data is not None)
+        EngineRequirements(phase_operation_names(workload, plan.phase), plan.batch, workload.strict_data is not None)
     )
 
 
 def _why_results_are_needed(workload: Workload) -> str:
     """Return why a workload needs each operation's result, which the native engine cannot provide; empty if it does
     not."""
-    if (own_calls := _function_of(workload.own_calls)) is not Workload.own_calls:
+    if (own_calls := _underlying_function(workload.own_calls)) is not Workload.own_calls:
         from ycsbpy.workload.trace import ReplayWorkload
 
         if own_calls is not ReplayWorkload.own_calls:  # the engine supports a replay's TTLs
             return "the workload makes its own calls"
     if workload.checks:
         return "the workload checks each response (check)"
-    if _function_of(workload.completed) is not Workload.completed:
+    if _underlying_function(workload.completed) is not Workload.completed:
         return "the workload needs each result (completed)"
     if workload.absent_share:
         return "the workload says which reads may find nothing (absent_share)"
@@ -64,7 +64,7 @@ def _look_ahead_unsupported_reason(workload: Workload, plan: PhasePlan) -> str:
     return ""
 
 
-def _function_of(method: object) -> object:
+def _underlying_function(method: object) -> object:
     return getattr(method, "__func__", None)
 
 
@@ -77,6 +77,6 @@ def check_python_allowed(reason: str, workload: Workload, plan: PhasePlan) -> No
         raise NotSupportedError(f"engine: native cannot run this phase, because {reason}; write auto")
 
 
-def operations_of(workload: Workload, phase: Phase) -> frozenset[str]:
+def phase_operation_names(workload: Workload, phase: Phase) -> frozenset[str]:
     """Return the names of the operations that can occur in a phase, without any ``BATCH_`` prefix."""
     return frozenset(name.removeprefix("BATCH_") for name in workload.operation_names(phase))

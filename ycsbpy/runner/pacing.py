@@ -22,26 +22,26 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.runner.recorded_times import RecordedTimes
+    from ycsbpy.runner.recorded_times import TraceSchedule
 
-__all__ = ["CATCH_UP", "LATE_NS", "Schedule", "due_times"]
+__all__ = ["CATCH_UP_POLICIES", "LATE_NS", "Schedule", "due_times"]
 
-CATCH_UP = {"burst": native.CATCH_UP_BURST, "paced": native.CATCH_UP_PACED, "none": native.CATCH_UP_NONE}
+CATCH_UP_POLICIES = {"burst": native.CATCH_UP_BURST, "paced": native.CATCH_UP_PACED, "none": native.CATCH_UP_NONE}
 """The policies for operations that are more than ``LATE_NS`` late, by configuration value."""
 
-_GROUPS = 1000
-_WIDEST = 2**63
+_MAX_WAIT_GROUPS = 1000
+_INT64_LIMIT = 2**63
 
 
 def due_times(plan: PhasePlan) -> native.Schedule | _VariableBatchSchedule | None:
     """Return when the operations of a phase are due, counted from its start; ``None`` without a target rate."""
     if len(plan.steps) > 1 and plan.batch > 1:
-        of_records = _native_times(replace(plan, batch=1))
-        return None if of_records is None else _VariableBatchSchedule(of_records, plan)
-    return _native_times(plan)
+        record_schedule = _native_schedule(replace(plan, batch=1))
+        return None if record_schedule is None else _VariableBatchSchedule(record_schedule, plan)
+    return _native_schedule(plan)
 
 
-def _native_times(plan: PhasePlan) -> native.Schedule | None:
+def _native_schedule(plan: PhasePlan) -> native.Schedule | None:
     if plan.stages:
         stages = [(stage.seconds, stage.start / plan.batch, stage.end / plan.batch) for stage in plan.stages]
         return native.Schedule(stages=stages, seed=plan.arrival_seed)
@@ -51,8 +51,8 @@ def _native_times(plan: PhasePlan) -> native.Schedule | None:
         raise ValueError(f"a rate has to be positive, not {plan.target}")
     # repr gives the decimal number that the user wrote, not its binary approximation
     period = plan.batch * NS_PER_SECOND / Fraction(repr(plan.target))
-    if max(period.numerator, period.denominator) >= _WIDEST:
-        period = period.limit_denominator(int(_WIDEST / (period + 1)))
+    if max(period.numerator, period.denominator) >= _INT64_LIMIT:
+        period = period.limit_denominator(int(_INT64_LIMIT / (period + 1)))
     return native.Schedule(period=(period.numerator, period.denominator), seed=plan.arrival_seed)
 
 
@@ -60,22 +60,22 @@ class _VariableBatchSchedule:
     """A schedule for batches of varying size, with the native ``Schedule``'s interface. A batch is due when its first
     record is."""
 
-    def __init__(self, of_records: native.Schedule, plan: PhasePlan) -> None:
-        self._of_records, self._plan = of_records, plan
-        self.end_ns = of_records.end_ns
+    def __init__(self, record_schedule: native.Schedule, plan: PhasePlan) -> None:
+        self._record_schedule, self._plan = record_schedule, plan
+        self.end_ns = record_schedule.end_ns
 
     def due_ns(self, number: int) -> int:
-        return self._of_records.due_ns(operations_to_records(self._plan.steps, number))
+        return self._record_schedule.due_ns(operations_to_records(self._plan.steps, number))
 
     def due_before(self, offset_ns: int) -> int:
-        return records_to_operations(self._plan.steps, self._of_records.due_before(offset_ns))
+        return records_to_operations(self._plan.steps, self._record_schedule.due_before(offset_ns))
 
     def gap_before(self, number: int) -> int:
         return self.due_ns(number) - self.due_ns(number - 1) if number else 0
 
     def rate_at(self, offset_ns: int) -> float:
         """Return the target rate in full-size batches per second."""
-        return self._of_records.rate_at(offset_ns) / self._plan.batch
+        return self._record_schedule.rate_at(offset_ns) / self._plan.batch
 
 
 class Schedule:
@@ -83,7 +83,7 @@ class Schedule:
 
     __slots__ = ("start_ns", "times")
 
-    def __init__(self, times: native.Schedule | _VariableBatchSchedule | RecordedTimes, start_ns: int) -> None:
+    def __init__(self, times: native.Schedule | _VariableBatchSchedule | TraceSchedule, start_ns: int) -> None:
         self.times = times
         self.start_ns = start_ns
 
@@ -101,7 +101,7 @@ class Schedule:
         Many operations are combined into groups, each with its longest wait.
         """
         count = len(numbers)
-        groups = min(count, _GROUPS)
+        groups = min(count, _MAX_WAIT_GROUPS)
         for group in range(groups):
             begin, end = count * group // groups, count * (group + 1) // groups
             yield max(0, end_ns - self.due_ns(numbers[begin])), end - begin

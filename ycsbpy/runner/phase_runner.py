@@ -1,4 +1,4 @@
-"""The interface for running a phase, either in this process (``run_here``) or on workers (``fleet``).
+"""The interface for running a phase, either in this process (``run_in_process``) or on workers (``fleet``).
 
 Monitoring is added by wrapping one ``PhaseRunner`` in another. A ``Search`` calls a ``PhaseRunner`` once per step.
 """
@@ -22,11 +22,11 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
-__all__ = ["PhaseOrder", "PhaseRunner", "Search", "run_here"]
+__all__ = ["PhaseRequest", "PhaseRunner", "Search", "run_in_process"]
 
 
 @dataclass(frozen=True, slots=True)
-class PhaseOrder:
+class PhaseRequest:
     """A request to run a phase. The fields are the arguments of ``run_phase``."""
 
     plan: PhasePlan
@@ -40,19 +40,19 @@ class PhaseOrder:
     start: CommonStart | None = None
     notify: Callable[[str], None] = lambda _: None
 
-    def with_observer(self, observer: Observer) -> PhaseOrder:
+    def with_observer(self, observer: Observer) -> PhaseRequest:
         """Return a copy with an additional observer."""
         return replace(self, observer=ObserverGroup(self.observer, observer))
 
 
-PhaseRunner = Callable[[PhaseOrder], Awaitable[Summary]]
+PhaseRunner = Callable[[PhaseRequest], Awaitable[Summary]]
 """Runs a phase, and returns its summary. Failed operations and stops are in the summary; they raise nothing."""
 
-Search = Callable[[PhaseRunner, PhaseOrder], Awaitable[Summary]]
+Search = Callable[[PhaseRunner, PhaseRequest], Awaitable[Summary]]
 """Runs several variants of a phase, as a capacity search does, and returns one representative summary."""
 
 
-async def run_here(request: PhaseOrder) -> Summary:
+async def run_in_process(request: PhaseRequest) -> Summary:
     """Run a phase in this process."""
     assert request.driver is not None
     return await run_phase(

@@ -15,7 +15,7 @@ from ycsbpy.measure.collector import ErrorLog, new_recorder
 from ycsbpy.measure.mistakes import ScriptErrorResult
 from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batches
-from ycsbpy.runner.dispenser import Dispenser
+from ycsbpy.runner.dispenser import OperationDispenser
 from ycsbpy.runner.pacing import Schedule, due_times
 from ycsbpy.runner.retries import InsertRetries
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Attempts, ClientLoad
     from ycsbpy.ops import Operation
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.runner.python_delays import DelayWatch, DrawingWatch, ThreadsWatch
+    from ycsbpy.runner.python_delays import EventLoopWatch, GenerationLagWatch, GilContentionWatch
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.workload.base import Workload
 
@@ -48,7 +48,7 @@ class ClientsResult:
     """When the last operation ended; the start of the phase if there was none."""
     attempts: Attempts | None = None
     client_load: ClientLoad | None = None
-    delays: DelayWatch | DrawingWatch | ThreadsWatch | None = None
+    delays: EventLoopWatch | GenerationLagWatch | GilContentionWatch | None = None
     """The monitor that reports whether Python delayed the operations."""
 
 
@@ -79,10 +79,10 @@ class PhaseState:
         now_ns = clock.now_ns()
         self.origin_ns = now_ns if origin_ns is None else origin_ns
         self.started_wall_ns = clock.wall_ns() - (now_ns - self.origin_ns)
-        times = plan.recorded or due_times(plan)
+        times = plan.trace_schedule or due_times(plan)
         schedule = None if times is None else Schedule(times, self.origin_ns)
         deadline = None if plan.seconds is None else self.origin_ns + round(plan.seconds * NS_PER_SECOND)
-        self.dispenser = Dispenser(plan.operations, schedule, deadline, plan.shard, plan.catch_up)
+        self.dispenser = OperationDispenser(plan.operations, schedule, deadline, plan.shard, plan.catch_up)
         paced = schedule is not None
         sinks.begin(self.started_wall_ns, self.origin_ns, paced=paced)
         self.recorder: Recorder = new_recorder(paced=paced, samples=sinks.samples, names=self.workload.kind_names)
@@ -108,7 +108,7 @@ class PhaseState:
 
     def call_counts(self) -> dict[str, CallCounts]:
         """Return a snapshot of the database call statistics for each scenario operation that has run."""
-        return {name: _counts_of(tally) for name, tally in self.tallies.items() if any(tally.sums.values())}
+        return {name: _snapshot_call_counts(tally) for name, tally in self.tallies.items() if any(tally.sums.values())}
 
     def operations_in_flight(self) -> dict[object, str]:
         """Map the ``Db`` handle of each running scenario operation to the operation's name."""
@@ -125,17 +125,25 @@ class PhaseState:
             self.inner_recorder.record_dropped(OpKind.UPDATE, due_ns, now_ns)
 
 
-def _counts_of(tally: CallCounters) -> CallCounts:
+def _snapshot_call_counts(tally: CallCounters) -> CallCounts:
     locations = getattr(tally.statements, "call_sites", {})
-    statements = {text: _frozen(each, locations.get(text, ())) for text, each in tally.statements.items() if each.count}
-    key_calls = {name: _frozen(each, each.places) for name, each in tally.key_calls.items() if each.count}
+    statements = {
+        text: _snapshot_statement_counts(each, locations.get(text, ()))
+        for text, each in tally.statements.items()
+        if each.count
+    }
+    key_calls = {
+        name: _snapshot_statement_counts(each, each.places) for name, each in tally.key_calls.items() if each.count
+    }
     if key_calls.keys() == {"commit"}:  # an SQL commit, already counted among the statements
         key_calls = {}
     events, expected = dict(tally.events), dict(tally.expected)
-    return CallCounts(**_sums_of(tally), events=events, expected=expected, statements=statements, key_calls=key_calls)
+    return CallCounts(
+        **_total_counters(tally), events=events, expected=expected, statements=statements, key_calls=key_calls
+    )
 
 
-def _sums_of(tally: CallCounters) -> dict[str, Any]:
+def _total_counters(tally: CallCounters) -> dict[str, Any]:
     """Return an operation's counters, including the keys and bytes that its statements and commands counted
     separately."""
     sums = dict(tally.sums)
@@ -144,7 +152,7 @@ def _sums_of(tally: CallCounters) -> dict[str, Any]:
     return sums
 
 
-def _frozen(counts: Any, locations: Iterable[str]) -> StatementCounts:
+def _snapshot_statement_counts(counts: Any, locations: Iterable[str]) -> StatementCounts:
     return StatementCounts(counts.count, counts.failed, counts.sum_ns, counts.max_ns, tuple(sorted(locations)))
 
 

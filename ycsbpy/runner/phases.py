@@ -27,14 +27,14 @@ from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.stage_figures import mean_target
 from ycsbpy.measure.summary import Accounting, Attempts
 from ycsbpy.ops import TOTAL
-from ycsbpy.runner.client_estimate import ClientEstimate
+from ycsbpy.runner.client_estimate import ClientCountCheck
 from ycsbpy.runner.connected_clients import connected_clients
 from ycsbpy.runner.coroutines import run_coroutines
 from ycsbpy.runner.live_objectives import SloMonitor
 from ycsbpy.runner.phase_state import PhaseState
 from ycsbpy.runner.processes import advice_on_processes
-from ycsbpy.runner.run_monitor import Watch
-from ycsbpy.runner.run_problems import problems_of, started_late
+from ycsbpy.runner.run_monitor import PhaseMonitor
+from ycsbpy.runner.run_problems import find_problems, late_start_problem
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.runner.threads import run_threads
 
@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.windows import StoreWindow
     from ycsbpy.runner.common_start import CommonStart
     from ycsbpy.runner.connected_clients import ConnectedClients
-    from ycsbpy.runner.engine import CountingEngine, ReadyEngine
+    from ycsbpy.runner.engine import EngineCountsReader, ReadyEngine
     from ycsbpy.runner.phase_state import ClientsResult
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
@@ -93,19 +93,19 @@ async def run_phase(
         if connections.cache_warning is not None:
             observer.problem(connections.cache_warning)
         engine = clients.engine
-        counting = engine or await clients.serving_engine()
+        counting_engine = engine or await clients.start_serving_engine()
         collect_as_usual()
         origin_ns, late_ns = await _wait_for_start(start, plan, clock, stop, engine)
         in_engine = engine is not None
         state = PhaseState(plan, clients.workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)
         connections.clear()
-        summary = await _PhaseRun(state, observer, sinks, clients, counting).run()
+        summary = await _PhaseRun(state, observer, sinks, clients, counting_engine).run()
     if late_ns:
-        summary = replace(summary, problems=worst_first((*summary.problems, started_late(late_ns))))
+        summary = replace(summary, problems=worst_first((*summary.problems, late_start_problem(late_ns))))
     return summary
 
 
-async def try_clients(
+async def check_clients_connect(
     plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, stop: StopSignal, notify: Callable[[str], None]
 ) -> None:
     """Connect the clients of a phase without running it. Raises what the phase would raise before it begins."""
@@ -122,7 +122,7 @@ async def _wait_for_start(
     if start is None:
         return None, 0
     begins = partial(start.wait, plan, clock)
-    start_ns = await stop.unless_requested(begins() if engine is None else engine.connected_until(begins))
+    start_ns = await stop.unless_requested(begins() if engine is None else engine.keep_alive_until(begins))
     if start_ns is None:
         return None, 0
     late_ns = clock.now_ns() - start_ns
@@ -141,9 +141,9 @@ class _PhaseRun:
         observer: Observer,
         sinks: Sinks,
         clients: ConnectedClients,
-        counting: CountingEngine | None,
+        counting_engine: EngineCountsReader | None,
     ) -> None:
-        """Set up the monitors and the collector. ``counting`` is the native engine that runs the clients or serves
+        """Set up the monitors and the collector. ``counting_engine`` is the native engine that runs the clients or serves
         their calls."""
         self._state = state
         self._plan = state.plan
@@ -151,13 +151,17 @@ class _PhaseRun:
         self._observer = observer
         self._connected = clients
         self._engine = clients.engine
-        self._where = "python" if clients.engine is None else "native"
-        self._counting = counting
+        self._engine_name = "python" if clients.engine is None else "native"
+        self._counting_engine = counting_engine
         driver = unwrapped(state.driver)
         unreachable = driver.unreachable_stores if capabilities_of(driver).finds_unreachable else None
-        self._watch = Watch(state.plan, state.stop, observer, state.origin_ns, unreachable, state.operations_in_flight)
+        self._monitor = PhaseMonitor(
+            state.plan, state.stop, observer, state.origin_ns, unreachable, state.operations_in_flight
+        )
         self._slo_monitor = SloMonitor(state.plan, state.stop, self._target_at)
-        self._clients = ClientEstimate(state.plan, observer, lambda: self._plan.summary(self._all_counts()))
+        self._client_count_check = ClientCountCheck(
+            state.plan, observer, lambda: self._plan.summary(self._all_counts())
+        )
         followers: list[WindowSink] = [self._slo_monitor] if state.plan.slos else []
         self._lost_stores: Sequence[LostStore] = ()
         """Stores that the engine cannot reach."""
@@ -187,7 +191,7 @@ class _PhaseRun:
             with suppress(asyncio.CancelledError):
                 await ticker
         self._collect_counts()
-        self._collector.close_window(self._state.clock.now_ns(), self._dispenser.waits(), self._stores)
+        self._collector.close_window(self._state.clock.now_ns(), self._dispenser.backlog_waits(), self._stores)
         return self._summary(result)
 
     async def _run_clients(self) -> ClientsResult:
@@ -195,9 +199,9 @@ class _PhaseRun:
             return await self._run_in_python()
         state, look_ahead = self._state, self._connected.look_ahead
         running = partial(self._engine.run, state.origin_ns, state.dispenser.deadline_ns, state.clock)
-        ended = await (running() if look_ahead is None else look_ahead.drawing_for(running, state))
+        ended = await (running() if look_ahead is None else look_ahead.run_and_feed_engine(running, state))
         state.dispenser.begun, state.dispenser.dropped = ended.begun, ended.dropped
-        if look_ahead is not None and (reason := look_ahead.reason_for_python(state)):
+        if look_ahead is not None and (reason := look_ahead.fallback_reason(state)):
             return await self._continue_in_python(reason, ended.clients)
         if ended.stopped_by:
             state.dispenser.stop(ended.stopped_by, ended.stopped_ns)
@@ -206,10 +210,10 @@ class _PhaseRun:
     async def _continue_in_python(self, reason: str, in_engine: ClientsResult) -> ClientsResult:
         """Run the rest of the phase in Python, starting after the last operation that the native engine took."""
         self._collect_counts()
-        self._engine, self._counting, self._where = None, None, "mixed"
+        self._engine, self._counting_engine, self._engine_name = None, None, "mixed"
         self._dispenser.taken = self._dispenser.begun + self._dispenser.dropped
         await self._connected.use_python(reason)
-        self._counting = await self._connected.serving_engine()
+        self._counting_engine = await self._connected.start_serving_engine()
         self._state.set_python_workload(self._connected.workload)
         begun_in_engine = self._dispenser.begun
         rest = await self._run_in_python()
@@ -222,13 +226,13 @@ class _PhaseRun:
         if isinstance(state.driver, SyncDriver):
             return await run_threads(state)
         result = await run_coroutines(state, state.driver)
-        return result if self._counting is None else replace(result, attempts=self._counting.attempts())
+        return result if self._counting_engine is None else replace(result, attempts=self._counting_engine.attempts())
 
     def _collect_counts(self) -> None:
         """Fetch the native engine's counters since the last call. Clients in Python update ``PhaseState`` directly."""
-        if self._counting is None:
+        if self._counting_engine is None:
             return
-        counts = self._counting.collect_counts(self._state.recorder, self._state.inner_recorder)
+        counts = self._counting_engine.collect_counts(self._state.recorder, self._state.inner_recorder)
         if self._engine is not None:
             self._dispenser.begun, checks = counts.begun, self._state.checks
             checks.violations, checks.violation_example = counts.violations, counts.violation_example
@@ -255,29 +259,29 @@ class _PhaseRun:
             due = next_window if next_interval is None else min(next_window, next_interval)
             await asyncio.sleep(0)  # the clients get their turn even if printing takes longer than an interval
             await self._state.clock.sleep_until_ns(due)
-            self._show(self._state.clock.now_ns())
+            self._close_window(self._state.clock.now_ns())
             now = self._state.clock.now_ns()
             if next_interval is not None and now >= next_interval:
-                self._observer.interval(self._cut_interval())
+                self._observer.interval(self._close_interval())
                 now = self._state.clock.now_ns()
                 next_interval += (1 + (now - next_interval) // interval) * interval
             if now >= next_window:
                 next_window += (1 + (now - next_window) // window) * window
 
-    def _cut_interval(self) -> Interval:
+    def _close_interval(self) -> Interval:
         interval, records = self._collector.close_interval(), self._records_by_kind()
         sizes = mean_batch_sizes(self._interval_records.take_delta(records), interval.window)
         target = mean_target(self._plan.target_points, interval.start_ns, interval.end_ns)
         return replace(interval, target=target, block_sizes=sizes, records_by_kind=records)
 
-    def _show(self, now: int) -> None:
+    def _close_window(self, now: int) -> None:
         """Close the current measurement window, run the monitors on it, and report progress."""
         self._collect_counts()
         window = self._collector.close_window(now, stores=self._stores)
         if self._dispenser.schedule:
-            self._clients.check_window(window)
+            self._client_count_check.check_window(window)
         counts = self._counts()
-        self._watch.poll(now, counts.by_kind, counts.begun, counts.errors, self._lost_stores, counts.attempts)
+        self._monitor.poll(now, counts.by_kind, counts.begun, counts.errors, self._lost_stores, counts.attempts)
         middle = now - self._state.origin_ns if window is None else (window.start_ns + window.end_ns) // 2
         self._observer.progress(
             Progress(
@@ -324,16 +328,16 @@ class _PhaseRun:
             return self._dispenser.stopped_ns - self._state.origin_ns
         if schedule is None or plan.count is None:
             return 0
-        if plan.target and plan.arrival_seed is None and plan.recorded is None:
+        if plan.target and plan.arrival_seed is None and plan.trace_schedule is None:
             return round(plan.count / plan.target * NS_PER_SECOND)
         return min(schedule.times.due_ns(plan.all_operations), schedule.times.end_ns)
 
     def _has_variable_rate(self) -> bool:
         """Whether the target rate varies, because of stages, random arrivals or a trace."""
         plan = self._plan
-        return bool(plan.stages) or plan.arrival_seed is not None or plan.recorded is not None
+        return bool(plan.stages) or plan.arrival_seed is not None or plan.trace_schedule is not None
 
-    def _short_batch(self) -> int:
+    def _last_batch_shortfall(self) -> int:
         """Return how many records the last batch lacked to reach ``batch.size``; 0 if it was not sent."""
         plan = self._plan
         if plan.count is None or self._dispenser.begun != plan.operations:
@@ -345,7 +349,7 @@ class _PhaseRun:
         """Return the phase's counters so far, without the histograms."""
         state, by_kind = self._state, self._collector.accounting()
         ended = sum(by_kind.values(), Accounting())
-        attempts = None if self._counting is None else self._counting.attempts()
+        attempts = None if self._counting_engine is None else self._counting_engine.attempts()
         return PhaseCounts(
             begun=self._dispenser.begun,
             started_wall_ns=state.started_wall_ns,
@@ -362,7 +366,7 @@ class _PhaseRun:
             records_by_kind=self._records_by_kind(),
             sql_scenario=state.workload._ycsbpy_sql_scenario,  # noqa: SLF001  ours
             tpmc_operation=state.workload._ycsbpy_tpmc_operation,  # noqa: SLF001  ours
-            engine=self._where,
+            engine=self._engine_name,
             why_python=self._connected.why_python if self._connected.adapter else "",
         )
 
@@ -372,7 +376,7 @@ class _PhaseRun:
 
     def _summary(self, result: ClientsResult) -> Summary:
         counts, retries = self._all_counts(), self._state.retries
-        accounting = replace(counts.accounting, **self._dispenser.not_begun()._asdict())
+        accounting = replace(counts.accounting, **self._dispenser.count_unstarted()._asdict())
         if not accounting.adds_up:  # a bug in ycsbpy: report no wrong numbers
             raise AssertionError(f"operations do not add up: {accounting}")
         counts = replace(
@@ -383,8 +387,8 @@ class _PhaseRun:
             stopped_by=self._dispenser.stopped_by,
             attempts=result.attempts if retries is None else retries.attempts(accounting.done, result.attempts),
             client_load=result.client_load,
-            short_batch=self._short_batch(),
-            stores={} if self._counting is None else self._counting.addresses(),
+            short_batch=self._last_batch_shortfall(),
+            stores={} if self._counting_engine is None else self._counting_engine.addresses(),
         )
         summary = self._plan.summary(counts)
         service_ns = sum(part.service.sum_ns for name, part in summary.series.items() if name != TOTAL)
@@ -393,8 +397,8 @@ class _PhaseRun:
             if delayed := result.delays.problem(service_ns, advice):
                 summary = replace(summary, problems=(delayed,))
         summary = replace(summary, objectives=tuple(one.judge(summary) for one in self._plan.slos))
-        seen = [*self._watch.lost_stores(self._state.clock.now_ns()), *self._collector.problems()]
+        seen = [*self._monitor.lost_stores(self._state.clock.now_ns()), *self._collector.problems()]
         seen += connection_log().problems()
         if self._slo_monitor.problem is not None:
             seen.append(self._slo_monitor.problem)
-        return replace(summary, problems=problems_of(self._plan, summary, seen))
+        return replace(summary, problems=find_problems(self._plan, summary, seen))

@@ -17,13 +17,13 @@ if TYPE_CHECKING:
     from ycsbpy.measure.phase_counts import PhaseCounts
     from ycsbpy.measure.summary import Summary
     from ycsbpy.ops import Phase
-    from ycsbpy.runner.recorded_times import RecordedTimes
+    from ycsbpy.runner.recorded_times import TraceSchedule
 
-__all__ = ["PhasePlan", "Retries"]
+__all__ = ["InsertRetryPolicy", "PhasePlan"]
 
 
 @dataclass(frozen=True, slots=True)
-class Retries:
+class InsertRetryPolicy:
     """How often a failed insert is retried, and the pause before each retry in seconds (varied by up to 20%)."""
 
     limit: int = 0
@@ -39,7 +39,7 @@ class PhasePlan:
     ``count`` is the number of operations; with ``None``, only ``seconds`` limits the phase. ``target`` is the total
     operations per second; with ``None``, the clients run as fast as possible. ``stages`` replace ``target`` if the rate
     changes. With an ``arrival_seed``, operations arrive at random. ``catch_up`` is the policy for late operations: see
-    ``Dispenser``. ``interval`` is the time between interval reports, 0 for none, and ``window`` the time between points
+    ``OperationDispenser``. ``interval`` is the time between interval reports, 0 for none, and ``window`` the time between points
     of the time series, both in seconds. With ``batch`` above 1, each operation is one call for that many records, and
     ``count`` and ``target`` count records.
 
@@ -47,7 +47,7 @@ class PhasePlan:
     ``shard``.
 
     The phase ends after ``give_up_after`` seconds without a successful operation; 0 means never. ``allowed_errors`` is
-    how many operations may fail. ``finds_all`` is True if every record that is read must exist.
+    how many operations may fail. ``expects_all_records`` is True if every record that is read must exist.
     """
 
     phase: Phase
@@ -58,10 +58,10 @@ class PhasePlan:
     interval: float = 0.0
     window: float = 1.0
     batch: int = 1
-    insert_retries: Retries = Retries()
+    insert_retries: InsertRetryPolicy = InsertRetryPolicy()
     give_up_after: float = 0.0
     allowed_errors: AllowedErrors = field(default_factory=AllowedErrors)
-    finds_all: bool = False
+    expects_all_records: bool = False
     slos: tuple[Objective, ...] = ()
     shard: Shard = UNSHARDED
     abort_after: float = 0.0
@@ -69,10 +69,10 @@ class PhasePlan:
     stages: tuple[Stage, ...] = ()
     arrival_seed: int | None = None
     catch_up: str = "burst"
-    recorded: RecordedTimes | None = None
+    trace_schedule: TraceSchedule | None = None
     """When the operations of a replayed trace are due. ``target`` is then their average rate."""
     allowed_misses: AllowedErrors = field(default_factory=lambda: AllowedErrors(percent=1))
-    """How many operations may find no record before the run counts as invalid. Applies only with ``finds_all``."""
+    """How many operations may find no record before the run counts as invalid. Applies only with ``expects_all_records``."""
     engine: str = "auto"
     """Where the clients run: ``native``, ``python`` or ``auto``."""
     threads: int = 0
@@ -85,7 +85,7 @@ class PhasePlan:
     """The steps of a scenario's load. ``count`` is the sum of their records, and ``batch`` is the maximum batch
     size."""
     stops_if_empty: bool = False
-    """Whether the phase ends early if no operation finds its record. Applies only with ``finds_all``."""
+    """Whether the phase ends early if no operation finds its record. Applies only with ``expects_all_records``."""
     begins_empty: bool = False
     """Whether the run starts without records, and so can only find those that it inserts."""
     max_outage: float | None = None

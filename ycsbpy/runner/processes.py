@@ -17,13 +17,13 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.runner.plan import PhasePlan
 
-__all__ = ["advice_on_processes", "processes_beside_server", "useful_processes"]
+__all__ = ["advice_on_processes", "max_auto_processes", "useful_processes"]
 
-_BYTES_EACH = 200 * 2**20
-_CLIENTS_EACH = 2
-_RATE_EACH = 1000
+_BYTES_PER_PROCESS = 200 * 2**20
+_MIN_CLIENTS_PER_PROCESS = 2
+_RATE_PER_PROCESS = 1000
 """The operations per second that one process easily sustains, even with several calls per operation."""
-_OPERATIONS_EACH = 10_000
+_MIN_OPERATIONS_PER_PROCESS = 10_000
 _MIN_BATCHED_RECORDS_PER_PROCESS = 100_000
 _MIN_DURATION_S = 3.0
 """In a phase shorter than this, starting more processes costs more time than it saves. The two minimums above have the
@@ -32,10 +32,10 @@ same reason."""
 
 def max_processes() -> int:
     """Return how many processes this machine's cores and memory allow."""
-    return max(1, min(usable_cores(), memory_limit() // _BYTES_EACH))
+    return max(1, min(usable_cores(), memory_limit() // _BYTES_PER_PROCESS))
 
 
-def processes_beside_server(driver: DriverBase) -> int:
+def max_auto_processes(driver: DriverBase) -> int:
     """Return the maximum process count for ``--workers auto``, leaving half of the cores to a server on the same
     machine.
 
@@ -50,17 +50,19 @@ def processes_beside_server(driver: DriverBase) -> int:
 
 def useful_processes(plan: PhasePlan, driver: DriverBase) -> int:
     """Return how many processes are worth starting for a phase."""
-    return max(1, min(processes_beside_server(driver), plan.clients // _CLIENTS_EACH, *_limits_by_work(plan)))
+    return max(
+        1, min(max_auto_processes(driver), plan.clients // _MIN_CLIENTS_PER_PROCESS, *_process_limits_for_plan(plan))
+    )
 
 
-def _limits_by_work(plan: PhasePlan) -> Iterator[int]:
+def _process_limits_for_plan(plan: PhasePlan) -> Iterator[int]:
     seconds = plan.seconds or math.inf
     if highest_rate := max((rate for _, rate in plan.target_points), default=plan.target):
-        yield math.ceil(highest_rate / _RATE_EACH)
+        yield math.ceil(highest_rate / _RATE_PER_PROCESS)
         if plan.count is not None:
             seconds = min(seconds, plan.count / highest_rate)
     elif plan.count is not None:
-        yield plan.count // (_OPERATIONS_EACH if plan.batch == 1 else _MIN_BATCHED_RECORDS_PER_PROCESS)
+        yield plan.count // (_MIN_OPERATIONS_PER_PROCESS if plan.batch == 1 else _MIN_BATCHED_RECORDS_PER_PROCESS)
     if seconds < _MIN_DURATION_S:
         yield 1
 
@@ -71,10 +73,10 @@ def advice_on_processes(plan: PhasePlan, driver: DriverBase) -> str:
         return _advice_for_shards(plan.shard.count)
     if not plan.allows_workers:
         return "lower the load, because --workers cannot divide this kind of run"
-    if processes_beside_server(driver) == 1:
+    if max_auto_processes(driver) == 1:
         return _advice_without_free_cores()
     if plan.clients == 1:
-        return f"use more processes with --workers auto, which needs at least --threads {2 * _CLIENTS_EACH}"
+        return f"use more processes with --workers auto, which needs at least --threads {2 * _MIN_CLIENTS_PER_PROCESS}"
     if driver.keeps_data and useful_processes(plan, driver) > 1:
         return "use more processes with --workers auto"
     return "use more processes with --workers N (--workers auto would take only one here)"

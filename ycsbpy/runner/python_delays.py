@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.native_path import EngineAdapter
 
-__all__ = ["DelayWatch", "DrawingWatch", "ThreadsWatch", "busy_problem"]
+__all__ = ["EventLoopWatch", "GenerationLagWatch", "GilContentionWatch", "saturation_problem"]
 
 _SAMPLE_INTERVAL_S = 0.02
 _MIN_DELAY_NS = 200_000_000
@@ -50,16 +50,16 @@ such waits."""
 _HARMLESS_WAIT_FRACTION = 0.05
 """If responses wait for less than this fraction of their latency, the thread keeps up. Its CPU use then comes from
 frequent wake-ups."""
-_OUTSIDE_PYTHON = 1.5
+_MAX_GIL_BOUND_CPUS = 1.5
 """Threads that together use more CPUs than this run mostly in a library that releases the GIL."""
-_HELD_NS = 1_000_000
+_MIN_GIL_WAIT_NS = 1_000_000
 """A wake-up delay this long, beyond any wait for a CPU, indicates a wait for the GIL."""
 _MIN_SAMPLES = 10
-_CALLERS = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
+_USER_CODE_CALLERS = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
 """The modules that call users' code."""
 
 
-class DelayWatch:
+class EventLoopWatch:
     """Detects whether the event loop's thread is blocked or saturated. Enter it on that thread. ``begun`` returns the
     number of started operations."""
 
@@ -70,7 +70,7 @@ class DelayWatch:
         self._begun = begun
         self._blocked_ns: Counter[str] = Counter()
         self._stalled_ns = self._elapsed_ns = self._asleep_ns = 0
-        self._over = threading.Event()
+        self._stopped = threading.Event()
 
     def __enter__(self) -> Self:
         self._before = _thread_times()
@@ -85,7 +85,7 @@ class DelayWatch:
         self._response_wait_ns += _response_wait_ns(self._adapter)
         if self._has_server:  # otherwise the database itself may be what keeps the thread busy
             self.load = ClientLoad.of([(self._elapsed_ns, cpu, waited)])
-        self._over.set()
+        self._stopped.set()
         self._thread.join()
 
     def problem(self, service_ns: int, advice: str) -> Problem | None:
@@ -97,7 +97,7 @@ class DelayWatch:
             or self.load.cpu * self._elapsed_ns < _MIN_DELAY_NS
         ):
             return blocked
-        return busy_problem(self.load, self._response_wait_ns / max(1, service_ns), advice)
+        return saturation_problem(self.load, self._response_wait_ns / max(1, service_ns), advice)
 
     def _blocking_problem(self, advice: str) -> Problem | None:
         """Return a problem if user code blocked the event loop for too long."""
@@ -116,8 +116,8 @@ class DelayWatch:
 
     def _sample_stacks(self, thread: int) -> None:
         last_ns, last_begun = time.monotonic_ns(), -1
-        while not self._over.wait(_SAMPLE_INTERVAL_S):
-            location = _users_line(sys._current_frames().get(thread))  # noqa: SLF001  documented
+        while not self._stopped.wait(_SAMPLE_INTERVAL_S):
+            location = _user_code_location(sys._current_frames().get(thread))  # noqa: SLF001  documented
             now_ns, begun = time.monotonic_ns(), self._begun()
             if location:
                 self._blocked_ns[location] += now_ns - last_ns
@@ -125,51 +125,51 @@ class DelayWatch:
             last_ns, last_begun = now_ns, begun if location else -1
 
 
-class ThreadsWatch:
+class GilContentionWatch:
     """Detects GIL contention among the client threads of a blocking driver. Use it as a context manager."""
 
     def __init__(self, driver: DriverBase) -> None:
         self._has_server = capabilities_of(unwrapped(driver)).is_remote
         self._began_ns = time.monotonic_ns()
-        self._ends: list[tuple[int, int, int]] = []
-        self._samples = self._held = 0
-        self._over = threading.Event()
+        self._exit_times: list[tuple[int, int, int]] = []
+        self._samples = self._gil_waits = 0
+        self._stopped = threading.Event()
 
     def __enter__(self) -> None:
         if self._has_server:
             threading.Thread(target=self._sample_gil_waits, daemon=True).start()
 
     def __exit__(self, *_: object) -> None:
-        self._over.set()
+        self._stopped.set()
 
-    def thread_ends(self) -> None:
+    def on_thread_exit(self) -> None:
         """Record the calling thread's CPU time. Each client thread calls this before it exits."""
-        self._ends.append(_thread_times())
+        self._exit_times.append(_thread_times())
 
     def problem(self, service_ns: int, advice: str) -> Problem | None:
         """Return a problem if GIL contention delayed the operations."""
-        cpu_ns = sum(cpu for _, cpu, _ in self._ends)
+        cpu_ns = sum(cpu for _, cpu, _ in self._exit_times)
         if not self._has_server or cpu_ns < _MIN_DELAY_NS:
             return None
-        busy = cpu_ns / (max(self._ends)[0] - self._began_ns)
-        if busy > _OUTSIDE_PYTHON:
+        busy = cpu_ns / (max(self._exit_times)[0] - self._began_ns)
+        if busy > _MAX_GIL_BOUND_CPUS:
             busy = 0
         if self._samples >= _MIN_SAMPLES:
-            busy = max(busy, self._held / self._samples)
-        return busy_problem(ClientLoad(1, busy, 0), 0, advice)
+            busy = max(busy, self._gil_waits / self._samples)
+        return saturation_problem(ClientLoad(1, busy, 0), 0, advice)
 
     def _sample_gil_waits(self) -> None:
-        while not self._over.is_set():
+        while not self._stopped.is_set():
             waited_before = _thread_times()[2]
             due_ns = time.monotonic_ns() + _SAMPLE_INTERVAL_S * 1e9
             time.sleep(_SAMPLE_INTERVAL_S)
             late_ns = time.monotonic_ns() - due_ns
             self._samples += 1
-            if late_ns - (_thread_times()[2] - waited_before) > _HELD_NS:
-                self._held += 1
+            if late_ns - (_thread_times()[2] - waited_before) > _MIN_GIL_WAIT_NS:
+                self._gil_waits += 1
 
 
-class DrawingWatch:
+class GenerationLagWatch:
     """Detects whether Python generates operations too slowly for the native engine. Enter it on the generating
     thread."""
 
@@ -201,7 +201,7 @@ class DrawingWatch:
         )
 
 
-def busy_problem(load: ClientLoad, wait_fraction: float, advice: str = "use --workers auto") -> Problem | None:
+def saturation_problem(load: ClientLoad, wait_fraction: float, advice: str = "use --workers auto") -> Problem | None:
     """Return a problem if the Python thread was saturated.
 
     ``wait_fraction`` is the fraction of the service time that responses waited for the thread, or 0 if unknown. The
@@ -226,19 +226,19 @@ def _response_wait_ns(adapter: EngineAdapter | None) -> int:
     return 0 if adapter is None else adapter.response_wait_ns()
 
 
-def _users_line(frame: FrameType | None) -> str:
+def _user_code_location(frame: FrameType | None) -> str:
     """Return the location, like ``files.py:12``, of the user code that a stack is executing; empty if there is none.
 
     Libraries called by user code count. Built-in scenarios do not, because they never block.
     """
     frames = []
-    while frame is not None and not _module(frame).startswith(("ycsbpy.", "asyncio.")):
+    while frame is not None and not _module_name(frame).startswith(("ycsbpy.", "asyncio.")):
         frames.append(frame)
         frame = frame.f_back
     if frame is None or not frames:
         return ""
-    is_scenario_task = _module(frames[-1]).startswith("scenario_")
-    if not is_scenario_task and not _module(frame).startswith(_CALLERS):
+    is_scenario_task = _module_name(frames[-1]).startswith("scenario_")
+    if not is_scenario_task and not _module_name(frame).startswith(_USER_CODE_CALLERS):
         return ""
     last = next(one for one in frames if one.f_globals is frames[-1].f_globals)
     file = last.f_code.co_filename
@@ -250,7 +250,7 @@ def _is_builtin_scenario(file: str) -> bool:
     return Path(file).resolve() in builtin_scenario_paths().values()
 
 
-def _module(frame: FrameType) -> str:
+def _module_name(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__"))
 
 

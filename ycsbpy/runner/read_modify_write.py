@@ -16,13 +16,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.drivers.base import SyncDriver
-    from ycsbpy.runner.calls import Methods
+    from ycsbpy.runner.calls import MethodTable
     from ycsbpy.runner.phase_state import PhaseState
 
-__all__ = ["with_inner_times"]
+__all__ = ["with_read_update_timing"]
 
 
-def with_inner_times(methods: Methods, phase: PhaseState) -> Methods:
+def with_read_update_timing(methods: MethodTable, phase: PhaseState) -> MethodTable:
     """Return the driver methods with a read-modify-write that also times its read and its update separately.
 
     The times go to ``phase.inner_recorder``. If the driver reads and writes in one call, the methods are unchanged.
@@ -30,12 +30,16 @@ def with_inner_times(methods: Methods, phase: PhaseState) -> Methods:
     driver = phase.driver
     if not modifies_in_two_calls(driver) or phase.plan.batch > 1:
         return methods
-    modify = _coroutine(driver, phase) if isinstance(driver, Driver) else _blocking(driver, phase)
+    modify = (
+        _async_read_modify_write(driver, phase)
+        if isinstance(driver, Driver)
+        else _sync_read_modify_write(driver, phase)
+    )
     return tuple(modify if kind == OpKind.READ_MODIFY_WRITE else method for kind, method in enumerate(methods))
 
 
-def _coroutine(driver: Driver, phase: PhaseState) -> Callable[[Operation], Any]:
-    table, now_ns, record = phase.workload.table, phase.clock.now_ns, _recording(phase)
+def _async_read_modify_write(driver: Driver, phase: PhaseState) -> Callable[[Operation], Any]:
+    table, now_ns, record = phase.workload.table, phase.clock.now_ns, _make_latency_recorder(phase)
 
     async def modify(op: Operation) -> Result:
         start = now_ns()
@@ -51,8 +55,8 @@ def _coroutine(driver: Driver, phase: PhaseState) -> Callable[[Operation], Any]:
     return modify
 
 
-def _blocking(driver: SyncDriver, phase: PhaseState) -> Callable[[Operation], Any]:
-    table, now_ns, record = phase.workload.table, phase.clock.now_ns, _recording(phase)
+def _sync_read_modify_write(driver: SyncDriver, phase: PhaseState) -> Callable[[Operation], Any]:
+    table, now_ns, record = phase.workload.table, phase.clock.now_ns, _make_latency_recorder(phase)
 
     def modify(op: Operation) -> Result:
         start = now_ns()
@@ -68,7 +72,7 @@ def _blocking(driver: SyncDriver, phase: PhaseState) -> Callable[[Operation], An
     return modify
 
 
-def _recording(phase: PhaseState) -> Callable[[Operation, OpKind, Result, int, int], None]:
+def _make_latency_recorder(phase: PhaseState) -> Callable[[Operation, OpKind, Result, int, int], None]:
     """Return a function that records the latency of a read-modify-write's read or update.
 
     As in YCSB, response times start when the whole operation was due.

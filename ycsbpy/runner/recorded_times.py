@@ -13,10 +13,10 @@ if TYPE_CHECKING:
 
     from ycsbpy.workload.trace_store import Rows
 
-__all__ = ["RecordedTimes"]
+__all__ = ["TraceSchedule"]
 
 
-class RecordedTimes:
+class TraceSchedule:
     """A schedule that follows a trace's timestamps and repeats after the last one. It has the native ``Schedule``'s
     interface.
 
@@ -44,13 +44,13 @@ class RecordedTimes:
 
     def due_ns(self, number: int) -> int:
         """Return when an operation is due, relative to the start of the phase."""
-        turns, index = divmod(number, self._count)
-        return turns * self._length + self._offset_ns(self._seconds[index])
+        cycles, index = divmod(number, self._count)
+        return cycles * self._length + self._offset_ns(self._seconds[index])
 
     def due_before(self, offset_ns: int) -> int:
         """Count the operations that are due before ``offset_ns``."""
-        turns, rest = divmod(max(0, offset_ns), self._length)
-        return turns * self._count + bisect_left(self._seconds, rest, key=self._offset_ns)
+        cycles, rest = divmod(max(0, offset_ns), self._length)
+        return cycles * self._count + bisect_left(self._seconds, rest, key=self._offset_ns)
 
     def gap_before(self, number: int) -> int:
         """Return the nanoseconds between an operation and the previous one."""

@@ -25,20 +25,20 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.transient_errors import ALWAYS_RETRIED_ERRORS, TRANSIENT_ERRORS
 from ycsbpy.measure.summary import Attempts
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
-from ycsbpy.runner.calls import checked
+from ycsbpy.runner.calls import require_result
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
     from ycsbpy.clock import Clock
-    from ycsbpy.runner.calls import Methods
+    from ycsbpy.runner.calls import MethodTable
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 
 __all__ = ["InsertRetries"]
 
-_INSERTS = (OpKind.INSERT, OpKind.BATCH_INSERT)
-_FAILURES = (Outcome.FAILED, Outcome.UNKNOWN)
+_INSERT_KINDS = (OpKind.INSERT, OpKind.BATCH_INSERT)
+_FAILURE_OUTCOMES = (Outcome.FAILED, Outcome.UNKNOWN)
 
 
 class InsertRetries:
@@ -66,50 +66,52 @@ class InsertRetries:
             return in_engine
         return (in_engine or Attempts(operations + self._retry_count)) + Attempts(0, dict(self._failed))
 
-    def coroutines(self, methods: Methods, custom_kinds: Collection[int] = ()) -> Methods:
+    def wrap_async(self, methods: MethodTable, custom_kinds: Collection[int] = ()) -> MethodTable:
         """Wrap async driver methods with retries. ``custom_kinds`` are the operation kinds that the workload implements
         itself."""
         self._custom_kinds = custom_kinds
-        return self._wrap_methods(methods, self._coroutine)
+        return self._wrap_methods(methods, self._retry_async)
 
-    def blocking(self, methods: Methods) -> Methods:
+    def wrap_sync(self, methods: MethodTable) -> MethodTable:
         """Wrap blocking driver methods with retries."""
-        return self._wrap_methods(methods, self._blocking)
+        return self._wrap_methods(methods, self._retry_sync)
 
-    def _wrap_methods(self, methods: Methods, wrap: Callable[[Callable[[Operation], Any]], Any]) -> Methods:
+    def _wrap_methods(self, methods: MethodTable, wrap: Callable[[Callable[[Operation], Any]], Any]) -> MethodTable:
         if not self._limit:
             return tuple(map(wrap, methods))
-        inserts = (*_INSERTS, *range(len(OpKind), len(methods))) if self._is_load else _INSERTS  # includes custom steps
+        inserts = (
+            (*_INSERT_KINDS, *range(len(OpKind), len(methods))) if self._is_load else _INSERT_KINDS
+        )  # includes custom steps
         return tuple(wrap(method) if kind in inserts else method for kind, method in enumerate(methods))
 
-    def _coroutine(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
-        async def inserted(op: Operation) -> Result:
-            result, retries, lost = checked(await insert(op)), 0, False
+    def _retry_async(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
+        async def insert_with_retries(op: Operation) -> Result:
+            result, retries, had_unknown_outcome = require_result(await insert(op)), 0, False
             while self._should_retry(op, result, retries):
                 await asyncio.sleep(0)  # other tasks get their turn even without a pause
                 await self._clock.sleep_until_ns(self._clock.now_ns() + round(self._pause_s(retries) * NS_PER_SECOND))
                 if self.stopped.is_set():
                     break
-                retries, lost = retries + 1, lost or result.outcome is Outcome.UNKNOWN
-                result = checked(await insert(op))
-                self._count()
-            return _final_result(result, lost=lost)
+                retries, had_unknown_outcome = retries + 1, had_unknown_outcome or result.outcome is Outcome.UNKNOWN
+                result = require_result(await insert(op))
+                self._count_retry()
+            return _final_result(result, had_unknown_outcome=had_unknown_outcome)
 
-        return inserted
+        return insert_with_retries
 
-    def _blocking(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
-        def inserted(op: Operation) -> Result:
-            result, retries, lost = checked(insert(op)), 0, False
+    def _retry_sync(self, insert: Callable[[Operation], Any]) -> Callable[[Operation], Any]:
+        def insert_with_retries(op: Operation) -> Result:
+            result, retries, had_unknown_outcome = require_result(insert(op)), 0, False
             while self._should_retry(op, result, retries) and not self.stopped.wait(self._pause_s(retries)):
-                retries, lost = retries + 1, lost or result.outcome is Outcome.UNKNOWN
-                result = checked(insert(op))
-                self._count()
-            return _final_result(result, lost=lost)
+                retries, had_unknown_outcome = retries + 1, had_unknown_outcome or result.outcome is Outcome.UNKNOWN
+                result = require_result(insert(op))
+                self._count_retry()
+            return _final_result(result, had_unknown_outcome=had_unknown_outcome)
 
-        return inserted
+        return insert_with_retries
 
     def _should_retry(self, op: Operation, result: Result, retries: int) -> bool:
-        if result.outcome not in _FAILURES:
+        if result.outcome not in _FAILURE_OUTCOMES:
             self._transient = TRANSIENT_ERRORS
             return False
         if self._limit:
@@ -126,9 +128,9 @@ class InsertRetries:
     def _is_safe_to_retry(self, op: Operation, result: Result) -> bool:
         if op.kind in self._custom_kinds:
             return self._workload._ycsbpy_is_safe_to_retry(op, result)  # noqa: SLF001  ours
-        return result.outcome is Outcome.FAILED or op.kind in _INSERTS
+        return result.outcome is Outcome.FAILED or op.kind in _INSERT_KINDS
 
-    def _count(self) -> None:
+    def _count_retry(self) -> None:
         with self._lock:
             self._retry_count += 1
 
@@ -137,8 +139,8 @@ class InsertRetries:
         return pause_s * (0.8 + 0.4 * random.random())  # noqa: S311  clients should not retry all at once
 
 
-def _final_result(result: Result, *, lost: bool) -> Result:
+def _final_result(result: Result, *, had_unknown_outcome: bool) -> Result:
     """Return ``UNKNOWN`` for a failure if an earlier attempt had an unknown outcome."""
-    if lost and result.outcome is Outcome.FAILED:
+    if had_unknown_outcome and result.outcome is Outcome.FAILED:
         return result._replace(outcome=Outcome.UNKNOWN)
     return result

@@ -13,12 +13,12 @@ from ycsbpy.measure.summary import Accounting, LostStore
 from ycsbpy.ops import Phase
 from ycsbpy.runner.mistake_watch import ScriptErrorWatch
 from ycsbpy.runner.run_problems import (
-    ENOUGH_FAILURES,
+    MIN_CONCLUSIVE_FAILURES,
     describe_top_retried_error,
-    failed_operations,
+    failed_operations_problem,
     give_up_seconds,
     misses_of_empty_table,
-    missing_records,
+    missing_records_problem,
     suspected_script_errors,
 )
 from ycsbpy.runner.stop import INTERRUPT, MISSING_RECORDS, MISTAKE, NO_PROGRESS
@@ -35,15 +35,15 @@ if TYPE_CHECKING:
 
     Unreachable = Callable[[], Sequence[tuple[int, str]]]
 
-__all__ = ["Watch"]
+__all__ = ["PhaseMonitor"]
 
-ENOUGH = 100
+MIN_OPERATIONS = 100
 """The number of operations after which the fraction of missing records is checked."""
 
-STUCK_NS = 2 * NS_PER_SECOND
+STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
 """After this time without a successful operation, the stores' reachability is checked."""
 
-FEW_FAILURES, FEW_MISSES, FEW_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
+LOW_RATE_MIN_FAILURES, LOW_RATE_MIN_MISSES, LOW_RATE_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
 """The lower failure and miss counts that stop a low-rate phase, and the time after which they apply."""
 
 INTERRUPT_TIMEOUT_NS = 5 * NS_PER_SECOND
@@ -51,7 +51,7 @@ INTERRUPT_TIMEOUT_NS = 5 * NS_PER_SECOND
 SIGTERM."""
 
 
-class Watch:
+class PhaseMonitor:
     """Monitors one phase for stalls, errors and missing records. Call ``poll`` once per window, with monotonic
     times."""
 
@@ -70,11 +70,11 @@ class Watch:
         self._observer = observer
         self._reported_kinds: set[str] = set()
         self._script_errors = ScriptErrorWatch(in_flight, is_load=plan.phase == Phase.LOAD)
-        self._stores = _Stores(observer)
-        self._probe = None if unreachable is None else _Probe(unreachable)
-        self._began_ns = self._good_ns = self._looked_ns = now_ns
+        self._stores = _StoreOutages(observer)
+        self._probe = None if unreachable is None else _ReachabilityProbe(unreachable)
+        self._began_ns = self._last_success_ns = self._last_poll_ns = now_ns
         self._succeeded = self._errors = self._affected = 0
-        self._in_vain_ns = 0
+        self._stalled_ns = 0
 
     def poll(
         self,
@@ -91,18 +91,20 @@ class Watch:
         engine cannot reach.
         """
         ended = sum(by_kind.values(), Accounting())
-        is_late = now_ns - self._began_ns >= FEW_AFTER_NS
+        is_late = now_ns - self._began_ns >= LOW_RATE_AFTER_NS
         if self._plan.stops_if_empty and self._is_table_empty(by_kind, begun - ended.done, is_late=is_late):
             self._stop_once(MISSING_RECORDS)
-        elif ended.done >= ENOUGH:
-            self._report_once(missing_records(self._plan, by_kind, so_far=True))
+        elif ended.done >= MIN_OPERATIONS:
+            self._report_once(missing_records_problem(self._plan, by_kind, so_far=True))
         if failing := suspected_script_errors(self._plan, by_kind, errors):
             failures = {name: by_kind[name].done for name in failing}
-            if self._script_errors.is_certain(failures, begun, FEW_FAILURES if is_late else ENOUGH_FAILURES):
+            if self._script_errors.should_stop(
+                failures, begun, LOW_RATE_MIN_FAILURES if is_late else MIN_CONCLUSIVE_FAILURES
+            ):
                 self._stop_once(MISTAKE)
         else:
-            self._report_once(failed_operations(self._plan, ended, errors, so_far=True))
-        self._measure_standstill(now_ns, ended, begun)
+            self._report_once(failed_operations_problem(self._plan, ended, errors, so_far=True))
+        self._measure_stall(now_ns, ended, begun)
         self._stores.update(now_ns, [*self._probed_stores(), *lost])
         plan = self._plan
         limit_ns = give_up_seconds(plan, ended, errors) * NS_PER_SECOND
@@ -110,7 +112,7 @@ class Watch:
             limit_ns = limit_ns or plan.give_up_after * NS_PER_SECOND  # a driver may never end its last operations
         if (
             plan.insert_retries.backoff
-            and self._in_vain_ns >= STUCK_NS
+            and self._stalled_ns >= STALL_THRESHOLD_NS
             and (why := describe_top_retried_error(attempts))
         ):
             until = f"it gives up after {limit_ns / NS_PER_SECOND:g} s" if limit_ns else "it does not give up"
@@ -119,7 +121,7 @@ class Watch:
             )
         if self._stop.reason == INTERRUPT:
             limit_ns = min(limit_ns or INTERRUPT_TIMEOUT_NS, INTERRUPT_TIMEOUT_NS)
-        if limit_ns and self._in_vain_ns >= limit_ns:
+        if limit_ns and self._stalled_ns >= limit_ns:
             self._stop.request(NO_PROGRESS)  # the next call repeats this, which interrupts operations in flight
 
     def lost_stores(self, now_ns: int) -> list[Problem]:
@@ -127,32 +129,39 @@ class Watch:
         return self._stores.problems(now_ns)
 
     def _is_table_empty(self, by_kind: Mapping[str, Accounting], in_flight: int, *, is_late: bool) -> bool:
-        enough = max(in_flight, FEW_MISSES if is_late else ENOUGH)  # a hit may take longer than a miss
-        return misses_of_empty_table(self._plan, by_kind) >= enough and missing_records(self._plan, by_kind) is not None
+        min_misses = max(
+            in_flight, LOW_RATE_MIN_MISSES if is_late else MIN_OPERATIONS
+        )  # a hit may take longer than a miss
+        return (
+            misses_of_empty_table(self._plan, by_kind) >= min_misses
+            and missing_records_problem(self._plan, by_kind) is not None
+        )
 
     def _stop_once(self, reason: str) -> None:
         if not self._stop.reason:  # a second request would interrupt the operations in flight
             self._stop.request(reason)
 
-    def _measure_standstill(self, now_ns: int, ended: Accounting, begun: int) -> None:
+    def _measure_stall(self, now_ns: int, ended: Accounting, begun: int) -> None:
         """Measure the time in which operations were in flight or failed and none succeeded. Time without operations
         does not count, because a low target leaves pauses."""
         succeeded, errors = ended.ok + ended.not_found, ended.failed + ended.unknown
         if succeeded > self._succeeded:
-            self._in_vain_ns, self._good_ns, self._affected = 0, now_ns, 0
+            self._stalled_ns, self._last_success_ns, self._affected = 0, now_ns, 0
         elif begun > ended.done or errors > self._errors:
-            self._in_vain_ns += now_ns - self._looked_ns
+            self._stalled_ns += now_ns - self._last_poll_ns
             self._affected += errors - self._errors
-        self._succeeded, self._errors, self._looked_ns = succeeded, errors, now_ns
+        self._succeeded, self._errors, self._last_poll_ns = succeeded, errors, now_ns
         self._in_flight = begun - ended.done
 
     def _probed_stores(self) -> list[LostStore]:
         """Probe for unreachable stores during a stall. Their Regions may have no leader, so ordinary operations would
         not reveal them."""
-        if self._probe is None or self._in_vain_ns < STUCK_NS:
+        if self._probe is None or self._stalled_ns < STALL_THRESHOLD_NS:
             return []
         affected = self._affected + self._in_flight
-        return [LostStore(store_id, address, self._good_ns, affected) for store_id, address in self._probe.latest()]
+        return [
+            LostStore(store_id, address, self._last_success_ns, affected) for store_id, address in self._probe.latest()
+        ]
 
     def _report_once(self, problem: Problem | None) -> None:
         if problem is not None and problem.kind not in self._reported_kinds:
@@ -160,7 +169,7 @@ class Watch:
             self._observer.problem(problem)
 
 
-class _Probe:
+class _ReachabilityProbe:
     """Repeatedly checks which stores cannot be reached, on a background thread."""
 
     def __init__(self, unreachable: Unreachable) -> None:
@@ -182,13 +191,13 @@ class _Probe:
             self._latest = ()
 
 
-class _Stores:
+class _StoreOutages:
     """Keeps the stores that are unreachable now, and those that were unreachable for some time."""
 
     def __init__(self, observer: Observer) -> None:
         self._observer = observer
         self._lost: dict[int, LostStore] = {}
-        self._back: list[Problem] = []
+        self._recovered: list[Problem] = []
 
     def update(self, now_ns: int, lost: Sequence[LostStore]) -> None:
         now_lost: dict[int, LostStore] = {}
@@ -197,18 +206,18 @@ class _Stores:
             now_lost[store.store_id] = store._replace(operations=max(store.operations, known.operations))
         for store_id in [*self._lost]:
             if store_id not in now_lost:
-                self._back.append(_lost(self._lost.pop(store_id), now_ns, "was"))
+                self._recovered.append(_unreachable_problem(self._lost.pop(store_id), now_ns, "was"))
         for store_id, store in now_lost.items():
             if store_id not in self._lost:
-                self._observer.problem(_lost(store, now_ns, "has been"))
+                self._observer.problem(_unreachable_problem(store, now_ns, "has been"))
         self._lost = now_lost
 
     def problems(self, now_ns: int) -> list[Problem]:
-        return [*self._back, *(_lost(store, now_ns, "has been") for store in self._lost.values())]
+        return [*self._recovered, *(_unreachable_problem(store, now_ns, "has been") for store in self._lost.values())]
 
 
-def _lost(store: LostStore, now_ns: int, was: str) -> Problem:
+def _unreachable_problem(store: LostStore, now_ns: int, verb: str) -> Problem:
     seconds = max(0, now_ns - store.since_ns) / NS_PER_SECOND
     operations = f"{counted(store.operations, 'operation')} affected"
-    text = f"store {store.store_id} at {store.address} {was} unreachable for {seconds:.0f} s; {operations}"
+    text = f"store {store.store_id} at {store.address} {verb} unreachable for {seconds:.0f} s; {operations}"
     return make_problem(ProblemKind.STORE_UNREACHABLE, text)

@@ -38,7 +38,7 @@ from ycsbpy.ops import OpKind, Phase
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.calls import INTERRUPTED
 from ycsbpy.runner.client_estimate import has_slow_writes, is_unsteady, records_per_call, too_few_clients
-from ycsbpy.runner.contention import contention
+from ycsbpy.runner.contention import describe_contention
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import counted, duration, per_second
 
@@ -52,27 +52,27 @@ if TYPE_CHECKING:
     from ycsbpy.runner.plan import PhasePlan
 
 __all__ = [
-    "ENOUGH_FAILURES",
-    "FOR_A_CACHE",
+    "CACHE_MISSES_HINT",
+    "MIN_CONCLUSIVE_FAILURES",
     "SUMMARY_PROBLEM_KINDS",
-    "after_early_warning",
-    "client_is_limit",
     "commonest_error",
     "cpu_advice",
     "describe_top_error",
     "describe_top_retried_error",
-    "failed_operations",
+    "drop_more_clients_advice",
+    "failed_operations_problem",
+    "find_problems",
     "find_script_errors",
     "give_up_seconds",
+    "is_client_bound",
+    "late_start_problem",
+    "missed_target_problem",
     "misses_of_empty_table",
-    "missing_records",
+    "missing_records_problem",
     "non_insert_counts",
-    "problems_of",
-    "started_late",
+    "reword_after_client_warning",
     "suspected_script_errors",
-    "target_missed",
     "with_diagnosis",
-    "without_more_clients",
 ]
 
 SUMMARY_PROBLEM_KINDS = (
@@ -91,11 +91,11 @@ SUMMARY_PROBLEM_KINDS = (
     ProblemKind.SERVER_RESTARTED,
     ProblemKind.KEYS_EVICTED,
 )
-"""The kinds of the problems that ``problems_of`` finds in a summary."""
+"""The kinds of the problems that ``find_problems`` finds in a summary."""
 
-FOR_A_CACHE = "for a cache that evicts, write -p allowmisses=100%"
+CACHE_MISSES_HINT = "for a cache that evicts, write -p allowmisses=100%"
 
-_ON_PURPOSE = {
+_INTENDED_MISS_HINTS = {
     "READ": "; -p absentreadfraction=SHARE asks for misses",
     "UPDATE": "; -p blindupdates=true writes without a load",
 }
@@ -105,7 +105,7 @@ _ADVICE_BY_ERROR = {
 }
 _INSERTS = (OpKind.INSERT.name, OpKind.BATCH_INSERT.name)
 
-_ABSENT: dict[str, str] = {
+_MISSING_GENERATOR_REASONS: dict[str, str] = {
     ProblemKind.WORKER_LOST: "a lost worker did not send its share",
     ProblemKind.SHARD_MISSING: "a missing shard did not send its share",
     ProblemKind.ENDED_EARLY: "a shard that ended early did not send its share",
@@ -114,34 +114,34 @@ _ABSENT: dict[str, str] = {
 """Problems of load generators, and how they explain a missed target."""
 
 MAX_LAG_FRACTION = 0.02
-LATE_NS = 100_000_000
+MAX_LAG_NS = 100_000_000
 """A target is missed if the phase exceeded its scheduled time by more than both of these."""
 
 _MAX_EXCEPTION_CHARS = 160
 
-ENOUGH_FAILURES = 10
+MIN_CONCLUSIVE_FAILURES = 10
 """The number of failures without any success after which an operation counts as broken."""
 
 PYTHON_BOUND_UTILIZATION = 0.9
 """The fraction of one core above which Python clients are CPU-bound, because they share one interpreter."""
 
 
-def problems_of(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ()) -> tuple[Problem, ...]:
+def find_problems(plan: PhasePlan, summary: Summary, seen: Sequence[Problem] = ()) -> tuple[Problem, ...]:
     """Return the problems, the worst first. ``seen`` are problems that were detected while the phase ran."""
     if script_errors := find_script_errors(plan, summary):  # script errors invalidate the metrics
-        others = (_wrong_data(summary), _stop_problem(plan, summary, seen), *seen)
+        others = (_wrong_data_problem(summary), _stop_problem(plan, summary, seen), *seen)
         return worst_first([*script_errors, *filter(None, others)])
     stall, missed = stall_warning(summary), _find_missed_target(summary, seen)
     if stall is not None and missed is not None and missed.cause == ProblemCause.NO_ANSWERS:
         stall = None
     problems = (
         *(problem for problem in summary.problems if problem.kind == ProblemKind.DELAYED_BY_PYTHON),
-        _wrong_data(summary),
+        _wrong_data_problem(summary),
         _stop_problem(plan, summary, seen),
-        missing_records(plan, summary.by_kind),
-        *_events(summary),
-        _nothing_found(summary) or rows_not_found(summary.calls),
-        failed_operations(plan, _reported(summary), summary.errors, summary.calls),
+        missing_records_problem(plan, summary.by_kind),
+        *_server_event_problems(summary),
+        _nothing_found_problem(summary) or rows_not_found(summary.calls),
+        failed_operations_problem(plan, _reported_counts(summary), summary.errors, summary.calls),
         stall,
         missed,
         *(verdict.problem for verdict in summary.objectives),
@@ -163,12 +163,12 @@ def find_script_errors(plan: PhasePlan, summary: Summary) -> list[Problem]:
     names = suspected_script_errors(plan, summary.by_kind, summary.errors)
     if summary.stopped_by == MISTAKE:  # perhaps in only one of the workers
         return script_error_problems(summary, names or summary.by_kind)
-    is_enough = sum(summary.by_kind[name].done for name in names) >= ENOUGH_FAILURES
+    is_enough = sum(summary.by_kind[name].done for name in names) >= MIN_CONCLUSIVE_FAILURES
     is_certain = is_enough or plan.phase == Phase.LOAD or not summary.accounting.ok
     return script_error_problems(summary, names) if is_certain else []
 
 
-def _reported(summary: Summary) -> Accounting:
+def _reported_counts(summary: Summary) -> Accounting:
     """Return the counts without the operations of lost load generators, whose loss is a separate problem."""
     return replace(summary.accounting, unknown=sum(ended.unknown for ended in summary.by_kind.values()))
 
@@ -178,17 +178,19 @@ def non_insert_counts(by_kind: Mapping[str, Accounting]) -> Accounting:
     return sum((ended for kind, ended in by_kind.items() if kind not in _INSERTS), Accounting())
 
 
-def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_far: bool = False) -> Problem | None:
+def missing_records_problem(
+    plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_far: bool = False
+) -> Problem | None:
     """Return a problem if too many reads found no record. ``so_far`` gives the short text for a phase that is
     still running."""
     lookups = non_insert_counts(by_kind)
-    if not plan.finds_all or plan.allowed_misses.allows(lookups.not_found, lookups.done):
+    if not plan.expects_all_records or plan.allowed_misses.allows(lookups.not_found, lookups.done):
         return None
     counts = f"{lookups.not_found:,} of {lookups.done:,} operations"
     if so_far:
         return make_problem(ProblemKind.RECORDS_NOT_FOUND, f"{counts} so far; is the table loaded?", RunError.exit_code)
     missed = {kind.removeprefix("BATCH_") for kind, ended in by_kind.items() if ended.not_found}
-    on_purpose = _ON_PURPOSE.get(missed.pop(), "") if len(missed) == 1 else ""
+    on_purpose = _INTENDED_MISS_HINTS.get(missed.pop(), "") if len(missed) == 1 else ""
     other_keys = "recordcount is too large, or it was loaded with another insertorder, keyprefix or profile"
     if misses_of_empty_table(plan, by_kind):
         reason = f"load the table first, with ycsbpy load; if it has records, perhaps {other_keys}"
@@ -197,7 +199,7 @@ def missing_records(plan: PhasePlan, by_kind: Mapping[str, Accounting], *, so_fa
             "perhaps nothing was loaded into this table, its load was interrupted (load --resume continues it), "
             + other_keys
         )
-    text = f"{counts} found no record: {reason}{on_purpose}; {FOR_A_CACHE}"
+    text = f"{counts} found no record: {reason}{on_purpose}; {CACHE_MISSES_HINT}"
     return make_problem(ProblemKind.RECORDS_NOT_FOUND, text, RunError.exit_code)
 
 
@@ -210,7 +212,7 @@ def misses_of_empty_table(plan: PhasePlan, by_kind: Mapping[str, Accounting]) ->
     return missing.not_found if plan.begins_empty or not missing.ok else 0
 
 
-def _nothing_found(summary: Summary) -> Problem | None:
+def _nothing_found_problem(summary: Summary) -> Problem | None:
     """Return a warning for read-only scenario operations that never found a key.
 
     An operation that also writes may read absent keys on purpose.
@@ -225,7 +227,7 @@ def _nothing_found(summary: Summary) -> Problem | None:
     return make_problem(ProblemKind.NOTHING_FOUND, f"in {', '.join(names)}, {what}")
 
 
-def failed_operations(
+def failed_operations_problem(
     plan: PhasePlan,
     ended: Accounting,
     errors: Sequence[ErrorCount],
@@ -251,7 +253,7 @@ def failed_operations(
     text = f"{count:,} of {ended.done:,}{more}{describe_top_error(errors, calls)}"
     rejected = format_rejected_statements(errors, calls or {}, is_load=plan.phase == Phase.LOAD)
     text += rejected
-    if raised := next(filter(_is_in_scenario, errors), None):  # do not suggest allowing a script error
+    if raised := next(filter(_is_scenario_exception, errors), None):  # do not suggest allowing a script error
         if (location := printable(raised.example, _MAX_EXCEPTION_CHARS)) not in text:
             text += f"; also {location}"
     elif not rejected or plan.phase != Phase.LOAD:
@@ -259,7 +261,7 @@ def failed_operations(
     return make_problem(kind, text, RunError.exit_code)
 
 
-def started_late(late_ns: int) -> Problem:
+def late_start_problem(late_ns: int) -> Problem:
     """Return the problem for a load generator that missed the common start time."""
     text = f"{late_ns / NS_PER_SECOND:,.1f} s after the common start, so the load was lower until then"
     return make_problem(ProblemKind.STARTED_LATE, f"{text}; choose a later --start-at")
@@ -272,7 +274,7 @@ def commonest_error(errors: Iterable[ErrorCount]) -> ErrorCount | None:
     """
     same_errors: dict[tuple[str, str], list[ErrorCount]] = {}
     for error in errors:
-        location = error.example.partition(": ")[0] if _is_in_scenario(error) else ""
+        location = error.example.partition(": ")[0] if _is_scenario_exception(error) else ""
         same_errors.setdefault((error.error, location), []).append(error)
     if not same_errors:
         return None
@@ -290,7 +292,7 @@ def describe_top_error(errors: Sequence[ErrorCount], calls: Mapping[str, CallCou
     text = first.error + _ADVICE_BY_ERROR.get(first.error, "")
     if first.error in CONFLICT_ERRORS and calls is not None:
         text += f" ({_advice_on_conflict(first.error, calls.get(first.kind))})"
-    if _is_in_scenario(first):
+    if _is_scenario_exception(first):
         text = printable(first.example, _MAX_EXCEPTION_CHARS)
     return f"; the most frequent error: {text}"
 
@@ -313,17 +315,17 @@ def _advice_on_conflict(name: str, calls: CallCounts | None) -> str:
     return f"nothing was retried: set txn.retries above 0, or write transaction=True, and with it {expect}"
 
 
-def _is_in_scenario(error: ErrorCount) -> bool:
+def _is_scenario_exception(error: ErrorCount) -> bool:
     return error.is_mistake and error.error.startswith("raised_")
 
 
-def _events(summary: Summary) -> list[Problem]:
+def _server_event_problems(summary: Summary) -> list[Problem]:
     """Return problems for the restarts and evictions that the server's counters show."""
     events = (finding for finding in summary.findings if finding.rule in PROBLEM_KIND_BY_RULE)
     return [make_problem(PROBLEM_KIND_BY_RULE[event.rule], f"{event.evidence}. {event.advice}") for event in events]
 
 
-def _wrong_data(summary: Summary) -> Problem | None:
+def _wrong_data_problem(summary: Summary) -> Problem | None:
     if not summary.integrity_violations:
         return None
     text = f"{summary.integrity_violations:,} reads returned wrong data; the first: {summary.integrity_example}"
@@ -373,7 +375,7 @@ def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     if filter_script_errors(summary.problems):
         return summary
     diagnosed = replace(summary, diagnosis=diagnosis)
-    if events := _events(diagnosed):
+    if events := _server_event_problems(diagnosed):
         diagnosed = replace(diagnosed, problems=worst_first([*events, *summary.problems]))
     problems = diagnosed.problems
     for find in (stall_warning, _find_missed_target):
@@ -383,10 +385,10 @@ def with_diagnosis(summary: Summary, diagnosis: Diagnosis) -> Summary:
     return replace(diagnosed, problems=problems)
 
 
-def without_more_clients(summary: Summary, reason: str) -> Summary:
+def drop_more_clients_advice(summary: Summary, reason: str) -> Summary:
     """Remove the advice to add clients from a summary, and explain a missed target with ``reason`` instead."""
     problems = tuple(
-        target_missed(summary, ProblemCause.CLUSTER, reason) if one.cause == ProblemCause.FEW_CLIENTS else one
+        missed_target_problem(summary, ProblemCause.CLUSTER, reason) if one.cause == ProblemCause.FEW_CLIENTS else one
         for one in summary.problems
     )
     diagnosis = summary.diagnosis
@@ -395,17 +397,17 @@ def without_more_clients(summary: Summary, reason: str) -> Summary:
     return replace(summary, problems=problems, diagnosis=diagnosis)
 
 
-def after_early_warning(missed: Problem, summary: Summary) -> Problem:
+def reword_after_client_warning(missed: Problem, summary: Summary) -> Problem:
     """Reword a missed target for a user who already saw the warning about too few clients during the run."""
     if missed.cause == ProblemCause.FEW_CLIENTS:
-        reason = f"see the warning about the clients above{_busy_machine(summary)}"
-        return target_missed(summary, ProblemCause.FEW_CLIENTS, reason)
+        reason = f"see the warning about the clients above{_busy_machine_suffix(summary)}"
+        return missed_target_problem(summary, ProblemCause.FEW_CLIENTS, reason)
     return replace(missed, text=f"{missed.text}; this replaces the warning about the clients above")
 
 
-def target_missed(summary: Summary, cause: ProblemCause, reason: str) -> Problem:
+def missed_target_problem(summary: Summary, cause: ProblemCause, reason: str) -> Problem:
     """Build the problem for a missed target rate. ``reason`` explains the ``cause`` to the user."""
-    unsuccessful = _reported(summary).done - summary.accounting.ok
+    unsuccessful = _reported_counts(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
     target = f"{per_second(summary.target or 0)} per second{' on average' if summary.targets else ''}"
     return make_problem(ProblemKind.TARGET_MISSED, f"{per_second(reached)} of {target}; {reason}", cause=cause)
@@ -423,14 +425,16 @@ def _find_missed_target(summary: Summary, seen: Sequence[Problem] = ()) -> Probl
             late_ns = min(late_ns, summary.elapsed_ns - ended.ok * records_per_call(summary) * record_ns)
     else:
         late_ns = summary.elapsed_ns - ended.done * records_per_call(summary) * record_ns - summary.last_service_ns
-    if late_ns < max(LATE_NS, MAX_LAG_FRACTION * summary.elapsed_ns):
+    if late_ns < max(MAX_LAG_NS, MAX_LAG_FRACTION * summary.elapsed_ns):
         return None
-    if absent := next((_ABSENT[problem.kind] for problem in seen if problem.kind in _ABSENT), ""):
-        return target_missed(summary, ProblemCause.LOAD_GENERATOR, absent)
-    return target_missed(summary, *_cause_and_reason(summary, late_ns))
+    if absent := next(
+        (_MISSING_GENERATOR_REASONS[problem.kind] for problem in seen if problem.kind in _MISSING_GENERATOR_REASONS), ""
+    ):
+        return missed_target_problem(summary, ProblemCause.LOAD_GENERATOR, absent)
+    return missed_target_problem(summary, *_explain_missed_target(summary, late_ns))
 
 
-def client_is_limit(summary: Summary) -> bool:
+def is_client_bound(summary: Summary) -> bool:
     """Whether the client, or one of several load generators, had no CPU time left for a higher rate."""
     if _is_delayed_by_python(summary):
         return True
@@ -470,7 +474,7 @@ def _is_delayed_by_python(summary: Summary) -> bool:
     return has_problem(summary.problems, ProblemKind.DELAYED_BY_PYTHON)
 
 
-def _cause_and_reason(summary: Summary, late_ns: float) -> tuple[ProblemCause, str]:
+def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCause, str]:
     """Return why the clients fell behind: too little CPU time, contention, too few clients, or the cluster."""
     if total_stall_ns(summary) >= min(late_ns, summary.elapsed_ns) / 4 and (stall := stall_warning(summary)):
         return ProblemCause.NO_ANSWERS, f"the cluster was the bottleneck: {stall.text}"
@@ -480,17 +484,17 @@ def _cause_and_reason(summary: Summary, late_ns: float) -> tuple[ProblemCause, s
     latencies = [series.service for name, series in summary.series.items() if name != TOTAL]
     all_ns = sum(counts.sum_ns for counts in latencies)
     late_by_themselves = all_ns / summary.clients < late_ns / 2  # the lag far exceeds the time spent on requests
-    if client_is_limit(summary) and not has_measured_cause:
+    if is_client_bound(summary) and not has_measured_cause:
         return ProblemCause.CLIENT_CPU, f"this client's CPU was the bottleneck: give it {cpu_advice(summary)}"
     if late_by_themselves:
         why = "it began late, was paused, or lacked a free core"
         return ProblemCause.SENT_LATE, f"this client sent late, not because of the cluster: {why}"
-    if evidence := contention(summary):
+    if evidence := describe_contention(summary):
         return ProblemCause.CONTENTION, f"contention: {evidence}, and more clients would compete more"
-    return _clients_or_cluster(summary, latencies)
+    return _blame_clients_or_cluster(summary, latencies)
 
 
-def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) -> tuple[ProblemCause, str]:
+def _blame_clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) -> tuple[ProblemCause, str]:
     """Decide whether too few clients or the database caused a missed target. A diagnosis takes precedence."""
     diagnosis = summary.diagnosis
     if diagnosis is not None and diagnosis.breakdowns and not diagnosis.is_short:
@@ -498,7 +502,7 @@ def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) ->
     else:
         advice = too_few_clients(summary)
     if advice is not None:
-        reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_busy_machine(summary)}"
+        reason = f"the clients are too few: {advice.evidence}. {advice.advice}{_busy_machine_suffix(summary)}"
         return ProblemCause.FEW_CLIENTS, reason
     if summary.findings and summary.findings[0].rule in CALL_RULES:
         return ProblemCause.CLUSTER, f'the calls were the bottleneck: see "{summary.findings[0].title}" under "Why"'
@@ -519,7 +523,7 @@ def _clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) ->
     )
 
 
-def _busy_machine(summary: Summary) -> str:
+def _busy_machine_suffix(summary: Summary) -> str:
     """Return a sentence to append to the advice if the client often waited for a core; otherwise an empty string."""
     load = summary.client_load
     if (

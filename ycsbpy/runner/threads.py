@@ -13,10 +13,16 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
-from ycsbpy.runner.calls import abandoned, checked, method_table, raised, with_custom_calls
+from ycsbpy.runner.calls import (
+    interrupted_result,
+    method_table,
+    require_result,
+    result_from_exception,
+    with_custom_calls,
+)
 from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
-from ycsbpy.runner.python_delays import ThreadsWatch
-from ycsbpy.runner.read_modify_write import with_inner_times
+from ycsbpy.runner.python_delays import GilContentionWatch
+from ycsbpy.runner.read_modify_write import with_read_update_timing
 from ycsbpy.runner.stop import INTERRUPT
 from ycsbpy.workload.given_table import keep_given_table
 
@@ -24,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.ops import Operation, Result
-    from ycsbpy.runner.calls import Methods
+    from ycsbpy.runner.calls import MethodTable
     from ycsbpy.runner.phase_state import PhaseState
     from ycsbpy.workload.base import Workload
 
@@ -46,7 +52,7 @@ async def run_threads(phase: PhaseState) -> ClientsResult:
 
     copies = (keep_given_table(phase.workload, phase.workload.for_thread()) for _ in range(phase.plan.busy_clients))
     clients = [_ThreadClient(phase, workload) for workload in copies]
-    shared = _Shared(phase, len(clients), all_ended)
+    shared = _SharedThreadState(phase, len(clients), all_ended)
     threads = [threading.Thread(target=client.run, args=(shared,), daemon=True) for client in clients]
 
     def end(reason: str, *, at_once: bool) -> None:
@@ -66,14 +72,14 @@ async def run_threads(phase: PhaseState) -> ClientsResult:
         except asyncio.CancelledError:
             end(INTERRUPT, at_once=True)
             raise
-    if (error := shared.broken) is not None:
+    if (error := shared.first_error) is not None:
         if not isinstance(error, Exception):  # such as SystemExit, or the outcomes of pytest
             raise error
         raise RunError(f"a client thread failed: {type(error).__name__}: {error}") from error
     return ClientsResult(shared.ended_ns, delays=shared.delays)
 
 
-class _Call(NamedTuple):
+class _InFlightCall(NamedTuple):
     """An operation in flight, when it was due, and when it started."""
 
     operation: Operation
@@ -81,28 +87,28 @@ class _Call(NamedTuple):
     start_ns: int
 
 
-class _GivenUpError(Exception):
+class _CallAbandonedError(Exception):
     """Ends a client thread whose call was abandoned by a forced stop."""
 
 
-class _Shared:
+class _SharedThreadState:
     """The state that all client threads of a phase share."""
 
     def __init__(self, phase: PhaseState, running: int, all_ended: Callable[[], object]) -> None:
         self.checks = phase.checks
-        self.delays = ThreadsWatch(phase.driver)
+        self.delays = GilContentionWatch(phase.driver)
         self.ended_ns = phase.origin_ns
         self.lock = threading.Lock()
         self.stopped = threading.Event()
-        self.broken: BaseException | None = None
+        self.first_error: BaseException | None = None
         self._running = running
         self._all_ended = all_ended
 
-    def ended(self, error: BaseException | None) -> None:
+    def on_thread_exit(self, error: BaseException | None) -> None:
         with self.lock:
             self._running -= 1
             last = self._running == 0
-            self.broken = self.broken or error
+            self.first_error = self.first_error or error
         if error is not None:
             self.stopped.set()
         if last:
@@ -116,14 +122,14 @@ class _ThreadClient:
         self.phase = phase
         self.workload = workload
         self._key_order_slot = None if workload.key_order is None else workload.key_order.place()
-        self._in_flight: list[_Call] = []
+        self._in_flight: list[_InFlightCall] = []
         """The call in flight, if any. Whoever pops it, this thread or ``abandon_call``, records its result."""
 
-    def run(self, shared: _Shared) -> None:
+    def run(self, shared: _SharedThreadState) -> None:
         error: BaseException | None = None
         try:
             self._run(shared)
-        except _GivenUpError:
+        except _CallAbandonedError:
             return
         except BaseException as raised_here:  # noqa: BLE001  run_threads raises it
             error = raised_here
@@ -131,34 +137,34 @@ class _ThreadClient:
             if self._key_order_slot is not None:
                 with shared.lock:
                     self._key_order_slot.leave()
-        shared.delays.thread_ends()
-        shared.ended(error)
+        shared.delays.on_thread_exit()
+        shared.on_thread_exit(error)
 
-    def abandon_call(self, shared: _Shared) -> None:
+    def abandon_call(self, shared: _SharedThreadState) -> None:
         """Record the call in flight, if any, as interrupted. Its eventual response is ignored."""
         try:
             call = self._in_flight.pop()
         except IndexError:
             return
-        self._finish(shared, call, abandoned(call.operation.kind))
-        shared.ended(None)
+        self._finish(shared, call, interrupted_result(call.operation.kind))
+        shared.on_thread_exit(None)
 
-    def _run(self, shared: _Shared) -> None:
+    def _run(self, shared: _SharedThreadState) -> None:
         phase, workload = self.phase, self.workload
-        dispenser, now_ns, number_of = phase.dispenser, phase.clock.now_ns, phase.plan.phase
-        methods = with_inner_times(method_table(phase.driver, workload), phase)
-        methods = with_custom_calls(methods, phase.driver, workload, number_of)
+        dispenser, now_ns, phase_kind = phase.dispenser, phase.clock.now_ns, phase.plan.phase
+        methods = with_read_update_timing(method_table(phase.driver, workload), phase)
+        methods = with_custom_calls(methods, phase.driver, workload, phase_kind)
         if phase.retries is not None:
-            methods = phase.retries.blocking(methods)
+            methods = phase.retries.wrap_sync(methods)
         while True:
             with shared.lock:
-                number = None if shared.broken else dispenser.take()
+                number = None if shared.first_error else dispenser.take()
                 if number is None:
                     return
                 if self._key_order_slot is not None:
-                    self._key_order_slot.take(operation := workload.draw(number_of, number))
+                    self._key_order_slot.take(operation := workload.draw(phase_kind, number))
             if self._key_order_slot is None:
-                operation = workload.draw(number_of, number)
+                operation = workload.draw(phase_kind, number)
             intended = 0
             if dispenser.schedule is not None:
                 with shared.lock:
@@ -166,7 +172,7 @@ class _ThreadClient:
                     begins = dispenser.start_ns(number, intended, now_ns())
                 if begins is None:
                     phase.give_up(operation, intended)
-                    workload.completed(number_of, operation, NOT_STARTED)
+                    workload.completed(phase_kind, operation, NOT_STARTED)
                     continue
                 self._wait(shared, begins)
             if self._key_order_slot is not None and self._key_order_slot.must_wait:
@@ -175,11 +181,11 @@ class _ThreadClient:
             with shared.lock:
                 begins = dispenser.begin(start)
             if not begins:
-                workload.completed(number_of, operation, NOT_STARTED)
+                workload.completed(phase_kind, operation, NOT_STARTED)
                 return
-            self._call(shared, methods, _Call(operation, intended, start))
+            self._call(shared, methods, _InFlightCall(operation, intended, start))
 
-    def _wait(self, shared: _Shared, deadline_ns: int) -> None:
+    def _wait(self, shared: _SharedThreadState, deadline_ns: int) -> None:
         limit = self.phase.dispenser.deadline_ns
         if limit is not None:
             deadline_ns = min(deadline_ns, limit)
@@ -187,21 +193,21 @@ class _ThreadClient:
             if shared.stopped.wait(left / NS_PER_SECOND):
                 return
 
-    def _call(self, shared: _Shared, methods: Methods, call: _Call) -> None:
+    def _call(self, shared: _SharedThreadState, methods: MethodTable, call: _InFlightCall) -> None:
         operation = call.operation
         self._in_flight.append(call)
         try:
-            result = checked(methods[operation.kind](operation))
+            result = require_result(methods[operation.kind](operation))
         except Exception as error:  # noqa: BLE001  an error in a driver must not end the run
-            result = raised(operation.kind, error)
+            result = result_from_exception(operation.kind, error)
         finally:
             try:
                 self._in_flight.pop()
             except IndexError:
-                raise _GivenUpError from None
+                raise _CallAbandonedError from None
         self._finish(shared, call, result)
 
-    def _finish(self, shared: _Shared, call: _Call, result: Result) -> None:
+    def _finish(self, shared: _SharedThreadState, call: _InFlightCall, result: Result) -> None:
         phase, operation = self.phase, call.operation
         end = phase.clock.now_ns()
         with shared.lock:

@@ -20,7 +20,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
-from ycsbpy.runner.blocking import to_its_end
+from ycsbpy.runner.blocking import run_to_completion
 from ycsbpy.workload.core import CoreWorkload, insert_results, known_gaps
 from ycsbpy.workload.gaps import Gaps
 
@@ -147,7 +147,7 @@ async def exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterab
             results = await asyncio.gather(*(driver.read(workload.table, key, fields) for key in keys))
     else:
         given_up = threading.Event()
-        results = await to_its_end(
+        results = await run_to_completion(
             lambda: [driver.read(workload.table, key, None) for key in keys if not given_up.is_set()],
             cancel=given_up.set,
         )

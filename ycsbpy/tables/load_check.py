@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.runner.run_problems import FOR_A_CACHE
+from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
 from ycsbpy.tables.description import is_explicit
 from ycsbpy.tables.holes import Acknowledged, Holes, HoleSearch, numbers_its_records, stretch_of
 from ycsbpy.tables.insert_position import sample_missing_fraction
@@ -152,12 +152,14 @@ class LoadCheck:
             text = f"{self._holes}; {self._remedy('writes what is missing')}"
             is_allowed = self._is_allowed(self._holes.missing, part.offset_of(part.end))
             exit_code = 0 if is_allowed else RunError.exit_code
-            return make_problem(ProblemKind.RECORDS_LOST, text if is_disturbed else f"{text}; {FOR_A_CACHE}", exit_code)
+            return make_problem(
+                ProblemKind.RECORDS_LOST, text if is_disturbed else f"{text}; {CACHE_MISSES_HINT}", exit_code
+            )
         if self._missing_fraction and (table.is_cached or (self._why_unchecked and not is_disturbed)):
             text = (
                 f"{self._missing_fraction:.0%} of a sample of the acknowledged records are gone; load the table again"
             )
-            return make_problem(ProblemKind.RECORDS_LOST, f"{text}, or {FOR_A_CACHE}", RunError.exit_code)
+            return make_problem(ProblemKind.RECORDS_LOST, f"{text}, or {CACHE_MISSES_HINT}", RunError.exit_code)
         return self._unchecked_problem() if is_disturbed and not table.is_cached else None
 
     def _unchecked_problem(self) -> Problem | None:

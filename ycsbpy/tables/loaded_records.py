@@ -60,7 +60,7 @@ async def check_records(
                             ProblemKind.NO_DESCRIPTION, f"{text} (now recordcount={job.config.integer('recordcount')})"
                         )
                     )
-            scans = job.finds_all and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
+            scans = job.expects_all_records and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
             if scans or deletes(job.workload):
                 await _check_sample(job, report, driver, records)
 
@@ -70,7 +70,7 @@ async def lacks_all_records(job: Work, driver: Driver | SyncDriver, records: ran
 
     The run's miss rate cannot reveal this, because the run finds the records that it inserts itself.
     """
-    if job.finds_all and job.workload.appends_from:
+    if job.expects_all_records and job.workload.appends_from:
         with suppress(ClusterError, TimeoutError):
             async with asyncio.timeout(_CHECK_TIMEOUT_S):
                 return await sample_missing_fraction(driver, job.workload, records, _SMALL_SAMPLE) == 1
@@ -127,7 +127,7 @@ async def _check_incomplete(
         job,
         report,
         make_problem(ProblemKind.LOAD_UNFINISHED, state.reason),
-        is_fatal=matters and (job.finds_all or fraction is None),
+        is_fatal=matters and (job.expects_all_records or fraction is None),
     )
 
 
@@ -180,7 +180,7 @@ async def _check_profile(job: Work, report: Report, driver: Driver | SyncDriver,
     other = make_workload(job.config.with_value("profile", profile, ""), job.seed)
     if await sample_missing_fraction(driver, other, first) == 0:
         text = f"the table {printable(other.table)} was loaded with the keys of {tool}; write -p profile={profile}"
-        _report_or_raise(job, report, make_problem(ProblemKind.OTHER_KEYS, text), is_fatal=job.finds_all)
+        _report_or_raise(job, report, make_problem(ProblemKind.OTHER_KEYS, text), is_fatal=job.expects_all_records)
 
 
 def _report_or_raise(job: Work, report: Report, problem: Problem, *, is_fatal: bool) -> None:

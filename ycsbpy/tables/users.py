@@ -21,7 +21,7 @@ from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.runner.run_problems import FOR_A_CACHE
+from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
 from ycsbpy.runner.stop import TABLE_LOST, StopSignal
 from ycsbpy.tables import load_parts
 from ycsbpy.tables.description import DROPPING
@@ -297,7 +297,7 @@ class Heartbeat:
         if DROPPING in table.metadata:
             return "a drop has taken it while this command was stalled"
         if table.manifest is None:
-            return f"its metadata is gone, so it was dropped, or the database has lost its data ({FOR_A_CACHE})"
+            return f"its metadata is gone, so it was dropped, or the database has lost its data ({CACHE_MISSES_HINT})"
         if not self._has_matching_manifest():
             return "it was loaded with other records while this command was stalled"
         return "this command's metadata is gone, so another command has taken the table, or the database has lost data"

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["KeyOrder", "KeyOrderSlot"]
 
-_READS = frozenset((OpKind.READ, OpKind.SCAN))
+_READ_KINDS = frozenset((OpKind.READ, OpKind.SCAN))
 _POLL_INTERVAL_S = 0.1
 
 
@@ -58,7 +58,7 @@ class KeyOrderSlot:
     def take(self, operation: Operation) -> None:
         """Release the client's previous operation, and enqueue the next one. Must be called in operation order."""
         self.leave()
-        key, reads, last = operation.key, operation.kind in _READS, self._order.last
+        key, reads, last = operation.key, operation.kind in _READ_KINDS, self._order.last
         before = last.get(key)
         if before is not None and reads and before.reads:
             before.operations += 1

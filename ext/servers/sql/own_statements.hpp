@@ -213,7 +213,7 @@ class StatementCodec {
     virtual void describe(std::string_view /*text*/) { throw std::logic_error("this server describes no types"); }
 
     /// Parse the complete messages in `bytes`, and return the bytes consumed. May write further requests. Throws
-    /// `BadReply`, `Lost` and `TooLarge`.
+    /// `BadReply`, `ConflictCost` and `TooLarge`.
     [[nodiscard]] virtual std::size_t receive(std::string_view bytes) = 0;
 
     /// Write the quit message, so that the server does not log an aborted connection.

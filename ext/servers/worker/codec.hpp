@@ -22,8 +22,8 @@ namespace ycsbpy::servers {
 
 inline constexpr std::uint32_t kNoPool = 0xFFFFFFFF;
 
-/// The protocol state of one connection. It is unusable after `BadReply` or `Lost`. Its destructor must not access
-/// calls.
+/// The protocol state of one connection. It is unusable after `BadReply` or `ConflictCost`. Its destructor must not
+/// access calls.
 class Session {
   public:
     struct Ended {

@@ -16,7 +16,7 @@ from ycsbpy.drivers.rowcodec import record_key
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
-from ycsbpy.runner.blocking import to_its_end
+from ycsbpy.runner.blocking import run_to_completion
 from ycsbpy.wording import counted
 from ycsbpy.workload.boundaries import SCATTER_S, check_load_keys, region_boundaries, suggested_regions
 
@@ -62,7 +62,7 @@ async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) 
         return split_and_scatter(directory, first, boundaries)
 
     try:
-        return await to_its_end(split, cancel=directory.close)
+        return await run_to_completion(split, cancel=directory.close)
     finally:
         directory.close()
 

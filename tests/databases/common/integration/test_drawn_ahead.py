@@ -29,8 +29,8 @@ CONFIGURED = ["field0", "field1", "field2"]
 @pytest.fixture(autouse=True)
 def _trial_of_20(monkeypatch):
     """However busy the machine is, the trial has 20 operations."""
-    monkeypatch.setattr(look_ahead, "_TRIAL", 20)
-    monkeypatch.setattr(look_ahead, "_HEAD_START_S", 60)
+    monkeypatch.setattr(look_ahead, "_TRIAL_OPERATIONS", 20)
+    monkeypatch.setattr(look_ahead, "_PREFILL_TIMEOUT_S", 60)
 
 
 class Drawing(ycsbpy.Workload):
@@ -225,7 +225,7 @@ def test_an_exception_in_draw_ends_the_run_after_the_operations_before_it(server
 
 @on(Redis)
 def test_a_run_that_stops_early_counts_only_what_it_sent(server, table, monkeypatch):
-    monkeypatch.setattr(look_ahead, "AHEAD_BYTES", 200_000)
+    monkeypatch.setattr(look_ahead, "MAX_QUEUE_BYTES", 200_000)
 
     def operation(number):
         return Operation(number, OpKind.INSERT, b"key%d" % number, values={"field0": b"x" * 1000})
