@@ -45,7 +45,7 @@ from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.report.document import non_problem_warnings
 from ycsbpy.report.file_names import extension_warning
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.workers_property import AUTO
 from ycsbpy.workload.base import Workload
@@ -353,7 +353,7 @@ class _Call:
         if duration is not None:
             flags["maxexecutiontime"] = Placed(str(duration), "duration")
         names = [file if isinstance(file, Scenario) else str(file) for file in files]
-        config = configured(names, flags=flags, arguments=values, extra=extra)
+        config = load_config_with_scenario(names, flags=flags, arguments=values, extra=extra)
         if check is None:
             return config
         name = "check" if "check" in config.properties else "check.after"  # a scenario may have such a parameter

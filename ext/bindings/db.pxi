@@ -268,7 +268,7 @@ cdef class DbCalls:
 
     cdef int check(self) except -1:
         if self._pending_calls or self._failure is not None or self._unawaited_error is not None:
-            self._raise_overlooked()
+            self._raise_unhandled_errors()
         return 0
 
 
@@ -428,7 +428,7 @@ cdef class _RetryingTransaction(_DelegatingCoroutine):
         self.state = BACKING_OFF
         self.failed_ns = monotonic_ns()
         seconds = (self.failed_ns - self.began_ns) / 1e9
-        return self.wait_for(self.db._prepare_repetition(error, self.conflicts, seconds))
+        return self.wait_for(self.db._prepare_retry(error, self.conflicts, seconds))
 
     cdef int merge_events(self) except -1:
         if self.db._events is not None:

@@ -19,7 +19,7 @@ from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, printable
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.experiment.plan import SweepOptions, SweepPlan
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.tables.description import Manifest, completed, manifest_properties
 from ycsbpy.tables.load_parts import Part
 
@@ -272,10 +272,9 @@ def test_a_dry_run_keeps_numbers_and_keys(scenario):
 
 
 def test_a_description_has_amounts_but_no_secrets(scenario):
-    assert manifest_properties(configured(["s.py"])).keys() - manifest_properties(load_config()).keys() == {
-        "size",
-        "tokens",
-    }
+    assert manifest_properties(load_config_with_scenario(["s.py"])).keys() - manifest_properties(
+        load_config()
+    ).keys() == {"size", "tokens"}
 
 
 @pytest.mark.parametrize(
@@ -286,7 +285,7 @@ def test_a_description_has_amounts_but_no_secrets(scenario):
     ],
 )
 def test_what_releases_stored_with_more_masks_still_matches(scenario, files, given, stored, progress):
-    config = configured(files, [given, "recordcount=2"])
+    config = load_config_with_scenario(files, [given, "recordcount=2"])
     text = json.dumps(json.loads(Manifest.from_config(config, seed=1).text()) | stored)
     assert completed(config, text) == config
     assert Part.from_config(config).name(config) == progress
@@ -335,7 +334,10 @@ def test_variants_can_differ_only_in_a_secret(scenario):
 @pytest.mark.parametrize(("name", "reload"), [("api_token", "always"), ("tokens", "changed")])
 def test_variants_with_other_records_share_no_table(scenario, name, reload):
     plan = SweepPlan.build(
-        ["s.py"], [(name, [1, 2])], lambda _, files, flags: configured(files, flags=flags), SweepOptions("memory")
+        ["s.py"],
+        [(name, [1, 2])],
+        lambda _, files, flags: load_config_with_scenario(files, flags=flags),
+        SweepOptions("memory"),
     )
     assert plan.options.reload == reload
 

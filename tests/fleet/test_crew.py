@@ -30,7 +30,7 @@ from ycsbpy.processes import shared_limits
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.processes import advice_on_processes
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 
 SMALL = {"recordcount": 20, "operationcount": 60}
 seen = Counter()
@@ -71,7 +71,7 @@ def run(files="workloada", **properties):
 
 
 def job_of(files="workloada", command="run", database="memory", **properties):
-    config = configured([files], arguments={**SMALL, **properties}, extra=driver_properties(database))
+    config = load_config_with_scenario([files], arguments={**SMALL, **properties}, extra=driver_properties(database))
     return Job.from_config(command, database, config)
 
 

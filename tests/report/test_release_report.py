@@ -23,7 +23,7 @@ from ycsbpy.report.server_changes import change_table, server_changes
 from ycsbpy.report.sweep_result import SweepResult, with_server_names
 from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.report.variants import Point, Variant
-from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES
+from ycsbpy.scenario.model_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
 from ycsbpy.statistics.comparison import Estimate
 from ycsbpy.wording import per_second
 
@@ -253,8 +253,11 @@ def test_an_earlier_report_names_unused_settings_in_a_warning():
 
 
 def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
-    tpcc = IDENTITIES["tpcc"]
-    old, new = report(1, {CHECKSUM: tpcc.checksum_in_0_6}, sql_scenario=""), report(2, {CHECKSUM: tpcc.checksum})
+    tpcc = BUILTIN_IDENTITIES["tpcc"]
+    old, new = (
+        report(1, {CHECKSUM_PROPERTY: tpcc.checksum_in_0_6}, sql_scenario=""),
+        report(2, {CHECKSUM_PROPERTY: tpcc.checksum}),
+    )
     mixed = Variant({"database": OLD}, (Point.of(old), Point.of(new)))
     result = SweepResult((mixed, variant(new, database=NEW)))
     first, second = records(result)
@@ -264,7 +267,7 @@ def test_runs_with_the_earlier_statements_of_a_model_are_not_ranked():
 
 
 def test_a_sweep_warns_of_tables_that_an_earlier_release_has_loaded():
-    old = {CHECKSUM: IDENTITIES["oltp"].checksum}
+    old = {CHECKSUM_PROPERTY: BUILTIN_IDENTITIES["oltp"].checksum}
     runs = variant(report(1, old), database=OLD), variant(report(1, old | {"index_first": "false"}), database=NEW)
     (problem,) = SweepResult(runs).problems
     assert (problem.kind, problem.text.split()[-1]) == (ProblemKind.UNEQUAL_RUNS, "index_first")

@@ -8,8 +8,8 @@ import pytest
 
 from ycsbpy._native.workload import DrawSource
 from ycsbpy.ops import Phase
-from ycsbpy.scenario.config import configured
-from ycsbpy.scenario.steps import with_parameters
+from ycsbpy.scenario.config import load_config_with_scenario
+from ycsbpy.scenario.steps import bind_parameters
 
 DRAWS = 1500
 
@@ -28,8 +28,8 @@ def first_statements(name, operation, **properties):
     async def sql(*call):
         raise SentError(*call)
 
-    config = configured([name], arguments=properties)
-    function = with_parameters(config.scenario.operations[operation], config.scenario, config)
+    config = load_config_with_scenario([name], arguments=properties)
+    function = bind_parameters(config.scenario.operations[operation], config.scenario, config)
     for draw in draws():
         try:
             function(SimpleNamespace(sql=sql, client=draw.number % config.integer("threadcount")), draw).send(None)
@@ -58,7 +58,7 @@ def test_tpcc_uses_all_warehouses_and_districts(operation, is_random, clients):
 
 
 def test_tpcc_uses_all_remote_warehouses_and_all_skewed_keys():
-    tpcc = configured(["tpcc"]).scenario.operations["payment"].function.__globals__
+    tpcc = load_config_with_scenario(["tpcc"]).scenario.operations["payment"].function.__globals__
     for home in (1, 2, 3):
         assert_uniform([tpcc["home_or_remote"](draw, 1, home, 3) for draw in draws()], sorted({1, 2, 3} - {home}))
     assert {tpcc["nurand"](draw, 1023, 259, 7) for draw in draws()} == set(range(1, 8))
@@ -72,5 +72,5 @@ def test_oltp_uses_all_tables_and_rows(test):
 
 
 def test_tpcb_uses_all_accounts():
-    for operation in configured(["tpcb"]).scenario.operations:
+    for operation in load_config_with_scenario(["tpcb"]).scenario.operations:
         assert_uniform(values_of("aid", first_statements("tpcb", operation, recordcount=5)), range(1, 6))

@@ -15,7 +15,7 @@ from ycsbpy.drivers.memory_access import MemoryAccess
 from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.report.call_counts import call_lines
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 
 HEAD = 'import asyncio, ycsbpy\ns = ycsbpy.Scenario("s", recordcount=10)\n'
 HELPER = "async def bump(db):\n    await db.put(b'k', b'x')\n"
@@ -222,7 +222,7 @@ def test_what_the_collector_drops_fails_no_other_operation():
 
 def test_a_check_that_forgets_an_await_does_not_hold(tmp_path):
     (tmp_path / "s.py").write_text(f"{HEAD}{HELPER}@s.check\nasync def c(db):\n    bump(db)")
-    workload, driver = configured([str(tmp_path / "s.py")]).make_workload(1), ycsbpy.MemoryDriver()
+    workload, driver = load_config_with_scenario([str(tmp_path / "s.py")]).make_workload(1), ycsbpy.MemoryDriver()
     driver.tables.pairs("s").write(b"k", b"v")
     with pytest.raises(RunError, match=r"s\.py:7: in c, the call of bump has no await"):
         asyncio.run(workload.check_table(driver, print))

@@ -4,7 +4,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy.errors import UsageError
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 
 
 @pytest.fixture
@@ -25,7 +25,7 @@ def test_a_step_gets_a_derived_value_and_the_table_stores_its_inputs(scenario):
 
     ycsbpy.load(scenario, driver=ycsbpy.MemoryDriver(), properties={"parts": 5})
     assert seen == {"15 in all"}
-    assert configured([scenario]).table_properties() == ["parts"]
+    assert load_config_with_scenario([scenario]).table_properties() == ["parts"]
 
 
 @pytest.mark.parametrize(
@@ -46,10 +46,10 @@ def test_parameters_choose_the_transaction(scenario):
     async def work(db, draw):
         pass
 
-    assert configured([scenario], ["parts=3"]).scenario.operations["work"].transaction == "pessimistic"
-    assert configured([scenario]).scenario.operations["work"].transaction is False
+    assert load_config_with_scenario([scenario], ["parts=3"]).scenario.operations["work"].transaction == "pessimistic"
+    assert load_config_with_scenario([scenario]).scenario.operations["work"].transaction is False
     with pytest.raises(UsageError, match="transaction must be"):
-        configured([scenario], ["parts=4"]).make_workload(0)
+        load_config_with_scenario([scenario], ["parts=4"]).make_workload(0)
 
 
 def test_a_later_parameter_is_not_hidden_by_a_derived_value():

@@ -20,7 +20,7 @@ from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.stop import MISTAKE, StopSignal
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.testing import VirtualClock
 
 SHOP = """import ycsbpy
@@ -130,7 +130,7 @@ def run_beside_slow_operations(clients, *, broken_weight=0, failing_chance=0.0, 
         assert not draw.chance(failing_chance)
         await clock.sleep_ns(2500 * 10**6)
 
-    workload = Job.from_config("run", "memory", configured([scenario], ["seed=1"])).workload
+    workload = Job.from_config("run", "memory", load_config_with_scenario([scenario], ["seed=1"])).workload
     return clock.run(run_phase(PhasePlan(Phase.RUN, None, clients, seconds=8), workload, MemoryDriver(), clock))
 
 

@@ -7,22 +7,22 @@ from ycsbpy._native.workload import DrawSource
 from ycsbpy.cli.app import app
 from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS
 from ycsbpy.ops import Phase
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.rehearsal import DryRun
-from ycsbpy.scenario.steps import call_plain
+from ycsbpy.scenario.steps import call_sync_step
 
 ZIPF = [rank**-0.8 for rank in range(1, 1001)]
 
 
 def keys_for(properties):
-    config = configured(["oltp"], ["recordcount=1000", *properties.split()])
-    return call_plain(config.scenario._derived["keys"], config.scenario, config)
+    config = load_config_with_scenario(["oltp"], ["recordcount=1000", *properties.split()])
+    return call_sync_step(config.scenario._derived["keys"], config.scenario, config)
 
 
 def test_each_test_has_its_name_in_sysbench():
-    assert sorted(SYSBENCH_TESTS.values()) == sorted(configured(["oltp"]).properties["test"].choices)
+    assert sorted(SYSBENCH_TESTS.values()) == sorted(load_config_with_scenario(["oltp"]).properties["test"].choices)
     for name, test in SYSBENCH_TESTS.items():
-        assert configured([name]).make_workload(0).operation_names(Phase.RUN) == [test]
+        assert load_config_with_scenario([name]).make_workload(0).operation_names(Phase.RUN) == [test]
 
 
 @pytest.mark.parametrize(
@@ -55,7 +55,7 @@ def test_the_share_of_draws_in_a_range(properties, first, last, share):
 )
 def test_the_order_of_the_load(parallel_tables, rows):
     """Interrupted loads depend on this order."""
-    config = configured(
+    config = load_config_with_scenario(
         ["oltp"], ["tables=2", "recordcount=1002", "rows_in_turn=1000", f"parallel_tables={parallel_tables}"]
     )
     rehearsal = DryRun(config.scenario, config, seed=1)
@@ -89,7 +89,7 @@ def test_a_bad_parameter_gets_one_line(words, named):
 
 @pytest.mark.parametrize(("command", "name", "value"), [("run", "skip_trx", "on"), ("load", "rand_type", "pareto")])
 def test_a_parameter_without_effect_is_named(command, name, value):
-    [warning] = configured(["oltp_point_select"], [f"{name}={value}"]).for_command(command).warnings
+    [warning] = load_config_with_scenario(["oltp_point_select"], [f"{name}={value}"]).for_command(command).warnings
     assert warning.startswith(name)
 
 
@@ -102,4 +102,4 @@ def test_an_option_of_sysbench_gets_its_parameter():
     [([], 10_000), (["threadcount=64"], 2500), (["threadcount=999"], 1000), (["batch.size=7"], 7), (["shard=0/2"], 39)],
 )
 def test_a_small_load_has_large_batches_unless_shards_divide_it(properties, rows):
-    assert configured(["oltp"], properties).for_command("load").integer("batch.size") == rows
+    assert load_config_with_scenario(["oltp"], properties).for_command("load").integer("batch.size") == rows

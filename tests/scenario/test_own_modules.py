@@ -6,7 +6,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy.errors import UsageError
-from ycsbpy.scenario.script import Script, scenario_in
+from ycsbpy.scenario.script import Script, load_scenario
 
 SHOP = """
 import ycsbpy
@@ -101,4 +101,4 @@ def test_a_changed_module_is_run_again_and_changes_the_checksum(tmp_path):
     assert (tmp_path / "seen").read_text() == "12"
     assert scripts[0].checksum != scripts[1].checksum
     with pytest.raises(UsageError, match="the modules beside it have changed"):
-        scenario_in(scripts[0])  # as on a worker whose copy is of another version
+        load_scenario(scripts[0])  # as on a worker whose copy is of another version

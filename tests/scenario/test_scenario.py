@@ -17,7 +17,7 @@ from ycsbpy.drivers.memory_access import MemoryAccess
 from ycsbpy.errors import DataIntegrityError, RunError, UsageError
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.testing import VirtualClock
 
 HEAD = 'import ycsbpy\ns = ycsbpy.Scenario("s", recordcount=10)\n'
@@ -130,7 +130,7 @@ def test_latencies_count_from_the_due_time():
     async def slow(db, draw):
         await clock.sleep_until_ns(clock.now_ns() + 30_000_000)
 
-    workload, plan = configured([scenario]).make_workload(1), PhasePlan(Phase.RUN, 10, target=100)
+    workload, plan = load_config_with_scenario([scenario]).make_workload(1), PhasePlan(Phase.RUN, 10, target=100)
     series = clock.run(run_phase(plan, workload, ycsbpy.MemoryDriver(), clock)).series["slow"]
     assert (series.service.max_ns, series.response.max_ns) == (30_000_000, 210_000_000)
 
@@ -222,14 +222,14 @@ def test_a_dry_run_shows_calls_with_the_loaded_answers(command):
 
 def test_a_configuration_carries_its_file(tmp_path):
     (tmp_path / "s.py").write_bytes(b"\xef\xbb\xbf" + (HEAD + READ).replace("\n", "\r\n").encode())
-    sent = pickle.dumps(configured([str(tmp_path / "s.py")]).with_value("seed", "1", "test"))
+    sent = pickle.dumps(load_config_with_scenario([str(tmp_path / "s.py")]).with_value("seed", "1", "test"))
     (tmp_path / "s.py").unlink()
     assert b"async def read" in sent
     assert pickle.loads(sent).make_workload(1).operation_names(Phase.RUN) == ["read"]
 
 
 def test_a_load_knows_its_size_and_its_first_missing_record():
-    workload = configured(["economy"], ["insertstart=100"]).for_command("load").make_workload(1)
+    workload = load_config_with_scenario(["economy"], ["insertstart=100"]).for_command("load").make_workload(1)
     assert workload.load_bytes() == 900 * len("economy:account00000000001000")
     drawn, progress = [workload.draw(Phase.LOAD, number) for number in range(4)], []
     for number, outcome in [(1, Outcome.OK), (0, Outcome.OK), (2, Outcome.UNKNOWN), (3, Outcome.OK)]:
@@ -249,7 +249,7 @@ def test_a_load_knows_its_size_and_its_first_missing_record():
 )
 def test_checks_that_prove_nothing_fail(tmp_path, body, kind, text):
     (tmp_path / "s.py").write_text(f"{HEAD}@s.check\nasync def c(db):\n    {body}")
-    workload, driver = configured([str(tmp_path / "s.py")]).make_workload(1), ycsbpy.MemoryDriver()
+    workload, driver = load_config_with_scenario([str(tmp_path / "s.py")]).make_workload(1), ycsbpy.MemoryDriver()
     with pytest.raises(DataIntegrityError, match="is empty"):
         asyncio.run(workload.check_table(driver, print))
     driver.tables.pairs("s").write(b"k", b"v")

@@ -3,7 +3,7 @@
 import pytest
 
 from ycsbpy.scenario.script import Script
-from ycsbpy.scenario.source_texts import checksum_of
+from ycsbpy.scenario.source_texts import literals_checksum
 
 FILES = {
     "shop.py": '''
@@ -36,7 +36,7 @@ def checksum(folder, old="", new=""):
     folder.mkdir()
     for name, text in FILES.items():
         (folder / name).write_text(text.replace(old, new))
-    return checksum_of(Script.read(str(folder / "shop.py")).run().schema_steps.values())
+    return literals_checksum(Script.read(str(folder / "shop.py")).load_fresh_copy().schema_steps.values())
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.databases.tidb.pre_split import _key_at
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.long_work import run_concurrently
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.tables.which_life import lifecycle_for
 
 
@@ -31,12 +31,12 @@ def test_a_copy_is_planned_like_the_original(tmp_path, model, command, propertie
     copy.write_text(builtin_scenario_paths()[model].read_text().replace(f'"{model}"', '"mine"'))
 
     def plan(name):
-        config = configured([name], properties.split()).for_command(command)
+        config = load_config_with_scenario([name], properties.split()).for_command(command)
         settings = config.everything() | dict.fromkeys(["table", "workload", "scenario.checksum"])
         return (
             settings,
             config.warnings,
-            config.has_order,
+            config.has_sequential_steps,
             lifecycle_for(config).tables,
             lifecycle_for(config).key_ranges(),
         )

@@ -108,9 +108,9 @@ class BenchArguments:
         extra = driver_properties(self.database, written_value("tikv.driver", plain, *given, user_file=self.user_file))
         read: Callable[..., Config] = load_config
         if len(plain) < len(files):
-            from ycsbpy.scenario.config import configured
+            from ycsbpy.scenario.config import load_config_with_scenario
 
-            read = configured
+            read = load_config_with_scenario
         return read(
             files, *given, user_file=self.user_file, lenient=self.lenient, extra=extra, as_go_ycsb=self.as_go_ycsb
         )

@@ -10,7 +10,7 @@ from ycsbpy.commands.verify_data import check_table
 from ycsbpy.config import Rank
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.jobs.job import Job
-from ycsbpy.scenario.workers_property import AUTO, WORKERS, workers_of
+from ycsbpy.scenario.workers_property import AUTO, WORKERS_PROPERTY, workers_setting
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -23,8 +23,8 @@ __all__ = ["require_checks", "with_scenario_checks"]
 
 def require_checks(config: Config) -> None:
     """Raise ``UsageError`` if the workload cannot run under ``ycsbpy chaos``, or defines no data check."""
-    if workers_of(config) not in (None, "1", AUTO) and config.rank(WORKERS) >= Rank.OPTION:
-        raise config.error(WORKERS, "chaos runs in one process; leave it out")
+    if workers_setting(config) not in (None, "1", AUTO) and config.rank(WORKERS_PROPERTY) >= Rank.OPTION:
+        raise config.error(WORKERS_PROPERTY, "chaos runs in one process; leave it out")
     if not Job.from_config("run", "tikv", config).workload.checks_table:
         raise UsageError("this workload has no check of its data; name a scenario that has a function with @NAME.check")
 

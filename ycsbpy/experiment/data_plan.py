@@ -22,7 +22,7 @@ from ycsbpy.report.comparable import DATA_SIZE_PROPERTIES
 from ycsbpy.report.measured import differing_settings
 from ycsbpy.report.variants import variant_name
 from ycsbpy.scenario.config import ScenarioConfig
-from ycsbpy.scenario.model_identity import CHECKSUM
+from ycsbpy.scenario.model_identity import CHECKSUM_PROPERTY
 from ycsbpy.tables.description import Manifest
 from ycsbpy.wording import counted
 
@@ -253,4 +253,4 @@ def _table_location(case: SweepCase) -> list[object]:
 
 def _record_settings(config: Config) -> tuple[Manifest, object, object]:
     """Return all settings that determine which records a load writes."""
-    return Manifest.from_config(config), config.value("presplit"), config.everything().get(CHECKSUM)
+    return Manifest.from_config(config), config.value("presplit"), config.everything().get(CHECKSUM_PROPERTY)

@@ -16,7 +16,7 @@ from ycsbpy.experiment.plan import SweepOptions, SweepPlan, parse_vary
 from ycsbpy.experiment.sweeping import run_sweep
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.definition import Scenario
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ def sweep(
 
     def configure(varied: str, names: Sequence[Any], flags: Mapping[str, str]) -> Config:
         extra = driver_properties(varied, str({**values, **flags}.get("tikv.driver")))
-        return configured(names, flags={**time, **flags}, arguments=values, extra=extra)
+        return load_config_with_scenario(names, flags={**time, **flags}, arguments=values, extra=extra)
 
     def notify(line: str) -> None:
         if not quiet:

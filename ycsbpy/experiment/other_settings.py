@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.report.document import read_document
-from ycsbpy.scenario.config import settings_as_today
-from ycsbpy.scenario.model_identity import CHECKSUM
+from ycsbpy.scenario.config import upgrade_stored_settings
+from ycsbpy.scenario.model_identity import CHECKSUM_PROPERTY
 from ycsbpy.tables.description import Manifest, is_explicit
 
 if TYPE_CHECKING:
@@ -39,20 +39,20 @@ def describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan
         document = read_document(str(report))
     except UsageError:
         return ""
-    before, now = settings_as_today(document.everything), case.config.everything()
+    before, now = upgrade_stored_settings(document.everything), case.config.everything()
     if document.database != case.database:
         return _format_change("the database", document.database, case.database)
     if plan.options.capacity != (document.command == "capacity"):
         return f"it was made {'without' if plan.options.capacity else 'with'} --capacity"
     if before.get("workload") != now["workload"]:
         return _format_change("workload", before.get("workload", ""), now["workload"])
-    if before.get(CHECKSUM) != now.get(CHECKSUM):
+    if before.get(CHECKSUM_PROPERTY) != now.get(CHECKSUM_PROPERTY):
         return "the scenario's file has changed"
     return _describe_changed_properties(document, checksum, case, plan)
 
 
 def _describe_changed_properties(document: Document, checksum: str, case: SweepCase, plan: SweepPlan) -> str:
-    before, now = settings_as_today(document.everything), case.config.everything()
+    before, now = upgrade_stored_settings(document.everything), case.config.everything()
     names = dict.fromkeys([*case.settings, *document.config, "operationcount"])
     differing = [name for name in names if before.get(name, "") != now.get(name, "")]
     if before.get("label") == case.name and not now["label"]:

@@ -32,8 +32,8 @@ from ycsbpy.ops import Phase
 from ycsbpy.report.variants import WORKLOAD_VARIABLE, variant_name
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
-from ycsbpy.scenario.model_identity import CHECKSUM, Identity, identity_of
-from ycsbpy.scenario.workers_property import WORKERS, workers_of
+from ycsbpy.scenario.model_identity import CHECKSUM_PROPERTY, BuiltinIdentity, find_builtin_identity
+from ycsbpy.scenario.workers_property import WORKERS_PROPERTY, workers_setting
 from ycsbpy.tables.description import manifest_properties
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted, seconds
@@ -128,9 +128,9 @@ class SweepCase:
         return self.job.database
 
     @property
-    def scenario_identity(self) -> Identity | None:
+    def scenario_identity(self) -> BuiltinIdentity | None:
         """The identity of the variant's built-in scenario, or ``None`` for other workloads."""
-        return identity_of(self.config.source) if isinstance(self.config, ScenarioConfig) else None
+        return find_builtin_identity(self.config.source) if isinstance(self.config, ScenarioConfig) else None
 
     @property
     def settings(self) -> dict[str, str]:
@@ -315,7 +315,7 @@ class SweepPlan:
 
     def checksum(self, case: SweepCase) -> str:
         """Return the checksum of a variant's settings."""
-        return self.checksum_with(case, case.settings, case.config.everything().get(CHECKSUM))
+        return self.checksum_with(case, case.settings, case.config.everything().get(CHECKSUM_PROPERTY))
 
     def checksum_with(self, case: SweepCase, settings: Mapping[str, str], scenario_checksum: str | None) -> str:
         """Compute a variant's checksum from the given settings and scenario checksum."""
@@ -449,8 +449,8 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
     for name in ("shard", "startat", *(("target", "stages") if options.capacity else ())):
         if not config.is_default(name):
             raise config.error(name, f"cannot be set for a sweep{' with --capacity' * options.capacity}")
-    if options.workers is not None and workers_of(config) and config.origin(WORKERS) == "--vary":
-        raise config.error(WORKERS, "--workers would replace each of its values; leave that flag out")
+    if options.workers is not None and workers_setting(config) and config.origin(WORKERS_PROPERTY) == "--vary":
+        raise config.error(WORKERS_PROPERTY, "--workers would replace each of its values; leave that flag out")
     if not config.integer("recordcount"):  # the table's manifest may supply it
         config = config.with_value("recordcount", "1000", "the sweep")
     job = options.make_job(database, config)

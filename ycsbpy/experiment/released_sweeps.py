@@ -70,6 +70,6 @@ def _checksum_release_b6362a7(plan: SweepPlan, case: SweepCase) -> str:
     if case.scenario_identity is not None:
         scenario_checksum = case.scenario_identity.checksum
     elif isinstance(config, ScenarioConfig) and isinstance(config.source, Script):
-        scenario_checksum = replace(config.source, modules="").checksum
+        scenario_checksum = replace(config.source, modules_checksum="").checksum
     settings = {name: legacy_masked(name, text) for name, text in case.settings.items()}
     return plan.checksum_with(replace(case, secret_fingerprints=()), settings, scenario_checksum)

@@ -18,7 +18,7 @@ from ycsbpy.ops import Phase
 from ycsbpy.report.document import non_problem_warnings, revise_document
 from ycsbpy.runner.native_choice import engine_unsupported_reason
 from ycsbpy.runner.processes import max_auto_processes, useful_processes
-from ycsbpy.scenario.workers_property import AUTO, WORKERS, workers_of
+from ycsbpy.scenario.workers_property import AUTO, WORKERS_PROPERTY, workers_setting
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -66,7 +66,7 @@ def make_worker_executor(workers_spec: str | None) -> JobExecutor:
 def make_launcher(job: Job, workers_spec: str | None) -> _WorkerLauncher:
     """Parse the ``--workers`` value and return a launcher. Raises ``UsageError`` if the job cannot run on those
     workers."""
-    workers = _WorkerLauncher((workers_of(job.config) or "1") if workers_spec is None else workers_spec)
+    workers = _WorkerLauncher((workers_setting(job.config) or "1") if workers_spec is None else workers_spec)
     workers_spec = workers.workers_spec
     if workers_spec != AUTO and not workers.are_remote:
         if not (workers_spec.isascii() and workers_spec.isdecimal()):
@@ -183,8 +183,8 @@ def _adjust_job_for_workers(job: Job, count: int, workers_spec: str) -> Job:
     config, clients = job.config, max(count, job.settings.threadcount)
     if clients > job.settings.threadcount:
         config = config.with_value("threadcount", str(clients), "--workers")
-    if workers_of(config) not in (None, workers_spec):
-        config = config.with_value(WORKERS, AUTO if workers_spec == AUTO else str(count), "--workers")
+    if workers_setting(config) not in (None, workers_spec):
+        config = config.with_value(WORKERS_PROPERTY, AUTO if workers_spec == AUTO else str(count), "--workers")
     return replace(job, config=config, settings=replace(job.settings, threadcount=clients))
 
 

@@ -66,7 +66,7 @@ async def _advance_steps(running: RunningJob, load: ScenarioLoad, order: StepOrd
             if running.stop.reason:
                 return
     finally:
-        order.open_all()
+        order.release_all()
 
 
 async def finish_load(running: RunningJob, driver: DriverBase, table: Table | None, summary: Summary) -> None:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.measured import differing_settings
-from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES
-from ycsbpy.scenario.script import Script, scenario_in
+from ycsbpy.scenario.model_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
+from ycsbpy.scenario.script import Script, load_scenario
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -23,18 +23,20 @@ def workload_defining_parameters(document: Document) -> tuple[str, ...]:
     """
     names = set(document.environment.get("load_parameters", ()))
     scenario = document.everything.get("workload", "").removeprefix("scenario ")
-    if scenario in IDENTITIES:
-        names.update(scenario_in(Script.read(scenario)).parameters)
-        names -= dict(IDENTITIES[scenario].earlier_values).keys()  # these only affect how the same rows are loaded
+    if scenario in BUILTIN_IDENTITIES:
+        names.update(load_scenario(Script.read(scenario)).parameters)
+        names -= dict(
+            BUILTIN_IDENTITIES[scenario].legacy_values
+        ).keys()  # these only affect how the same rows are loaded
     return tuple(sorted(names))
 
 
 def changed_statement_warnings(settings: Sequence[Mapping[str, str]]) -> list[str]:
     """Return a warning for each built-in scenario whose statements differ between the runs with these settings."""
-    checksums = {each.get(CHECKSUM) for each in settings}
+    checksums = {each.get(CHECKSUM_PROPERTY) for each in settings}
     return [
         f"{scenario} sent other statements before ycsbpy 0.7.0, which changes the results; repeat the earlier runs"
-        for scenario, identity in IDENTITIES.items()
+        for scenario, identity in BUILTIN_IDENTITIES.items()
         if identity.checksum_in_0_6 and {identity.checksum, identity.checksum_in_0_6} <= checksums
     ]
 
@@ -42,9 +44,9 @@ def changed_statement_warnings(settings: Sequence[Mapping[str, str]]) -> list[st
 def changed_load_warnings(settings: Sequence[Mapping[str, str]], varied: Collection[str]) -> list[str]:
     """Return a warning for each built-in scenario whose load settings differ, apart from the ``varied`` ones."""
     warnings = []
-    for scenario, identity in IDENTITIES.items():
-        load_parameters = {*identity.table_parameters, *dict(identity.earlier_values)} - {*varied}
-        found = differing_settings([each for each in settings if each.get(CHECKSUM) == identity.checksum])
+    for scenario, identity in BUILTIN_IDENTITIES.items():
+        load_parameters = {*identity.table_parameters, *dict(identity.legacy_values)} - {*varied}
+        found = differing_settings([each for each in settings if each.get(CHECKSUM_PROPERTY) == identity.checksum])
         if names := ", ".join(name for name in found if name in load_parameters):
             warnings.append(f"the tables of {scenario} were loaded with different {names}")
     return warnings

@@ -21,8 +21,8 @@ from ycsbpy.runner.calls import (
 from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
 from ycsbpy.runner.python_delays import EventLoopWatch
 from ycsbpy.runner.read_modify_write import with_read_update_timing
-from ycsbpy.scenario.awaits import noticing_awaits
-from ycsbpy.scenario.client_count import counting_clients
+from ycsbpy.scenario.awaits import detect_missing_awaits
+from ycsbpy.scenario.client_count import override_client_count
 from ycsbpy.scenario.db import CLIENT_NUMBER
 from ycsbpy.workload.base import Workload
 
@@ -46,7 +46,7 @@ async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
     """
     plan = phase.plan
     driver_methods = with_read_update_timing(method_table(driver, phase.workload), phase)
-    with counting_clients(plan.all_clients or plan.clients):
+    with override_client_count(plan.all_clients or plan.clients):
         methods = with_custom_calls(driver_methods, driver, phase.workload, plan.phase)
     for kind, method in enumerate(methods):
         if isinstance(step := getattr(method, "__self__", None), OperationCaller):
@@ -110,7 +110,9 @@ class _CoroutineClients(ClientLoop):
         order = self._phase.workload.key_order
         slot = None if order is None else order.place()
         try:
-            with noticing_awaits() if self._phase.tallies else nullcontext() as client:  # only a scenario has tallies
+            with (
+                detect_missing_awaits() if self._phase.tallies else nullcontext() as client
+            ):  # only a scenario has tallies
                 if client is not None:
                     self._phase.scenario_clients.append(client)
                 task = asyncio.current_task()

@@ -7,8 +7,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.long_work import report_elapsed_time, run_concurrently
-from ycsbpy.scenario.traits import items_of
-from ycsbpy.scenario.unmeasured import call_step, unmeasured_db
+from ycsbpy.scenario.traits import for_each_arguments
+from ycsbpy.scenario.unmeasured import call_hook_with_db, unmeasured_db
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["call_after_load"]
 
-_FIRST_PAUSE_S = 5.0
+_FIRST_PROGRESS_DELAY_S = 5.0
 """The delay before the first progress message for a long-running hook."""
 
 
@@ -30,11 +30,11 @@ async def call_after_load(config: LoadConfig, driver: DriverBase, notify: Callab
 
     async def call(step: Step, *item: object) -> None:
         with unmeasured_db(scenario, config, driver, only_reads=False) as db:
-            await call_step(db, step, scenario, config, *item)
+            await call_hook_with_db(db, step, scenario, config, *item)
 
     for name, step in scenario._after_load_steps.items():
         title = f"after the load: {name}"
         notify(f"{title} …")
-        calls = [partial(call, step, *item) for item in items_of(step, scenario, config)]
-        with report_elapsed_time(notify, f"{title},", _FIRST_PAUSE_S):
+        calls = [partial(call, step, *item) for item in for_each_arguments(step, scenario, config)]
+        with report_elapsed_time(notify, f"{title},", _FIRST_PROGRESS_DELAY_S):
             await run_concurrently(calls, config.integer("threadcount"), notify, title)

@@ -23,15 +23,15 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from types import CoroutineType
 
-__all__ = ["CLIENT", "noticing_awaits"]
+__all__ = ["CURRENT_CLIENT", "detect_missing_awaits"]
 
 
-CLIENT: ContextVar[ClientContext | None] = ContextVar("client", default=None)
+CURRENT_CLIENT: ContextVar[ClientContext | None] = ContextVar("client", default=None)
 
-_HOOK = "_warn_unawaited_coroutine"
+_WARNING_HOOK_NAME = "_warn_unawaited_coroutine"
 
 
-class _Hook:
+class _UnawaitedCoroutineHook:
     """Replaces CPython's handler for unawaited coroutines, as long as any task on any thread needs it."""
 
     def __init__(self) -> None:
@@ -42,9 +42,9 @@ class _Hook:
     def acquire(self) -> None:
         with self._lock:
             self._users += 1
-            if self._users == 1 and hasattr(warnings, _HOOK):
-                self._replacement = partial(_on_unawaited_coroutine, getattr(warnings, _HOOK))
-                setattr(warnings, _HOOK, self._replacement)
+            if self._users == 1 and hasattr(warnings, _WARNING_HOOK_NAME):
+                self._replacement = partial(_on_unawaited_coroutine, getattr(warnings, _WARNING_HOOK_NAME))
+                setattr(warnings, _WARNING_HOOK_NAME, self._replacement)
 
     def release(self) -> None:
         with self._lock:
@@ -52,30 +52,30 @@ class _Hook:
             if self._users == 0 and self._replacement is not None:
                 (original,) = self._replacement.args
                 if (
-                    getattr(warnings, _HOOK, None) is self._replacement
+                    getattr(warnings, _WARNING_HOOK_NAME, None) is self._replacement
                 ):  # otherwise the program has installed its own handler
-                    setattr(warnings, _HOOK, original)
+                    setattr(warnings, _WARNING_HOOK_NAME, original)
                 self._replacement = None
 
 
-_hook = _Hook()
+_hook = _UnawaitedCoroutineHook()
 
 
 @contextmanager
-def noticing_awaits() -> Iterator[ClientContext]:
+def detect_missing_awaits() -> Iterator[ClientContext]:
     """Detect missing ``await``s within the ``with`` block. The task must run one operation at a time."""
     client = ClientContext()
-    token = CLIENT.set(client)
+    token = CURRENT_CLIENT.set(client)
     _hook.acquire()
     try:
         yield client
     finally:
         _hook.release()
-        CLIENT.reset(token)
+        CURRENT_CLIENT.reset(token)
 
 
 def _on_unawaited_coroutine(warn: Callable[[object], None], coroutine: CoroutineType[Any, Any, object]) -> None:
-    client = CLIENT.get()
+    client = CURRENT_CLIENT.get()
     # A garbage-collected coroutine may belong to any operation, such as one that a failed call ended early.
     if client is None or client.db is None or gc.is_finalized(coroutine):
         warn(coroutine)

@@ -18,7 +18,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.scenario.db import Db
-from ycsbpy.scenario.unmeasured import call_step, unmeasured_db
+from ycsbpy.scenario.unmeasured import call_hook_with_db, unmeasured_db
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine
@@ -27,21 +27,21 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.definition import Scenario
 
-__all__ = ["drop_with_steps"]
+__all__ = ["drop_with_hooks"]
 
-_SETTING = re.compile(r"set\b|use\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
+_SESSION_SETTING_PATTERN = re.compile(r"set\b|use\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
 _BEGIN_OR_COMMIT = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
-_BLOCKED = "dependent_objects_still_exist"
-_MISSING = frozenset({
+_DEPENDENCY_ERROR = "dependent_objects_still_exist"
+_MISSING_OBJECT_ERRORS = frozenset({
     "no_such_table", "undefined_object", "undefined_function", "invalid_schema_name",  # PostgreSQL
     "sp_does_not_exist", "trg_does_not_exist", "event_does_not_exist", "bad_table_error", "db_drop_exists",  # MySQL
     "mysql_1305", "mysql_1360", "mysql_1539", "mysql_4091", "mysql_4092",
     "namespace_not_found", "index_not_found",  # MongoDB
 })  # fmt: skip
-_MISSING_IN_REDIS = "Library not found"
+_REDIS_MISSING_LIBRARY = "Library not found"
 
 
-class _Blocked(NamedTuple):
+class _BlockedStatement(NamedTuple):
     """A statement that failed because of dependent objects and will be retried, with the server's error message."""
 
     text: str
@@ -49,13 +49,13 @@ class _Blocked(NamedTuple):
     reason: str
 
 
-class _DroppingDb(Db):
+class _BeforeDropDb(Db):
     """The ``db`` for ``before_drop`` hooks. Defers statements that fail on a dependency, and skips those whose object
     is missing."""
 
     def __init__(self, table: object, calls: object) -> None:
         """Initialize the Python attributes. The Cython base class has already stored the arguments."""
-        self.blocked: list[_Blocked] = []
+        self.blocked: list[_BlockedStatement] = []
         self.skipped: list[str] = []
         self.split_script: Callable[[tuple[object, ...]], list[str] | None] = lambda _: None
 
@@ -73,7 +73,7 @@ class _DroppingDb(Db):
             return await self._send_statement(text, values)
         settings: list[str] = []
         for statement in statements:
-            if _SETTING.match(statement):
+            if _SESSION_SETTING_PATTERN.match(statement):
                 settings.append(statement)
             elif not _BEGIN_OR_COMMIT.match(statement):
                 await self._send_statement(";\n".join([*settings, statement]), ())
@@ -83,8 +83,8 @@ class _DroppingDb(Db):
         try:
             return await super().sql(text, *values)
         except StatementError as error:
-            if error.result.error == _BLOCKED and self._outer is None:
-                self.blocked.append(_Blocked(text, values, error.result.detail))
+            if error.result.error == _DEPENDENCY_ERROR and self._outer is None:
+                self.blocked.append(_BlockedStatement(text, values, error.result.detail))
             else:
                 self._skip_if_missing(error)
         self._failure = None
@@ -101,18 +101,18 @@ class _DroppingDb(Db):
     def _skip_if_missing(self, error: StatementError) -> None:
         """Ignore a missing-object error. Re-raise other errors, and any error inside a transaction, which the error has
         aborted."""
-        is_missing = error.result.error in _MISSING or _MISSING_IN_REDIS in error.result.detail
+        is_missing = error.result.error in _MISSING_OBJECT_ERRORS or _REDIS_MISSING_LIBRARY in error.result.detail
         if not is_missing or self._outer is not None:
             raise error
         self.skipped.append(error.result.detail)
 
 
-async def _send_blocked(blocked: list[_Blocked], db: Db) -> None:
+async def _send_blocked(blocked: list[_BlockedStatement], db: Db) -> None:
     for statement in blocked:
         await db.sql(statement.text, *statement.values)
 
 
-async def drop_with_steps(
+async def drop_with_hooks(
     scenario: Scenario,
     config: Config,
     driver: DriverBase,
@@ -125,24 +125,24 @@ async def drop_with_steps(
     if not steps:
         await drop_tables()
         return
-    with unmeasured_db(scenario, config, driver, only_reads=False, db_type=_DroppingDb) as plain:
-        db = cast("_DroppingDb", plain)
+    with unmeasured_db(scenario, config, driver, only_reads=False, db_type=_BeforeDropDb) as plain:
+        db = cast("_BeforeDropDb", plain)
         if (check_command := capabilities_of(driver).check_command) is not None:
             db.split_script = partial(check_command, driver)
         for name, step in steps.items():
             notify(f"before the drop: {name} …")
-            await call_step(db, step, scenario, config)
+            await call_hook_with_db(db, step, scenario, config)
 
         async def retry_blocked() -> bool:
             """Retry the statements that a dependency blocked, and return whether any succeeded."""
             blocked, db.blocked = db.blocked, []
             again = replace(step, function=partial(_send_blocked, blocked), arguments=())
             skipped_before = len(db.skipped)
-            await call_step(db, again, scenario, config)
+            await call_hook_with_db(db, again, scenario, config)
             del db.skipped[skipped_before:]  # the drop itself has removed those
             return len(db.blocked) < len(blocked)
 
-        await _drop_in_turns(drop_tables, retry_blocked)
+        await _drop_with_retries(drop_tables, retry_blocked)
         for reason in db.skipped:
             notify(f"skipped in before_drop: {reason}")
         if db.blocked:
@@ -152,7 +152,7 @@ async def drop_with_steps(
             )
 
 
-async def _drop_in_turns(
+async def _drop_with_retries(
     drop_tables: Callable[[], Awaitable[None]], retry_blocked: Callable[[], Awaitable[bool]]
 ) -> None:
     """Alternate between dropping the tables and retrying blocked statements, as long as that makes progress.

@@ -18,16 +18,16 @@ from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.skipped_records import SKIPPED_RECORDS
 from ycsbpy.ops import Outcome, Phase
-from ycsbpy.scenario.db import check_calls
-from ycsbpy.scenario.expected import expected_name
-from ycsbpy.scenario.steps import Performer
+from ycsbpy.scenario.db import raise_unhandled_errors
+from ycsbpy.scenario.expected import match_expected_error
+from ycsbpy.scenario.steps import StepExecutor
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
 
     from ycsbpy._native.workload import Draw
     from ycsbpy.drivers.own_tables import LoadLog
-    from ycsbpy.scenario.db import Db, Table
+    from ycsbpy.scenario.db import Db, TableHandle
     from ycsbpy.scenario.definition import Function, Step
 
 __all__ = ["BatchLoader", "batch_size_for"]
@@ -74,7 +74,7 @@ def _with_merged_inserts(load_batch: Function) -> Function:
 
 
 @dataclass(slots=True)
-class _Attempts:
+class _BatchAttempts:
     """The retry state of a batch that has not succeeded yet."""
 
     last_start: int
@@ -93,7 +93,7 @@ class BatchLoader:
     """The offset from this step's record numbers to the numbers in the batch log."""
     log: LoadLog | None
     before_batch: Callable[[], Awaitable[None]]
-    _unfinished: dict[int, _Attempts] = field(default_factory=dict)
+    _unfinished: dict[int, _BatchAttempts] = field(default_factory=dict)
     _since_conflict: int = 0
     max_transaction_records: int = field(init=False)
     """The current limit on records per transaction.
@@ -105,7 +105,7 @@ class BatchLoader:
     def __post_init__(self) -> None:
         self.max_transaction_records = self.size
 
-    def performer(self, step: Step, function: Function, table: Table) -> Performer:
+    def make_executor(self, step: Step, function: Function, table: TableHandle) -> StepExecutor:
         """Return an executor that loads one batch per operation. ``function`` is the load step with its parameters
         bound."""
         source = DrawSource(self.seed, Phase.LOAD)
@@ -115,13 +115,13 @@ class BatchLoader:
 
         async def in_transactions(db: Db, draw: Draw) -> None:
             await self.before_batch()
-            attempts = self._unfinished.setdefault(draw.number, _Attempts(draw.number))
+            attempts = self._unfinished.setdefault(draw.number, _BatchAttempts(draw.number))
             retries, attempts.count = attempts.count, attempts.count + 1
             batch, log, max_records = self._batch_records(draw.number), self.log, self.size
             if retries and log is not None:
                 log = await db._track_command(self._read_settled_log(db._calls, log, attempts.last_start))
                 max_records = max(1, self.size >> min(retries, _MAX_HALVINGS))
-            for missing in self._missing_parts(batch, log):
+            for missing in self._missing_ranges(batch, log):
                 rest = missing
                 while rest:
                     attempts.last_start = rest.start
@@ -130,7 +130,7 @@ class BatchLoader:
                     )
                     rest = rest[await db._track_composite(db._run_transaction(attempt, (), mode), 1) :]
             del self._unfinished[draw.number]
-            if skipped := len(batch) - sum(map(len, self._missing_parts(batch, self.log))):
+            if skipped := len(batch) - sum(map(len, self._missing_ranges(batch, self.log))):
                 db.count(SKIPPED_RECORDS, skipped)
 
         async def one_by_one(db: Db, draw: Draw) -> None:
@@ -138,18 +138,18 @@ class BatchLoader:
             for number in self._batch_records(draw.number):
                 if is_transaction:
                     await db._track_composite(
-                        db._run_transaction(load_record, (number,), table.mode(step.transaction)), 1
+                        db._run_transaction(load_record, (number,), table.transaction_options(step.transaction)), 1
                     )
                 else:
                     await load_record(db, number)
-                check_calls(db)
+                raise_unhandled_errors(db)
 
         if table.has_sessions and table.access.merges_inserts:
-            mode = {**table.mode(step.transaction or True), "is_block": True}
+            mode = {**table.transaction_options(step.transaction or True), "is_block": True}
             load_batch: Function = in_transactions
         else:
             load_batch = _with_merged_inserts(one_by_one)
-        return Performer(replace(step, transaction=False), load_batch, table, self.seed, Phase.LOAD)
+        return StepExecutor(replace(step, transaction=False), load_batch, table, self.seed, Phase.LOAD)
 
     async def _attempt_transaction(
         self, function: Function, source: DrawSource, records: range, earlier_attempts: Iterator[int], db: Db
@@ -167,7 +167,7 @@ class BatchLoader:
                 transaction.sql(*self.log.begin_entry(self.offset + records.start)).close()
                 transaction.end_record()
             count = await RecordLoadLoop(db, function, source, records, self)
-            await db._track_command(self._finish(transaction, _moved(records[:count], self.offset)))
+            await db._track_command(self._finish(transaction, _shift_range(records[:count], self.offset)))
         except Exception as error:
             transaction.attach_source_line(db._failure or error)
             raise
@@ -189,7 +189,7 @@ class BatchLoader:
         try:
             await transaction.sql(*log.begin_entry(self.offset + first))
         except StatementError as error:
-            if not expected_name(error, frozenset({"duplicate_key"})):
+            if not match_expected_error(error, frozenset({"duplicate_key"})):
                 raise
         finally:
             await transaction.rollback()
@@ -201,12 +201,12 @@ class BatchLoader:
             raise UsageError("a statement has committed a part of a batch, so the batch cannot be retried")
         return log
 
-    def _missing_parts(self, batch: range, log: LoadLog | None) -> list[range]:
+    def _missing_ranges(self, batch: range, log: LoadLog | None) -> list[range]:
         """Return the record ranges of a batch that the batch log does not list as committed."""
         if log is None:
             return [batch]
-        return [_moved(run, -self.offset) for run in log.missing(_moved(batch, self.offset))]
+        return [_shift_range(run, -self.offset) for run in log.missing(_shift_range(batch, self.offset))]
 
 
-def _moved(numbers: range, offset: int) -> range:
+def _shift_range(numbers: range, offset: int) -> range:
     return range(numbers.start + offset, numbers.stop + offset)

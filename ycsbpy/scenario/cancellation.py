@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Function
 
-__all__ = ["failing_if_cancelled_inside"]
+__all__ = ["fail_on_inner_cancellation"]
 
 
 class CancelledError(Exception):
     """Raised in place of ``asyncio.CancelledError``, which is not an ``Exception`` and would end the caller's task."""
 
 
-def failing_if_cancelled_inside(function: Function) -> Function:
+def fail_on_inner_cancellation(function: Function) -> Function:
     """Wrap a user's function, so that awaiting a cancelled task fails like any other uncaught exception."""
 
     async def call(*arguments: object) -> Any:

@@ -10,8 +10,8 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, YcsbpyError
 from ycsbpy.measure.long_work import report_elapsed_time
 from ycsbpy.scenario.db import Db, database_failure, is_script_error
-from ycsbpy.scenario.steps import exception_text, with_parameters
-from ycsbpy.scenario.unmeasured import call_with, unmeasured_db
+from ycsbpy.scenario.steps import bind_parameters, exception_text
+from ycsbpy.scenario.unmeasured import call_and_check, unmeasured_db
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 __all__ = ["run_checks"]
 
-_FIRST_PAUSE_S = 10.0
+_FIRST_PROGRESS_DELAY_S = 10.0
 
 
 async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, notify: Callable[[str], None]) -> str:
@@ -37,10 +37,10 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, not
         notify(f"checking {name} …")
         try:
             with (
-                report_elapsed_time(notify, f"checking {name},", _FIRST_PAUSE_S),
+                report_elapsed_time(notify, f"checking {name},", _FIRST_PROGRESS_DELAY_S),
                 unmeasured_db(scenario, config, driver, only_reads=True) as db,
             ):
-                seen = await _call_unless_empty(db, with_parameters(step, scenario, config))
+                returned = await _call_unless_empty(db, bind_parameters(step, scenario, config))
         except _EmptyTableError:
             errors.append(DataIntegrityError(f"the table {printable(config.text('table'))} is empty; load it first"))
             break
@@ -52,15 +52,15 @@ async def run_checks(scenario: Scenario, config: Config, driver: DriverBase, not
             else:
                 errors.append(RunError(f"{name} could not be checked: {exception_text(step, error)}"))
         else:
-            if isinstance(seen, str) and seen:
-                passed.append(f"{name} holds: {printable(seen, 400)}")
-            elif seen is None or seen is True or isinstance(seen, str):
+            if isinstance(returned, str) and returned:
+                passed.append(f"{name} holds: {printable(returned, 400)}")
+            elif returned is None or returned is True or isinstance(returned, str):
                 passed.append(f"{name} holds")
-            elif seen is False:
+            elif returned is False:
                 errors.append(DataIntegrityError(f"{name} does not hold: it returned False"))
             else:
                 errors.append(
-                    RunError(f"{name} returned {seen!r:.80}; assert what must hold, and return a str or None")
+                    RunError(f"{name} returned {returned!r:.80}; assert what must hold, and return a str or None")
                 )
     if errors:
         errors.sort(key=lambda error: not isinstance(error, DataIntegrityError))
@@ -79,9 +79,9 @@ async def _call_unless_empty(db: Db, check: Function) -> object:
     """
     if not db._table.has_sessions:  # noqa: SLF001  hidden from users
         await _require_keys(db)
-        return await call_with(db, check)
+        return await call_and_check(db, check)
     try:
-        return await call_with(db, check)
+        return await call_and_check(db, check)
     finally:
         is_cancelled = isinstance(sys.exception(), asyncio.CancelledError)
         if db._calls.uses_keys and not is_cancelled and not database_failure(db):  # noqa: SLF001

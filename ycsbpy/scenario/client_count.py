@@ -9,20 +9,20 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-__all__ = ["ALL_CLIENTS", "counting_clients"]
+__all__ = ["TOTAL_CLIENT_COUNT", "override_client_count"]
 
-ALL_CLIENTS = ContextVar("all_clients", default=0)
+TOTAL_CLIENT_COUNT = ContextVar("all_clients", default=0)
 
 
 @contextmanager
-def counting_clients(count: int) -> Iterator[None]:
+def override_client_count(count: int) -> Iterator[None]:
     """Override the ``threadcount`` that scenario functions receive, within the ``with`` block.
 
     A phase, such as a step of a capacity search, can have more clients than configured, and ``db.client`` must stay
     below ``threadcount``.
     """
-    token = ALL_CLIENTS.set(count)
+    token = TOTAL_CLIENT_COUNT.set(count)
     try:
         yield
     finally:
-        ALL_CLIENTS.reset(token)
+        TOTAL_CLIENT_COUNT.reset(token)

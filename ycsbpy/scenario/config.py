@@ -14,13 +14,18 @@ from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS, is_script
 from ycsbpy.config.values import Kind, format_value, printable
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario import traits
-from ycsbpy.scenario.definition import RETRIES, Step, checked_mode, checked_weight
+from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES, Step, validate_transaction_mode, validate_weight
 from ycsbpy.scenario.load_config import DEFAULT_BATCH_SIZE_ORIGIN, LoadConfig
-from ycsbpy.scenario.model_identity import CHECKSUM, IDENTITIES, find_builtin_by_checksum, identity_of
-from ycsbpy.scenario.script import Script, check_no_script_is_loading, scenario_in
+from ycsbpy.scenario.model_identity import (
+    BUILTIN_IDENTITIES,
+    CHECKSUM_PROPERTY,
+    find_builtin_by_checksum,
+    find_builtin_identity,
+)
+from ycsbpy.scenario.script import Script, check_no_script_is_loading, load_scenario
 from ycsbpy.scenario.signatures import check_signature
-from ycsbpy.scenario.steps import call_plain, with_parameters
-from ycsbpy.scenario.workers_property import AUTO, WORKERS, workers_of, workers_property
+from ycsbpy.scenario.steps import bind_parameters, call_sync_step
+from ycsbpy.scenario.workers_property import AUTO, WORKERS_PROPERTY, workers_property, workers_setting
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -29,7 +34,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.workload import ScenarioWorkload
 
-__all__ = ["ScenarioConfig", "configured", "settings_as_today"]
+__all__ = ["ScenarioConfig", "load_config_with_scenario", "upgrade_stored_settings"]
 
 _SCENARIO_ORIGIN = "the scenario"
 """The origin label of settings whose value comes from the scenario."""
@@ -39,7 +44,7 @@ _UNSUPPORTED_PROPERTIES = {
     "dataintegrity": "a scenario has its own checks, which verify data runs",
     "history": "only operations on single records can be recorded, not those of a scenario",
 }
-_USED_PROPERTIES = {"workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
+_SUPPORTED_PROPERTIES = {"workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
          "recordcount", "insertstart", "insertcount", "allowmisses", "batch.size"}  # fmt: skip
 """The record and operation properties that apply to scenarios as well as to the core workload."""
 
@@ -50,50 +55,50 @@ class ScenarioConfig(LoadConfig):
 
     @property
     def scenario(self) -> Scenario:
-        return self.adapted(self._declared)
+        return self.adapt_scenario(self._declared_scenario)
 
     @property
-    def _declared(self) -> Scenario:
-        return scenario_in(self.source) if isinstance(self.source, Script) else self.source
+    def _declared_scenario(self) -> Scenario:
+        return load_scenario(self.source) if isinstance(self.source, Script) else self.source
 
-    def _item_functions(self) -> list[Step]:
+    def _for_each_functions(self) -> list[Step]:
         """Return the ``for_each`` functions of all ``after_load`` hooks, including those that yield no item."""
-        return [step._for_each for step in self._declared._after_load_steps.values() if step._for_each]  # noqa: SLF001  ours
+        return [step._for_each for step in self._declared_scenario._after_load_steps.values() if step._for_each]  # noqa: SLF001  ours
 
-    def adapted(self, scenario: Scenario) -> Scenario:
-        return _with_chosen_transactions(traits.without_unused_steps(scenario, self), self)
+    def adapt_scenario(self, scenario: Scenario) -> Scenario:
+        return _with_computed_transactions(traits.without_unused_steps(scenario, self), self)
 
     def is_example(self, name: str) -> bool:
         return self.origin(name) in (_SCENARIO_ORIGIN, DEFAULT_BATCH_SIZE_ORIGIN)
 
     def table_properties(self) -> Sequence[str]:
         scenario = self.scenario
-        around = (*scenario.schema_steps.values(), *scenario._after_load_steps.values(), *self._item_functions())  # noqa: SLF001  ours
-        names = scenario._inputs_of([*scenario.load_steps, *_plain_steps(scenario), *around])  # noqa: SLF001  ours
+        hooks = (*scenario.schema_steps.values(), *scenario._after_load_steps.values(), *self._for_each_functions())  # noqa: SLF001  ours
+        names = scenario._argument_names([*scenario.load_steps, *_count_and_table_functions(scenario), *hooks])  # noqa: SLF001  ours
         return [name for name in names if name in scenario.parameters]
 
     def schema_properties(self) -> Sequence[str]:
         """Return the parameters that affect the loaded tables but are not direct arguments of a load step."""
-        of_records = {argument.name for step in self.scenario.load_steps for argument in step.arguments}
-        return [name for name in self.table_properties() if name not in of_records]
+        load_arguments = {argument.name for step in self.scenario.load_steps for argument in step.arguments}
+        return [name for name in self.table_properties() if name not in load_arguments]
 
     def added_table_properties(self) -> Mapping[str, str]:
-        if (identity := identity_of(self.source)) is None:
+        if (identity := find_builtin_identity(self.source)) is None:
             return {}
         added = (name for name in self.table_properties() if name not in identity.table_parameters)
-        earlier = dict(identity.earlier_values)
+        earlier = dict(identity.legacy_values)
         return {name: earlier.get(name, self.properties[name].default or "") for name in added}
 
     def parameter_roles(self) -> Mapping[str, list[str]]:
         scenario = self.scenario
         operations = scenario.operations.values()
         idle = [*scenario.checks.values(), *(step for step in operations if not self.number(f"weight.{step.name}"))]
-        steps = [step for step in (*scenario.steps, *_plain_steps(scenario)) if step not in idle]
+        steps = [step for step in (*scenario.steps, *_count_and_table_functions(scenario)) if step not in idle]
         choices = [*(step.weight_function for step in operations), *(step._transaction_function for step in steps)]  # noqa: SLF001  ours
-        used = scenario._inputs_of([*steps, *filter(None, choices), *self._item_functions()])  # noqa: SLF001  ours
-        of_load = scenario._inputs_of([*scenario.load_steps, *_plain_steps(scenario)])  # noqa: SLF001  ours
+        used = scenario._argument_names([*steps, *filter(None, choices), *self._for_each_functions()])  # noqa: SLF001  ours
+        load_inputs = scenario._argument_names([*scenario.load_steps, *_count_and_table_functions(scenario)])  # noqa: SLF001  ours
         return {
-            "load_parameters": [name for name in scenario.parameters if name in of_load],
+            "load_parameters": [name for name in scenario.parameters if name in load_inputs],
             "unused_parameters": [name for name in scenario.parameters if name not in used],
         }
 
@@ -101,11 +106,11 @@ class ScenarioConfig(LoadConfig):
         return self.scenario._subset_parameters  # noqa: SLF001  ours
 
     def check_drop(self) -> None:
-        if name := traits.external_parameter(self.scenario, self):
+        if name := traits.external_tables_parameter(self.scenario, self):
             raise self.error(name, "ycsbpy never drops tables that another tool has prepared; use that tool's cleanup")
 
     def for_command(self, command: Command) -> Config:
-        if command == "load" and (name := traits.external_parameter(self.scenario, self)):
+        if command == "load" and (name := traits.external_tables_parameter(self.scenario, self)):
             raise self.error(name, "is for tables that another tool has prepared; leave it out to load ycsbpy's own")
         config = traits.for_partial_load(self) if command == "load" else self
         assert isinstance(config, ScenarioConfig)
@@ -117,18 +122,18 @@ class ScenarioConfig(LoadConfig):
     def _unused_parameter_warnings(self) -> list[str]:
         """Return a warning for each parameter that the user set but that neither this run nor a check uses."""
         scenario = self.scenario
-        of_checks = scenario._inputs_of(scenario.checks.values())  # noqa: SLF001  ours
+        check_inputs = scenario._argument_names(scenario.checks.values())  # noqa: SLF001  ours
         return [
             f"{name}: has no effect: no operation of this run uses it"
             for name in self.parameter_roles()["unused_parameters"]
-            if self.was_set(name) and not self.is_example(name) and name not in of_checks
+            if self.was_set(name) and not self.is_example(name) and name not in check_inputs
         ]
 
     def _with_batch_size(self, command: Command) -> Config:
-        config = replace(self, is_of_load=command == "load")
+        config = replace(self, is_load=command == "load")
         if command == "load":
             self.check_load()
-        if not self._declared.loads_in_blocks:
+        if not self._declared_scenario.loads_in_blocks:
             return config
         if command != "load" and not self.is_default("batch.size"):
             if self.is_example("batch.size"):
@@ -144,17 +149,19 @@ class ScenarioConfig(LoadConfig):
         from ycsbpy.scenario.load import ScenarioLoad
         from ycsbpy.scenario.workload import ScenarioWorkload
 
-        kind = ScenarioLoad if self.is_of_load else ScenarioWorkload
+        kind = ScenarioLoad if self.is_load else ScenarioWorkload
         return kind(self.scenario, self, seed)
 
 
-def _plain_steps(scenario: Scenario) -> list[Step]:
+def _count_and_table_functions(scenario: Scenario) -> list[Step]:
     """Return the scenario's ``count=`` and ``tables=`` functions."""
     functions = [*(step.count for step in scenario.load_steps), scenario._tables_function]  # noqa: SLF001  ours
     return [function for function in functions if isinstance(function, Step)]
 
 
-def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Property] = (), **options: Any) -> Config:
+def load_config_with_scenario(
+    files: Sequence[str | Scenario], *more: Any, extra: Sequence[Property] = (), **options: Any
+) -> Config:
     """Load a configuration from property files and at most one scenario.
 
     The scenario is an object, a Python file, or the name of a built-in scenario. A property file cannot name a
@@ -168,45 +175,47 @@ def configured(files: Sequence[str | Scenario], *more: Any, extra: Sequence[Prop
     if len(named) > 1:
         raise UsageError(f"a command runs one scenario, not {' and '.join(map(str, named))}")
     source = Script.read(named[0]) if isinstance(named[0], str) else named[0]
-    scenario = scenario_in(source) if isinstance(source, Script) else source
-    extra = [*extra, *_properties(scenario, _checksum_of(source))]
-    if all(entry.name != WORKERS for entry in extra):
+    scenario = load_scenario(source) if isinstance(source, Script) else source
+    extra = [*extra, *_scenario_properties(scenario, _checksum_of(source))]
+    if all(entry.name != WORKERS_PROPERTY for entry in extra):
         extra.append(workers_property(is_stateless=scenario._traits.stateless))  # noqa: SLF001  ours
     config = _with_defaults(load_config(others, *more, extra=extra, **options), scenario, extra)
     if named[0] in SYSBENCH_TESTS and config.rank("test") < Rank.OPTION:
         test = Setting(SYSBENCH_TESTS[str(named[0])], f"-P {named[0]}", Rank.OPTION)
         config = replace(config, settings={**config.settings, "test": test})
-    if name := traits.external_parameter(scenario, config):
+    if name := traits.external_tables_parameter(scenario, config):
         config = config.with_value("ignoremanifest", "true", name)
-    _check(config, scenario)
-    config = _with_chosen_weights(config, scenario)
+    _validate_config(config, scenario)
+    config = _with_computed_weights(config, scenario)
     settings = {**config.settings, "workload": Setting(f"scenario {scenario.name}", scenario.name, Rank.FILE)}
-    warnings = (*config.warnings, *_warnings(config, scenario))
+    warnings = (*config.warnings, *_config_warnings(config, scenario))
     read = (*config.files, source.path) if isinstance(source, Script) else config.files
     config = replace(config, settings=settings, warnings=warnings, files=read)
     return ScenarioConfig(**{each.name: getattr(config, each.name) for each in fields(Config)}, source=source)
 
 
-def settings_as_today(settings: Mapping[str, str]) -> dict[str, str]:
+def upgrade_stored_settings(settings: Mapping[str, str]) -> dict[str, str]:
     """Update a stored result's settings so that they are comparable with this version's.
 
     If a built-in scenario still does the same work, the settings get its current checksum. Parameters and weights that
     were added since get the values that match the earlier run.
     """
-    if (builtin := find_builtin_by_checksum(settings.get(CHECKSUM, ""))) is None:
+    if (builtin := find_builtin_by_checksum(settings.get(CHECKSUM_PROPERTY, ""))) is None:
         return dict(settings)
-    checksum = IDENTITIES[builtin].checksum
-    defaults = {entry.name: entry.default or "" for entry in _properties(scenario_in(Script.read(builtin)), checksum)}
-    return {**defaults, **dict(IDENTITIES[builtin].earlier_values), **settings, CHECKSUM: checksum}
+    checksum = BUILTIN_IDENTITIES[builtin].checksum
+    defaults = {
+        entry.name: entry.default or "" for entry in _scenario_properties(load_scenario(Script.read(builtin)), checksum)
+    }
+    return {**defaults, **dict(BUILTIN_IDENTITIES[builtin].legacy_values), **settings, CHECKSUM_PROPERTY: checksum}
 
 
 def _checksum_of(source: Script | Scenario) -> str | None:
-    if (identity := identity_of(source)) is not None:
+    if (identity := find_builtin_identity(source)) is not None:
         return identity.checksum
     return source.checksum if isinstance(source, Script) else None
 
 
-def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
+def _scenario_properties(scenario: Scenario, checksum: str | None) -> list[Property]:
     timestamps = format_value(bool(scenario.read_timestamps))
     return [
         *map(_with_sysbench_names, scenario.parameters.values()),
@@ -222,7 +231,7 @@ def _properties(scenario: Scenario, checksum: str | None) -> list[Property]:
             timestamps,
             "Whether a get outside a transaction asks PD for a timestamp.",
         ),
-        Property(CHECKSUM, Kind.TEXT, checksum, "Shows whether two results are of the same scenario."),
+        Property(CHECKSUM_PROPERTY, Kind.TEXT, checksum, "Shows whether two results are of the same scenario."),
     ]
 
 
@@ -240,7 +249,7 @@ def _with_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]
         values.setdefault("tikv.type", "txn")
     given = config.rank("tikv.type") >= Rank.FILE or "tikv.type" not in values
     if (config.text("tikv.type") if given else values["tikv.type"]) == "txn":
-        values.setdefault("txn.retries", RETRIES)
+        values.setdefault("txn.retries", DEFAULT_TXN_RETRIES)
     try:
         defaults = make_config(values, extra=extra)
     except PropertyError as error:
@@ -253,21 +262,21 @@ def _with_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]
     return replace(config, settings={**config.settings, **settings})
 
 
-def _with_chosen_weights(config: Config, scenario: Scenario) -> Config:
+def _with_computed_weights(config: Config, scenario: Scenario) -> Config:
     """Set the weights that depend on parameters, unless the user has set them."""
     weights = {}
     for name, step in scenario.operations.items():
         if step.weight_function is not None and not config.was_set(f"weight.{name}"):
-            weight = checked_weight(call_plain(step.weight_function, scenario, config), name)
+            weight = validate_weight(call_sync_step(step.weight_function, scenario, config), name)
             if weight != step.weight:
                 weights[f"weight.{name}"] = Setting(weight, _SCENARIO_ORIGIN, Rank.FILE)
     return replace(config, settings={**config.settings, **weights})
 
 
-def _with_chosen_transactions(scenario: Scenario, config: Config) -> Scenario:
+def _with_computed_transactions(scenario: Scenario, config: Config) -> Scenario:
     """Set the ``transaction`` of each operation for which it depends on parameters."""
     chosen = {
-        name: replace(step, transaction=checked_mode(call_plain(function, scenario, config), name))
+        name: replace(step, transaction=validate_transaction_mode(call_sync_step(function, scenario, config), name))
         for name, step in scenario.operations.items()
         if (function := step._transaction_function) is not None  # noqa: SLF001  ours
     }
@@ -277,24 +286,26 @@ def _with_chosen_transactions(scenario: Scenario, config: Config) -> Scenario:
     return scenario
 
 
-def _check(config: Config, scenario: Scenario) -> None:
+def _validate_config(config: Config, scenario: Scenario) -> None:
     for name, reason in _UNSUPPORTED_PROPERTIES.items():
         if not config.is_default(name) and not (name == "batch.size" and scenario.loads_in_blocks):
             raise config.error(name, reason)
-    if (workers := workers_of(config) or "1") != AUTO and not workers.isdecimal():  # a file must not name a scheduler
-        raise config.error(WORKERS, f'"{printable(workers)}" is neither a number nor auto')
+    if (
+        workers := workers_setting(config) or "1"
+    ) != AUTO and not workers.isdecimal():  # a file must not name a scheduler
+        raise config.error(WORKERS_PROPERTY, f'"{printable(workers)}" is neither a number nor auto')
     if scenario.atomic and config.text("tikv.type") != "raw":
         raise config.error("tikv.type", "is txn, but atomic=True and compare-and-swap are only for raw data")
     scenario._check_derived_names()  # noqa: SLF001  ours
     for step in scenario.steps:
         check_signature(step, scenario)
-    for step in (*scenario.steps, *_plain_steps(scenario)):
-        with_parameters(step, scenario, config)
+    for step in (*scenario.steps, *_count_and_table_functions(scenario)):
+        bind_parameters(step, scenario, config)
 
 
-def _warnings(config: Config, scenario: Scenario) -> list[str]:
-    arguments = set(scenario._inputs_of([*scenario.steps, *_plain_steps(scenario)]))  # noqa: SLF001  ours
-    used = _USED_PROPERTIES | arguments
+def _config_warnings(config: Config, scenario: Scenario) -> list[str]:
+    arguments = set(scenario._argument_names([*scenario.steps, *_count_and_table_functions(scenario)]))  # noqa: SLF001  ours
+    used = _SUPPORTED_PROPERTIES | arguments
     has_custom_counts = scenario.load_steps and all(step.count is not None for step in scenario.load_steps)
     if has_custom_counts and "recordcount" not in arguments and config.origin("recordcount") != _SCENARIO_ORIGIN:
         used -= {"recordcount"}

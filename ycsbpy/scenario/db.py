@@ -18,7 +18,7 @@ from ycsbpy.drivers.access import ISOLATION_LEVELS, MAX_BACKOFFS_MS, AccessError
 from ycsbpy.drivers.places import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback, expected_name, leaves_of
+from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback, flatten_exceptions, match_expected_error
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
@@ -29,18 +29,18 @@ __all__ = [
     "CLIENT_NUMBER",
     "Db",
     "MissingAwaitError",
-    "Table",
-    "check_calls",
+    "TableHandle",
     "database_failure",
-    "ends_as_expected",
+    "is_expected_outcome",
     "is_script_error",
+    "raise_unhandled_errors",
 ]
 
 ResultT = TypeVar("ResultT")
 
 CLIENT_NUMBER = ContextVar("client_number", default=0)
 """The number of the current client. Each client is a task, and tasks that an operation starts inherit the number."""
-_PAGE = 1024
+_SCAN_PAGE_SIZE = 1024
 _MAX_EVENT_COUNTERS = 100
 _MAX_EVENT_NAME_LENGTH = 60
 _MAX_COUNTER_INCREMENT = 10**12
@@ -49,14 +49,14 @@ _MAX_COUNTER_INCREMENT = 10**12
 class MissingAwaitError(UsageError):
     """A scenario's function returned without awaiting a call. ``line`` is the call's file and line number, if known."""
 
-    def __init__(self, text: str, line: tuple[str, int] | None = None, *, is_of_db: bool = False) -> None:
+    def __init__(self, text: str, line: tuple[str, int] | None = None, *, is_db_call: bool = False) -> None:
         super().__init__(text)
         self.line = line
-        self.is_of_db = is_of_db
+        self.is_db_call = is_db_call
 
 
 @dataclass(frozen=True, slots=True)
-class Table:
+class TableHandle:
     """A scenario's handle to its table, with the transaction settings.
 
     A transaction is retried up to ``retries`` times, for at most ``seconds``. ``access`` is a
@@ -75,7 +75,7 @@ class Table:
     expected: frozenset[str] = frozenset()
     """The names of the errors that do not count as failures of this step."""
 
-    def mode(self, requested: bool | str) -> dict[str, object]:
+    def transaction_options(self, requested: bool | str) -> dict[str, object]:
         """Return the keyword arguments for beginning a transaction. ``requested`` is ``True``, ``"optimistic"``,
         ``"pessimistic"`` or an isolation level."""
         pessimistic = self.pessimistic if requested is True else requested == "pessimistic"
@@ -84,7 +84,7 @@ class Table:
             self.access.check_transaction(isolation)
             mode: dict[str, object] = {"pessimistic": pessimistic, "isolation": isolation}
             if self.access.continues_after_errors and self.expected - {ROLLBACK}:
-                mode["is_expected"] = partial(expected_name, expected=self.expected)
+                mode["is_expected"] = partial(match_expected_error, expected=self.expected)
             return mode
         if requested in ISOLATION_LEVELS and not self.is_dry_run:
             raise NotSupportedError(
@@ -106,7 +106,7 @@ class Db(DbCalls):
     """
 
     __slots__ = ()
-    _table: Table
+    _table: TableHandle
     _failure: AccessError | None
     """The first error of a database call. An expected error is stored only if it aborted the transaction."""
 
@@ -128,7 +128,7 @@ class Db(DbCalls):
     ) -> Coroutine[Any, Any, list[Pair]]:
         """Read up to ``limit`` key-value pairs in key order, with ``start <= key < end`` and the given ``prefix``.
         ``reverse`` starts at the last key. With ``keys_only``, the values are empty. Scans take no locks."""
-        start, end = _range(start, end, prefix)
+        start, end = _narrow_to_prefix(start, end, prefix)
         if limit is None:
             return self._track_composite(_as_list(self.iterate(start, end, reverse=reverse, keys_only=keys_only)), 0)
         if limit < 0:
@@ -149,10 +149,12 @@ class Db(DbCalls):
         """Iterate over a key range with ``async for``. The arguments are those of ``scan``, and the range can have any
         size, because 1,024 pairs are read at a time."""
         while True:
-            page = await self.scan(start, end, prefix=prefix, limit=_PAGE, reverse=reverse, keys_only=keys_only)
+            page = await self.scan(
+                start, end, prefix=prefix, limit=_SCAN_PAGE_SIZE, reverse=reverse, keys_only=keys_only
+            )
             for pair in page:
                 yield pair
-            if len(page) < _PAGE or not (last := page[-1][0]):
+            if len(page) < _SCAN_PAGE_SIZE or not (last := page[-1][0]):
                 return
             start, end = (start, last) if reverse else (last + b"\0", end)
 
@@ -182,18 +184,18 @@ class Db(DbCalls):
         On an SQL server, ``isolation`` sets the isolation level, such as ``"serializable"``."""
         table = self._table
         if hasattr(self._calls, "end_record"):  # a load's batch is already one transaction
-            return self._track_composite(_without_rollback(work(self, *arguments)), 0)
+            return self._track_composite(_forbid_rollback(work(self, *arguments)), 0)
         if self._outer is not None:
             raise UsageError("transactions cannot be nested")
         if isolation and isolation not in ISOLATION_LEVELS:
             raise UsageError(f"isolation must be one of {', '.join(ISOLATION_LEVELS)}, not {isolation!r:.40}")
         if not table.is_raw:
             kind = "pessimistic" if pessimistic else "optimistic"
-            mode = table.mode(isolation or pessimistic is None or kind)
+            mode = table.transaction_options(isolation or pessimistic is None or kind)
             return self._track_composite(self._run_transaction(work, arguments, mode), 1)
         if not table.has_transactions:
             raise UsageError("db.transaction needs transactional data; write Scenario(…, transactions=True)")
-        return self._track_composite(_without_rollback(work(self, *arguments)), 0)
+        return self._track_composite(_forbid_rollback(work(self, *arguments)), 0)
 
     def count(self, event: str, amount: int = 1) -> None:
         """Increment a custom counter of this operation, such as ``"out of stock"``. Do not await this call. A retried
@@ -236,22 +238,22 @@ class Db(DbCalls):
         if self._outer is not None and error.ends_transaction:
             self._failure = self._failure or error
 
-    def _raise_overlooked(self) -> None:
-        check_calls(self)
+    def _raise_unhandled_errors(self) -> None:
+        raise_unhandled_errors(self)
 
-    async def _prepare_repetition(self, error: BaseException, conflicts: int, seconds: float) -> None:
+    async def _prepare_retry(self, error: BaseException, conflicts: int, seconds: float) -> None:
         """Roll back after an exception, then back off before a retry. Raises the error if there will be no retry."""
         if self._table.has_sessions and hasattr(self._calls, "checked_rollback") and _is_intended_rollback(self, error):
-            await _roll_back_all(self, error)
+            await _roll_back_and_verify(self, error)
         elif isinstance(error, Exception | asyncio.CancelledError | SystemExit):
             await self._calls.rollback()
         if not isinstance(error, Exception):
             raise error
-        for leaf in leaves_of(error):
+        for leaf in flatten_exceptions(error):
             if isinstance(leaf, Rollback):
                 leaf._is_done = True
-        if ends_as_expected(self, error):
-            for leaf in leaves_of(error):
+        if is_expected_outcome(self, error):
+            for leaf in flatten_exceptions(error):
                 _count_expected(self, leaf)
             raise error
         failure = _unexpected_failure(self) or error  # the function may have wrapped it, as a TaskGroup does
@@ -275,7 +277,7 @@ class Db(DbCalls):
                 error, conflicts = next_error, conflicts + 1
 
 
-async def _back_off(table: Table, error: AccessError, conflicts: int, seconds: float) -> bool:
+async def _back_off(table: TableHandle, error: AccessError, conflicts: int, seconds: float) -> bool:
     """Sleep before a retry and return True, or return False if no retry is allowed. ``conflicts`` and ``seconds`` are
     totals so far."""
     if not error.is_conflict or conflicts == table.retries or seconds > table.seconds:
@@ -288,31 +290,31 @@ async def _back_off(table: Table, error: AccessError, conflicts: int, seconds: f
 # ruff: noqa: SLF001  the functions below are no methods, so that users see only the calls
 
 
-def check_calls(db: Db) -> None:
+def raise_unhandled_errors(db: Db) -> None:
     """Raise an error if a scenario's function swallowed a failed database call or did not await a call."""
     if db._failure is not None:
         raise _unexpected_failure(db) or aborted_transaction_error(db._failure)
     if db._pending_calls:
         dropped = (db._outer or db)._unawaited_error
         line = dropped.line if isinstance(dropped, MissingAwaitError) else None
-        raise MissingAwaitError("a call of db has no await", line, is_of_db=True)
+        raise MissingAwaitError("a call of db has no await", line, is_db_call=True)
     if db._unawaited_error is not None:
         raise db._unawaited_error
 
 
-def ends_as_expected(db: Db, error: BaseException) -> bool:
+def is_expected_outcome(db: Db, error: BaseException) -> bool:
     """Whether an exception is an expected outcome, so that the operation still counts as successful."""
     if _unexpected_failure(db) or (db._outer or db)._unawaited_error is not None:
         return False
-    return all(_is_expected(db, leaf) for leaf in leaves_of(error))
+    return all(_is_expected(db, leaf) for leaf in flatten_exceptions(error))
 
 
 def _is_intended_rollback(db: Db, error: BaseException) -> bool:
     """Whether an exception is a deliberate ``Rollback`` or an expected error."""
-    return all(isinstance(leaf, Rollback) or _is_expected(db, leaf) for leaf in leaves_of(error))
+    return all(isinstance(leaf, Rollback) or _is_expected(db, leaf) for leaf in flatten_exceptions(error))
 
 
-async def _roll_back_all(db: Db, error: BaseException) -> None:
+async def _roll_back_and_verify(db: Db, error: BaseException) -> None:
     """Roll back an SQL transaction, and raise ``UsageError`` if some changes remain. The operation fails even if it
     catches that error."""
     if reason := await db._calls.checked_rollback():
@@ -322,7 +324,7 @@ async def _roll_back_all(db: Db, error: BaseException) -> None:
 
 
 def _is_expected(db: Db, error: BaseException) -> bool:
-    return bool(expected_name(error, db._table.expected))
+    return bool(match_expected_error(error, db._table.expected))
 
 
 def _unexpected_failure(db: Db) -> AccessError | None:
@@ -340,11 +342,11 @@ def _count_expected(db: Db, error: BaseException) -> None:
         counts = db._tally.expected
     else:
         counts = db._expected = db._expected or {}
-    name = expected_name(error, db._table.expected)
+    name = match_expected_error(error, db._table.expected)
     counts[name] = counts.get(name, 0) + 1
 
 
-async def _without_rollback(work: Awaitable[ResultT]) -> ResultT:
+async def _forbid_rollback(work: Awaitable[ResultT]) -> ResultT:
     """Run the body of a ``db.transaction`` that has no separate transaction. ``Rollback`` becomes a ``UsageError``."""
     try:
         return await work
@@ -384,7 +386,7 @@ async def _as_list(pairs: AsyncIterator[Pair]) -> list[Pair]:
     return [pair async for pair in pairs]
 
 
-def _range(start: bytes, end: bytes, prefix: bytes) -> tuple[bytes, bytes]:
+def _narrow_to_prefix(start: bytes, end: bytes, prefix: bytes) -> tuple[bytes, bytes]:
     """Narrow a key range to the keys that start with ``prefix``. An empty end means the end of the table."""
     if not (isinstance(start, bytes) and isinstance(end, bytes) and isinstance(prefix, bytes)):
         raise TypeError("start, end and prefix of a scan must be bytes; for a number of keys, write limit=N")

@@ -17,20 +17,20 @@ from ycsbpy.config.values import Kind, format_value
 from ycsbpy.drivers.access import ISOLATION_LEVELS
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import TOTAL
-from ycsbpy.scenario.expected import checked_names
+from ycsbpy.scenario.expected import validate_expected_errors
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
 __all__ = [
+    "DEFAULT_TXN_RETRIES",
     "MAX_STEP_RECORDS",
-    "RETRIES",
     "Function",
     "Scenario",
     "Step",
-    "checked_mode",
-    "checked_tables",
-    "checked_weight",
+    "validate_table_names",
+    "validate_transaction_mode",
+    "validate_weight",
 ]
 
 Function = Callable[..., Coroutine[Any, Any, Any]]
@@ -43,11 +43,11 @@ Mode = (
 
 MAX_STEP_RECORDS = 2**56
 """The maximum number of records in one load step."""
-RETRIES = 100
+DEFAULT_TXN_RETRIES = 100
 """The maximum number of transaction retries, unless ``txn.retries`` is set."""
 
-_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,39}")
-_KINDS = {bool: Kind.BOOL, int: Kind.INT, float: Kind.FLOAT, str: Kind.TEXT}
+_NAME_PATTERN = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,39}")
+_PROPERTY_KIND_BY_TYPE = {bool: Kind.BOOL, int: Kind.INT, float: Kind.FLOAT, str: Kind.TEXT}
 _MAX_OPERATIONS = _MAX_LOAD_STEPS = 100
 _SEED_STRIDE = 0x9E37_79B9_7F4A_7C15
 
@@ -96,7 +96,7 @@ async def _write_nothing(_db: object, _draw: object) -> None:
     pass
 
 
-_ONLY_SCHEMA = Step("no_load_step", _write_nothing, ())
+_SCHEMA_ONLY_STEP = Step("no_load_step", _write_nothing, ())
 """A placeholder load step for a scenario without records, so that a load still creates its tables."""
 
 
@@ -129,8 +129,8 @@ class Scenario:
         properties: Mapping[str, object] | None = None,
     ) -> None:
         self.name = name
-        self.tables = () if callable(tables) else checked_tables(tables)
-        self._tables_function = _plain_step("tables", tables) if callable(tables) else None
+        self.tables = () if callable(tables) else validate_table_names(tables)
+        self._tables_function = _make_sync_step("tables", tables) if callable(tables) else None
         self._has_tables = bool(tables)
         self.read_timestamps = read_timestamps
         self.atomic = atomic
@@ -173,7 +173,7 @@ class Scenario:
     def load_steps(self) -> list[Step]:
         """The load steps in their order."""
         if not self._load_steps and (self.schema_steps or self._after_load_steps):
-            return [_ONLY_SCHEMA]
+            return [_SCHEMA_ONLY_STEP]
         return list(self._load_steps.values())
 
     @property
@@ -181,14 +181,14 @@ class Scenario:
         """The first load step."""
         return next(iter(self.load_steps), None)
 
-    def _seed_of(self, step: Step, seed: int) -> int:
+    def _step_seed(self, step: Step, seed: int) -> int:
         """Return a step's random seed. Each load step gets a different one, so that equal record numbers yield
         different values."""
         index = self.load_steps.index(step) if step in self.load_steps else 0
         return (seed + index * _SEED_STRIDE) % 2**64 if index else seed
 
     @property
-    def _resets(self) -> list[Step]:
+    def _writing_before_run_steps(self) -> list[Step]:
         """The ``before_run`` hooks that write to the database."""
         return [step for step in self.lookups.values() if step.writes]
 
@@ -222,7 +222,7 @@ class Scenario:
         _check_name(name, "a parameter")
         if find_property(name.lower()) is not None:
             raise UsageError(f"{name} is a property of ycsbpy: use it without declaring it, or choose another name")
-        if type(default) not in _KINDS or (choices and not isinstance(default, str)):
+        if type(default) not in _PROPERTY_KIND_BY_TYPE or (choices and not isinstance(default, str)):
             wanted = "a str, because it has choices" if choices else "a bool, int, float or str"
             raise UsageError(f"{name}: the default must be {wanted}, not {default!r:.40}")
         if subset:
@@ -231,7 +231,7 @@ class Scenario:
             self._subset_parameters.add(name)
         register_secrets(name, format_value(default))
         self._parameter_defaults[name] = default
-        kind = Kind.CHOICE if choices else _KINDS[type(default)]
+        kind = Kind.CHOICE if choices else _PROPERTY_KIND_BY_TYPE[type(default)]
         try:
             self.parameters[name] = Property(
                 name, kind, format_value(default), meaning, choices=tuple(choices), minimum=minimum, maximum=maximum
@@ -251,8 +251,8 @@ class Scenario:
             raise UsageError(f"{name} is already a property or another argument; choose another name")
         if not callable(function) or inspect.iscoroutinefunction(function):
             raise UsageError(f"{name}: derive needs a plain function or a class, not {function!r:.40}")
-        step = _plain_step(name, function)
-        if name in self._inputs_of([step]):
+        step = _make_sync_step(name, function)
+        if name in self._argument_names([step]):
             raise UsageError(f"{name} cannot be derived from itself")
         self._derived[name] = step
         self._check_derived_names()
@@ -262,11 +262,11 @@ class Scenario:
             if name in self.parameters or name in self.lookups:
                 raise UsageError(f"{name} is a parameter or a function of before_run, so it cannot also be derived")
 
-    def _inputs_of(self, steps: Iterable[Step]) -> list[str]:
+    def _argument_names(self, steps: Iterable[Step]) -> list[str]:
         """Return the argument names of these steps, including the arguments of the derived values that they use."""
         names = [argument.name for step in steps for argument in step.arguments]
         if derived := [self._derived[name] for name in names if name in self._derived]:
-            names += self._inputs_of(derived)
+            names += self._argument_names(derived)
         return list(dict.fromkeys(names))
 
     @overload
@@ -311,7 +311,7 @@ class Scenario:
             step = _make_step(function, ("db", "draw"), name, transaction=False)
             _check_name(step.name, "an operation")
             step = self._with_transaction(self._with_weight(step, weight), transaction)
-            step = replace(step, expected=checked_names(expect, step.name))
+            step = replace(step, expected=validate_expected_errors(expect, step.name))
             if step.name.upper() == TOTAL:
                 raise UsageError(f"{step.name}: results use this name for all operations together; choose another")
             _add_step(self.operations, step)
@@ -323,17 +323,17 @@ class Scenario:
 
     def _with_weight(self, step: Step, weight: Weight) -> Step:
         if not callable(weight):
-            return replace(step, weight=checked_weight(weight, step.name))
-        function = _plain_step(f"the weight of {step.name}", weight)
-        usual = checked_weight(self._call_with_defaults(function), step.name)
-        return replace(step, weight=usual, weight_function=function)
+            return replace(step, weight=validate_weight(weight, step.name))
+        function = _make_sync_step(f"the weight of {step.name}", weight)
+        default_value = validate_weight(self._call_with_defaults(function), step.name)
+        return replace(step, weight=default_value, weight_function=function)
 
     def _with_transaction(self, step: Step, transaction: Mode | Callable[..., Mode]) -> Step:
         if not callable(transaction):
-            return replace(step, transaction=checked_mode(transaction, step.name))
-        function = _plain_step(f"the transaction of {step.name}", transaction)
-        usual = checked_mode(self._call_with_defaults(function), step.name)
-        return replace(step, transaction=usual, _transaction_function=function)
+            return replace(step, transaction=validate_transaction_mode(transaction, step.name))
+        function = _make_sync_step(f"the transaction of {step.name}", transaction)
+        default_value = validate_transaction_mode(self._call_with_defaults(function), step.name)
+        return replace(step, transaction=default_value, _transaction_function=function)
 
     def _call_with_defaults(self, function: Step) -> object:
         defaults = {}
@@ -506,18 +506,18 @@ class Scenario:
         )
 
 
-def _make_step(function: Function, first: tuple[str, ...], name: str, transaction: Mode) -> Step:
+def _make_step(function: Function, positional: tuple[str, ...], name: str, transaction: Mode) -> Step:
     if not callable(function):
         raise UsageError(f"{function!r:.40} is not a function; name the decorator's arguments, as in weight=20")
     name = name or str(getattr(function, "__name__", ""))
     arguments = tuple(inspect.signature(function).parameters.values())
-    if not inspect.iscoroutinefunction(function) or len(arguments) < len(first):
-        raise UsageError(f"write async def {name}({', '.join(first)})")
-    named = (one for one in arguments[len(first) :] if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
-    return Step(name, function, tuple(named), checked_mode(transaction, name))
+    if not inspect.iscoroutinefunction(function) or len(arguments) < len(positional):
+        raise UsageError(f"write async def {name}({', '.join(positional)})")
+    named = (one for one in arguments[len(positional) :] if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
+    return Step(name, function, tuple(named), validate_transaction_mode(transaction, name))
 
 
-def checked_mode(transaction: object, name: str) -> Mode:
+def validate_transaction_mode(transaction: object, name: str) -> Mode:
     """Return a step's ``transaction=`` value, or raise ``UsageError`` if it is invalid."""
     if transaction not in (False, True, "optimistic", "pessimistic", *ISOLATION_LEVELS):
         raise UsageError(
@@ -527,7 +527,7 @@ def checked_mode(transaction: object, name: str) -> Mode:
     return cast("Mode", transaction)
 
 
-def checked_weight(weight: object, name: str) -> float:
+def validate_weight(weight: object, name: str) -> float:
     """Return an operation's weight as a float, or raise ``UsageError`` if it is invalid."""
     if not isinstance(weight, int | float) or not 0 <= weight < math.inf:
         raise UsageError(f"{name}: weight must be a number, 0 or more, not {weight!r:.40}")
@@ -542,10 +542,10 @@ def _make_count(count: Count | None, name: str) -> int | Step | None:
             f"{name}: count must be a whole number, 0 or more, or a plain function such as "
             f"lambda recordcount: recordcount // 10, not {count!r:.40}"
         )
-    return _plain_step(f"the count of {name}", count)
+    return _make_sync_step(f"the count of {name}", count)
 
 
-def _plain_step(name: str, function: Callable[..., object]) -> Step:
+def _make_sync_step(name: str, function: Callable[..., object]) -> Step:
     """Wrap a synchronous function that takes only scenario parameters, and no ``db``, as a ``Step``."""
     arguments = inspect.signature(function).parameters.values()
     named = (one for one in arguments if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD))
@@ -555,10 +555,10 @@ def _plain_step(name: str, function: Callable[..., object]) -> Step:
 def _optional_step(name: str, function: Callable[..., object] | None) -> Step | None:
     if function is not None and (not callable(function) or inspect.iscoroutinefunction(function)):
         raise UsageError(f"{name} must be a plain function that takes parameters by name, not {function!r:.40}")
-    return None if function is None else _plain_step(name, function)
+    return None if function is None else _make_sync_step(name, function)
 
 
-def checked_tables(tables: object) -> tuple[str, ...]:
+def validate_table_names(tables: object) -> tuple[str, ...]:
     """Return the ``tables=`` names without duplicates. Raises ``UsageError`` unless they are a list of names."""
     names = list(tables) if isinstance(tables, Iterable) and not isinstance(tables, str) else None
     if names is None or not all(isinstance(name, str) and name for name in names):
@@ -575,5 +575,5 @@ def _add_step(steps: dict[str, Step], step: Step) -> None:
 
 
 def _check_name(name: str, what: str) -> None:
-    if not _NAME.fullmatch(name):
+    if not _NAME_PATTERN.fullmatch(name):
         raise UsageError(f"{name!r:.50} cannot be the name of {what}; use up to 40 ASCII letters, digits and _")

@@ -10,7 +10,7 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.scenario.rehearsal import ALL_CALLS, DryRun, may_need_server
+from ycsbpy.scenario.rehearsal import ALL_APIS, DryRun, may_need_server
 from ycsbpy.scenario.steps import table_names
 from ycsbpy.wording import counted
 
@@ -19,18 +19,18 @@ if TYPE_CHECKING:
 
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.load_config import LoadConfig
-    from ycsbpy.scenario.rehearsal import Call, CommandCheck, Rehearsed
+    from ycsbpy.scenario.rehearsal import CommandCheck, RecordedCall, SimulatedOperation
     from ycsbpy.workload.base import Workload
 
 __all__ = ["dry_run_lines"]
 
 _MAX_LOADED_RECORDS = 10_000
 _MAX_SEARCHED_OPERATIONS = 100_000
-_FIRST_OPERATIONS = 3
+_SHOWN_OPERATIONS = 3
 _SHOWN_CALLS = 20
 _SHOWN_KEYS = 5
-_KEY_BYTES = 64
-_VALUE_BYTES = 20
+_SHOWN_KEY_BYTES = 64
+_SHOWN_VALUE_BYTES = 20
 _TEXT_WIDTH = 66
 
 
@@ -48,7 +48,7 @@ def dry_run_lines(
     Raises ``RunError`` after the last line if an operation failed.
     """
     weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
-    yield from _head_lines(scenario, config, workload, calls)
+    yield from _header_lines(scenario, config, workload, calls)
     dry_run, shown = DryRun(scenario, config, workload.seed or 0, calls, check_command), []
     for step in scenario.schema_steps.values():
         created = dry_run.simulate_hook(step)
@@ -58,15 +58,15 @@ def dry_run_lines(
         shown += [(dry_run.simulate_hook(step), "each connection") for step in scenario._connect_steps.values()]  # noqa: SLF001
     loaded = _simulate_load(dry_run, config, records, is_for_run="run" in commands)
     for part, operations in loaded:
-        wanted = _FIRST_OPERATIONS if "load" in commands else 0
+        wanted = _SHOWN_OPERATIONS if "load" in commands else 0
         shown += [(one, part) for index, one in enumerate(operations) if index < wanted or one.result.outcome]
     in_memory = [one for _, operations in loaded for one in operations if one.number is not None]
     if "run" in commands and any(one.written for one in in_memory):
         planned = len(records) - int(config.has_after_load)
         yield f"data     in memory, with {len(in_memory):,} of {counted(planned, 'record')}"
     if "run" in commands:
-        shown += [(dry_run.simulate_hook(step), "once before the run") for step in scenario._resets]  # noqa: SLF001
-        for number, name in _examples(workload):
+        shown += [(dry_run.simulate_hook(step), "once before the run") for step in scenario._writing_before_run_steps]  # noqa: SLF001
+        for number, name in _example_operations(workload):
             share = f"{100 * weights[name] / sum(weights.values()):.3g}% of the run"
             shown += [(one, share) for one in dry_run.simulate(scenario.operations[name], Phase.RUN, [number])]
     if "load" in commands:
@@ -76,45 +76,45 @@ def dry_run_lines(
 
 def _simulate_load(
     dry_run: DryRun, config: LoadConfig, records: range, *, is_for_run: bool
-) -> list[tuple[str, list[Rehearsed]]]:
+) -> list[tuple[str, list[SimulatedOperation]]]:
     """Simulate the first records of each load step, and the ``after_load`` hooks. Return ``(label, operations)``
     pairs."""
-    max_records = _MAX_LOADED_RECORDS if is_for_run or config.has_order else _FIRST_OPERATIONS
+    max_records = _MAX_LOADED_RECORDS if is_for_run or config.has_sequential_steps else _SHOWN_OPERATIONS
     parts, lacks_records = [], False
     for numbered in config.numbered_steps():
         step, numbers = numbered.step, numbered.relative_range(records)
-        done = dry_run.simulate(step, Phase.LOAD, numbers[:_FIRST_OPERATIONS])
+        done = dry_run.simulate(step, Phase.LOAD, numbers[:_SHOWN_OPERATIONS])
         if len(done) < len(numbers) and any(one.written for one in done) and not done[-1].result.outcome:
             done += dry_run.simulate(step, Phase.LOAD, numbers[len(done) : max_records])  # later calls may read them
         if lacks_records and done:
-            done[-1] = _excuse_failure(done[-1])
+            done[-1] = _ignore_missing_data_failure(done[-1])
         lacks_records |= len(done) < len(numbers)
         parts.append(("the load", done))
     for step in config.scenario._after_load_steps.values():  # noqa: SLF001  hidden from users
         called = dry_run.simulate_hook(step)
-        parts.append(("after the load", [_excuse_failure(called) if lacks_records else called]))
+        parts.append(("after the load", [_ignore_missing_data_failure(called) if lacks_records else called]))
     return parts
 
 
-def _excuse_failure(operation: Rehearsed) -> Rehearsed:
+def _ignore_missing_data_failure(operation: SimulatedOperation) -> SimulatedOperation:
     """Clear an operation's failure if it may be due to records that the dry run did not load."""
     if may_need_server(operation):
         return operation._replace(result=Result(Outcome.OK), needs_server=True)
     return operation
 
 
-def _head_lines(scenario: Scenario, config: LoadConfig, workload: Workload, calls: Collection[str]) -> Iterator[str]:
+def _header_lines(scenario: Scenario, config: LoadConfig, workload: Workload, calls: Collection[str]) -> Iterator[str]:
     """Yield the header of the dry-run output: the scenario's tables, parameters, load steps and checks."""
     data = "raw" if config.text("tikv.type") == "raw" else "transactional"
     if tables := table_names(scenario, config):
         yield f"tables   {printable(', '.join(tables), 400)}"
-    elif "sql" in calls and calls != ALL_CALLS:
+    elif "sql" in calls and calls != ALL_APIS:
         yield f"table    {workload.table}, created by the first key-value call, if there is one"
     elif "keys" in calls:
         yield f"table    {workload.table}, {data} data"
     for name, parameter in scenario.parameters.items():
         yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
-    if config.has_order:
+    if config.has_sequential_steps:
         for step, numbers in config.numbered_steps():
             yield f"step     {step.name}, {counted(len(numbers), 'record')}"
     if scenario.checks:
@@ -126,7 +126,7 @@ def _head_lines(scenario: Scenario, config: LoadConfig, workload: Workload, call
         yield "unused   on_connect, because this database has no connections for SQL"
 
 
-def _example_lines(shown: list[tuple[Rehearsed, str]]) -> Iterator[str]:
+def _example_lines(shown: list[tuple[SimulatedOperation, str]]) -> Iterator[str]:
     """Yield a heading and the database calls for each example operation. Raises ``RunError`` at the end if any
     failed."""
     for operation, part in shown:
@@ -138,20 +138,20 @@ def _example_lines(shown: list[tuple[Rehearsed, str]]) -> Iterator[str]:
         raise RunError(f"failed in the dry run: {', '.join(dict.fromkeys(failed))}")
 
 
-def _examples(workload: Workload) -> Iterator[tuple[int, str]]:
+def _example_operations(workload: Workload) -> Iterator[tuple[int, str]]:
     """Yield the number and name of a run's first few operations, and of the first occurrence of every other
     operation."""
     missing = set(workload.operation_names(Phase.RUN))
     for number in range(_MAX_SEARCHED_OPERATIONS if missing else 0):
         name = workload.kind_names[workload.draw(Phase.RUN, number).kind]
-        if number < _FIRST_OPERATIONS or name in missing:
+        if number < _SHOWN_OPERATIONS or name in missing:
             missing.discard(name)
             yield number, name
         elif not missing:
             return
 
 
-def _operation_lines(operation: Rehearsed) -> Iterator[str]:
+def _operation_lines(operation: SimulatedOperation) -> Iterator[str]:
     for call in operation.calls[:_SHOWN_CALLS]:
         if call.name == "rollback" and operation.needs_server:  # a real server might not have caused it
             continue
@@ -169,42 +169,42 @@ def _operation_lines(operation: Rehearsed) -> Iterator[str]:
         yield f"  failed: {safe_text(operation.result.detail or operation.result.error)}"
 
 
-def _call_lines(call: Call) -> list[str]:
+def _call_lines(call: RecordedCall) -> list[str]:
     """Format a database call and its result, with one line per key."""
     match call.name, call.arguments:
         case "get", (key, *_):
-            lines = [f"{_key_text(key)} -> {_bytes_text(call.response)}"]
+            lines = [f"{_format_key(key)} -> {_format_value(call.response)}"]
         case "get_many", (keys, *_):
-            lines = [f"{_key_text(key)} -> {_bytes_text(call.response.get(key))}" for key in dict.fromkeys(keys)]
+            lines = [f"{_format_key(key)} -> {_format_value(call.response.get(key))}" for key in dict.fromkeys(keys)]
         case "put", (key, value, *_):
-            lines = [f"{_key_text(key)} = {_bytes_text(value)}"]
+            lines = [f"{_format_key(key)} = {_format_value(value)}"]
         case "put_many", (pairs, *_):
-            lines = [f"{_key_text(key)} = {_bytes_text(value)}" for key, value in pairs.items()]
+            lines = [f"{_format_key(key)} = {_format_value(value)}" for key, value in pairs.items()]
         case "delete", (key, *_):
-            lines = [_key_text(key)]
+            lines = [_format_key(key)]
         case "delete_many", (keys, *_):
-            lines = [_key_text(key) for key in keys]
+            lines = [_format_key(key) for key in keys]
         case "scan", (start, end, limit):
-            end_text = _key_text(end) if end else "the end"
+            end_text = _format_key(end) if end else "the end"
             lines = [
-                f"from {_key_text(start)}",
+                f"from {_format_key(start)}",
                 f"to {end_text}, limit {limit} -> {counted(len(call.response), 'key')}",
             ]
         case "compare_and_swap", (key, old, new):
             is_swapped, _ = call.response
-            lines = [f"{_key_text(key)} = {_bytes_text(new)} if {_bytes_text(old)} -> {is_swapped}"]
+            lines = [f"{_format_key(key)} = {_format_value(new)} if {_format_value(old)} -> {is_swapped}"]
         case "sql", (statement, parameters, *_):
             return _statement_lines(statement, parameters)
         case "command", (args, *_):
             return _command_lines(args)
         case _:
             lines = []
-    return _first_lines(lines)
+    return _truncate_lines(lines)
 
 
 def _statement_lines(statement: str, parameters: Iterable[object]) -> list[str]:
     lines = textwrap.wrap(printable(" ".join(statement.split()), 2000), _TEXT_WIDTH)
-    values = ", ".join(f"${number} = {_parameter_text(value)}" for number, value in enumerate(parameters, 1))
+    values = ", ".join(f"${number} = {_format_bind_value(value)}" for number, value in enumerate(parameters, 1))
     return [*lines, *textwrap.wrap(values, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")]
 
 
@@ -212,55 +212,59 @@ def _command_lines(arguments: Sequence[object]) -> list[str]:
     """Format the arguments of ``db.command``: a MongoDB document, or a Redis command or pipeline."""
     match arguments:
         case [Mapping() as document, *_]:
-            text = printable(repr(_shorten_parts(document)), 2000)
+            text = printable(repr(_abbreviate_values(document)), 2000)
             return textwrap.wrap(text, _TEXT_WIDTH, max_lines=_SHOWN_KEYS, placeholder=" …")
         case [list() as pipeline]:
-            return _first_lines([_command_text(args) for args in pipeline])
+            return _truncate_lines([_format_command(args) for args in pipeline])
         case _:
-            return [_command_text(arguments)]
+            return [_format_command(arguments)]
 
 
-def _first_lines(lines: list[str]) -> list[str]:
+def _truncate_lines(lines: list[str]) -> list[str]:
     """Truncate a list of output lines to ``_SHOWN_KEYS`` plus an "and N more" line. Returns at least one line."""
     if len(lines) > _SHOWN_KEYS:
         return [*lines[:_SHOWN_KEYS], f"and {len(lines) - _SHOWN_KEYS:,} more"]
     return lines or [""]
 
 
-def _parameter_text(value: object) -> str:
+def _format_bind_value(value: object) -> str:
     """Format a statement's bind value, truncating long strings."""
-    if isinstance(value, str | bytes) and len(value) > _VALUE_BYTES:
-        return f"{value[:_VALUE_BYTES]!r}…"
+    if isinstance(value, str | bytes) and len(value) > _SHOWN_VALUE_BYTES:
+        return f"{value[:_SHOWN_VALUE_BYTES]!r}…"
     return repr(value) if isinstance(value, str | bytes) else str(value)
 
 
-def _shorten_parts(part: object) -> object:
+def _abbreviate_values(part: object) -> object:
     """Abbreviate the long values in a MongoDB document, so that all fields fit in the output."""
     if isinstance(part, Mapping):
-        return {name: _shorten_parts(value) for name, value in part.items()}
+        return {name: _abbreviate_values(value) for name, value in part.items()}
     if isinstance(part, list):
-        return [_shorten_parts(value) for value in part]
-    if isinstance(part, str) and len(part) > _KEY_BYTES:
-        return f"{part[:_VALUE_BYTES]}…"
-    return f"{len(part):,} bytes" if isinstance(part, bytes) and len(part) > _VALUE_BYTES else part
+        return [_abbreviate_values(value) for value in part]
+    if isinstance(part, str) and len(part) > _SHOWN_KEY_BYTES:
+        return f"{part[:_SHOWN_VALUE_BYTES]}…"
+    return f"{len(part):,} bytes" if isinstance(part, bytes) and len(part) > _SHOWN_VALUE_BYTES else part
 
 
-def _command_text(args: Iterable[object]) -> str:
+def _format_command(args: Iterable[object]) -> str:
     """Format a Redis command on one line."""
     return printable(" ".join(map(_format_command_arg, args)), 2 * _TEXT_WIDTH)
 
 
 def _format_command_arg(arg: object) -> str:
     """Format one argument of a Redis command."""
-    return arg if isinstance(arg, str) and len(arg) <= _KEY_BYTES and arg.split() == [arg] else _parameter_text(arg)
+    return (
+        arg
+        if isinstance(arg, str) and len(arg) <= _SHOWN_KEY_BYTES and arg.split() == [arg]
+        else _format_bind_value(arg)
+    )
 
 
-def _key_text(key: bytes) -> str:
-    return repr(key[:_KEY_BYTES])[1:] + ("…" if len(key) > _KEY_BYTES else "")
+def _format_key(key: bytes) -> str:
+    return repr(key[:_SHOWN_KEY_BYTES])[1:] + ("…" if len(key) > _SHOWN_KEY_BYTES else "")
 
 
-def _bytes_text(value: bytes | None) -> str:
+def _format_value(value: bytes | None) -> str:
     if value is None:
         return "absent"
-    is_short_text = len(value) <= _VALUE_BYTES and value.isascii() and value.decode().isprintable()
-    return _key_text(value) if is_short_text else counted(len(value), "byte")
+    is_short_text = len(value) <= _SHOWN_VALUE_BYTES and value.isascii() and value.decode().isprintable()
+    return _format_key(value) if is_short_text else counted(len(value), "byte")

@@ -12,14 +12,28 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-__all__ = ["NOTHING_TO_ROLL_BACK", "ROLLBACK", "Rollback", "checked_names", "expected_name", "leaves_of"]
+__all__ = [
+    "NOTHING_TO_ROLL_BACK",
+    "ROLLBACK",
+    "Rollback",
+    "flatten_exceptions",
+    "match_expected_error",
+    "validate_expected_errors",
+]
 
 ROLLBACK = "rollback"
 """The name under which deliberate rollbacks are counted in results."""
 NOTHING_TO_ROLL_BACK = "Rollback works only in a transaction of an operation, not in a load step or with tikv.type=raw"
 
 _DUPLICATE_KEY = "duplicate_key"
-_DUPLICATE_KEYS = ("unique_violation", "dup_entry", "dup_entry_with_key_name", "dup_key", "dup_unique", "busykey")
+_DUPLICATE_KEY_ALIASES = (
+    "unique_violation",
+    "dup_entry",
+    "dup_entry_with_key_name",
+    "dup_key",
+    "dup_unique",
+    "busykey",
+)
 """The names of the duplicate-key error in PostgreSQL, MySQL and Redis."""
 _NON_SERVER_ERRORS = frozenset(
     {
@@ -40,7 +54,7 @@ class Rollback(Exception):  # noqa: N818  it is no error
     """Whether a transaction was actually rolled back in response to this exception."""
 
 
-def checked_names(names: Sequence[str], operation: str) -> frozenset[str]:
+def validate_expected_errors(names: Sequence[str], operation: str) -> frozenset[str]:
     """Validate the error names of ``expect=`` and return them as a set. Raises ``UsageError``."""
     if not isinstance(names, list | tuple | set | frozenset):
         raise UsageError(f'{operation}: expect must be a list of names, such as ["duplicate_key"], not {names!r:.40}')
@@ -56,22 +70,22 @@ def checked_names(names: Sequence[str], operation: str) -> frozenset[str]:
     return frozenset(names)
 
 
-def expected_name(error: BaseException, expected: Collection[str]) -> str:
+def match_expected_error(error: BaseException, expected: Collection[str]) -> str:
     """Return the name in ``expected`` that matches an exception, or an empty string if the exception is unexpected."""
     if isinstance(error, Rollback):
         return ROLLBACK if error._is_done and ROLLBACK in expected else ""  # noqa: SLF001  hidden from users
     if not isinstance(error, AccessError) or error.result.outcome is not Outcome.FAILED:
         return ""
-    if not all(expected_name(other, expected) for other in error.other_errors):
+    if not all(match_expected_error(other, expected) for other in error.other_errors):
         return ""
     name = error.result.error
-    if name not in expected and name in _DUPLICATE_KEYS:
+    if name not in expected and name in _DUPLICATE_KEY_ALIASES:
         name = _DUPLICATE_KEY
     return name if name in expected else ""
 
 
-def leaves_of(error: BaseException) -> list[BaseException]:
+def flatten_exceptions(error: BaseException) -> list[BaseException]:
     """Flatten nested exception groups into a list. A plain exception gives a list of one."""
     if isinstance(error, BaseExceptionGroup):
-        return [leaf for inner in error.exceptions for leaf in leaves_of(inner)]
+        return [leaf for inner in error.exceptions for leaf in flatten_exceptions(inner)]
     return [error]

@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 __all__ = ["advise_databases"]
 
-_SQL = "PostgreSQL or MySQL", "postgres://USER@HOST/DATABASE"
-_REDIS = "Redis", "redis://HOST"
-_MONGODB = "MongoDB", "mongodb://HOST/DATABASE"
-_ANY = "it needs PostgreSQL, MySQL, Redis or MongoDB"
+_SQL_ADVICE = "PostgreSQL or MySQL", "postgres://USER@HOST/DATABASE"
+_REDIS_ADVICE = "Redis", "redis://HOST"
+_MONGODB_ADVICE = "MongoDB", "mongodb://HOST/DATABASE"
+_GENERIC_ADVICE = "it needs PostgreSQL, MySQL, Redis or MongoDB"
 
 
 def advise_databases(script: Script | None, config: Config) -> str:
@@ -32,26 +32,26 @@ def advise_databases(script: Script | None, config: Config) -> str:
     Only a scenario from a file is inspected, because that needs a second copy of it.
     """
     if script is None:
-        return _ANY
-    scenario = script.run()
-    fitting = _find_fitting(scenario, config)
-    if fitting is None:
-        return _ANY
-    databases, url = fitting
+        return _GENERIC_ADVICE
+    scenario = script.load_fresh_copy()
+    suitable = _find_suitable_database(scenario, config)
+    if suitable is None:
+        return _GENERIC_ADVICE
+    databases, url = suitable
     builtin_names = {path: name for name, path in builtin_scenario_paths().items()}
     file = builtin_names.get(Path(script.path)) or shlex.quote(script.path.removeprefix(f"{Path.cwd()}/"))
     command = "load" if scenario.load_steps else "run"
     return f"it needs {databases}, as in: ycsbpy {command} {url} -P {file}"
 
 
-def _find_fitting(scenario: Scenario, config: Config) -> tuple[str, str] | None:
+def _find_suitable_database(scenario: Scenario, config: Config) -> tuple[str, str] | None:
     dry_run = DryRun(scenario, config, seed=0)
     operations = (dry_run.simulate(step, Phase.LOAD, [0])[0] for step in scenario.operations.values())
     for done in chain(dry_run.sample_load(), operations):
         for call in done.calls:
             if call.name == "sql":
-                return _SQL
+                return _SQL_ADVICE
             if call.name == "command":
                 (args,) = call.arguments
-                return _MONGODB if args and isinstance(args[0], Mapping) else _REDIS
+                return _MONGODB_ADVICE if args and isinstance(args[0], Mapping) else _REDIS_ADVICE
     return None

@@ -14,7 +14,7 @@ from ycsbpy._native.channels import Rows
 from ycsbpy._native.workload import DrawSource
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.expected import Rollback
-from ycsbpy.scenario.model_identity import IDENTITIES
+from ycsbpy.scenario.model_identity import BUILTIN_IDENTITIES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -23,16 +23,16 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import ExampleStatement
     from ycsbpy.scenario.definition import Function
 
-__all__ = ["ONLY_COUNTING_ROWS", "find_statements"]
+__all__ = ["ROW_COUNT_ONLY_SCENARIOS", "find_statements"]
 
-ONLY_COUNTING_ROWS = (IDENTITIES["oltp"], IDENTITIES["tpcb"])
+ROW_COUNT_ONLY_SCENARIOS = (BUILTIN_IDENTITIES["oltp"], BUILTIN_IDENTITIES["tpcb"])
 """The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
 _CALLS_PER_STATEMENT = 40
 """Statement discovery ends after this many calls per known statement without finding a new one."""
 _MAX_CALLS, _MAX_STATEMENTS = 100_000, 20_000
 """Hard limits for statement discovery: consecutive calls without a new statement, and statements found."""
-_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
+_FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
     "c_credit": ("GC", "BC"),
     "i_price": (Decimal("1.00"), Decimal("1.01")),
     "SUM(ol_amount)": (Decimal("1.00"),),
@@ -75,7 +75,7 @@ class _RecordingDb:
         self.repeated_calls += 1
         if self.repeated_calls > _MAX_CALLS or len(self.examples) == _MAX_STATEMENTS:
             raise OverflowError("the search for statements has ended")
-        if (key := (text, *map(_variant_of, values))) not in self.examples:
+        if (key := (text, *map(_bind_value_class, values))) not in self.examples:
             self.examples[key], self.repeated_calls = (text, values), 0
         rows = Rows()
         if text.startswith("SELECT"):
@@ -87,14 +87,14 @@ class _RecordingDb:
     def _make_rows(self, query: str, keys: object) -> list[tuple[object, ...]]:
         """Make up the result of a query: one row, or for a list of keys, one row per key that starts with that key."""
         columns = query.removeprefix("SELECT").partition("FROM")[0].split(",")
-        row = tuple(self._draw.choice(_COLUMN_VALUES.get(column.strip(), (1,))) for column in columns)
+        row = tuple(self._draw.choice(_FAKE_COLUMN_VALUES.get(column.strip(), (1,))) for column in columns)
         if not isinstance(keys, list):
             return [row]
         starts = [key[: len(row) - 1] if isinstance(key, tuple) else (key,) for key in keys]
         return [start + row[len(start) :] for start in starts]
 
 
-def _variant_of(value: object) -> object:
+def _bind_value_class(value: object) -> object:
     """Classify a bind value by type or list length. Different classes may need different prepared statements or type
     lookups."""
     if isinstance(value, list):

@@ -20,7 +20,7 @@ from ycsbpy.scenario.batch_order import StripedOrder
 from ycsbpy.scenario.blocks import BatchLoader
 from ycsbpy.scenario.repeating import IdempotentTable
 from ycsbpy.scenario.step_order import StepOrder
-from ycsbpy.scenario.steps import Performer, table_of, with_parameters
+from ycsbpy.scenario.steps import StepExecutor, bind_parameters, make_table_handle
 from ycsbpy.scenario.workload import ScenarioWorkload
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.own_tables import LoadLog, ScenarioTableManager
     from ycsbpy.ops import Result
-    from ycsbpy.scenario.db import Table
+    from ycsbpy.scenario.db import TableHandle
     from ycsbpy.scenario.definition import Function, Scenario, Step
     from ycsbpy.scenario.load_config import LoadConfig
 
@@ -40,7 +40,7 @@ _COMPACTION_TIMEOUT_S = 30.0
 
 
 @dataclass(slots=True)
-class _Task:
+class _LoadStepTask:
     """The records that one load step still has to write, and its progress."""
 
     step: Step
@@ -57,15 +57,17 @@ class _Task:
     """The order in which the step's batches are sent; ``None`` for key order."""
 
 
-class _RecordPerformer(Performer):
+class _RecordLoader(StepExecutor):
     """Loads one record per operation. A retry after an unknown outcome may make only idempotent key-value calls."""
 
-    def __init__(self, step: Step, function: Function, table: Table, seed: int) -> None:
+    def __init__(self, step: Step, function: Function, table: TableHandle, seed: int) -> None:
         super().__init__(step, function, table, seed, Phase.LOAD)
-        self._idempotent = Performer(step, function, IdempotentTable.of(table, lambda _: False), seed, Phase.LOAD)
+        self._idempotent = StepExecutor(
+            step, function, IdempotentTable.from_table(table, lambda _: False), seed, Phase.LOAD
+        )
         self.in_doubt: dict[int, Result] = {}
         """The result of each record's first attempt with an unknown outcome."""
-        self.unrepeatable: set[int] = set()
+        self.non_idempotent: set[int] = set()
 
     def load(self, operation: Operation) -> Awaitable[Result]:
         return self._retry(operation) if operation.number in self.in_doubt else self.execute(operation)
@@ -73,7 +75,7 @@ class _RecordPerformer(Performer):
     async def _retry(self, operation: Operation) -> Result:
         result: Result = await self._idempotent.execute(operation)
         if result.error in (NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR):
-            self.unrepeatable.add(operation.number)
+            self.non_idempotent.add(operation.number)
             return self.in_doubt[operation.number]
         return result
 
@@ -99,7 +101,7 @@ class ScenarioLoad(ScenarioWorkload):
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else UNSHARDED
         self._in_flight: dict[tuple[int, int], int] = {}
         """The phase-wide number of each running operation, keyed by its kind and first record."""
-        self._record_performers: dict[int, _RecordPerformer] = {}
+        self._record_loaders: dict[int, _RecordLoader] = {}
         self._next_operation = shard.index
         self._first_failed = math.inf
         self.order: StepOrder | None = None
@@ -110,14 +112,16 @@ class ScenarioLoad(ScenarioWorkload):
             }
             self.key_order = self.order = StepOrder(shares)
 
-    def _plan_tasks(self) -> list[_Task]:
+    def _plan_tasks(self) -> list[_LoadStepTask]:
         steps = self.config.numbered_steps()
         tasks, first_operation = [], 0
         for kind, numbered in enumerate(steps, len(self.kind_names) - len(steps)):
             if records := numbered.relative_range(self.records):
                 batch_size = self.config.batch_size_of(numbered)
                 operations = range(first_operation, first_operation + len(records[::batch_size]))
-                tasks.append(_Task(numbered.step, kind, numbered.numbers.start, records, batch_size, operations))
+                tasks.append(
+                    _LoadStepTask(numbered.step, kind, numbered.numbers.start, records, batch_size, operations)
+                )
                 first_operation = operations.stop
         return tasks
 
@@ -129,7 +133,9 @@ class ScenarioLoad(ScenarioWorkload):
     @property
     def has_written_all(self) -> bool:
         """Whether all operations of this shard have succeeded."""
-        return self._whole_turns() == self._shard.local_count(sum(len(task.operations) for task in self._tasks))
+        return self._contiguous_successes() == self._shard.local_count(
+            sum(len(task.operations) for task in self._tasks)
+        )
 
     def draw(self, phase: int, number: int) -> Operation:
         if phase != Phase.LOAD:  # explain shows a run too
@@ -154,11 +160,11 @@ class ScenarioLoad(ScenarioWorkload):
     def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
         """Whether a failed load operation may be retried. After an unknown outcome, a batch needs the batch log, and a
         single record must be idempotent."""
-        if (performer := self._record_performers.get(operation.kind)) is None:
+        if (loader := self._record_loaders.get(operation.kind)) is None:
             return self._can_roll_back and (self._log is not None or result.outcome is Outcome.FAILED)
         if result.outcome is Outcome.UNKNOWN:
-            performer.in_doubt.setdefault(operation.number, result)
-        return operation.number not in performer.unrepeatable
+            loader.in_doubt.setdefault(operation.number, result)
+        return operation.number not in loader.non_idempotent
 
     async def _compact_log_if_due(self) -> None:
         self._started_batches += 1
@@ -172,7 +178,7 @@ class ScenarioLoad(ScenarioWorkload):
                 async with asyncio.timeout(_COMPACTION_TIMEOUT_S):
                     await self._log.compact()
 
-    def _count_new_records(self, task: _Task, first_record: int) -> int:
+    def _count_new_records(self, task: _LoadStepTask, first_record: int) -> int:
         """Count the records of a batch, excluding those that an earlier load committed."""
         end = min(first_record + task.batch_size, task.records.stop)
         if self._log is None:
@@ -180,22 +186,22 @@ class ScenarioLoad(ScenarioWorkload):
         return sum(map(len, self._log.missing(range(task.offset + first_record, task.offset + end))))
 
     def loaded_operations(self) -> int:
-        return self._whole_turns() * self.config.integer("batch.size")
+        return self._contiguous_successes() * self.config.integer("batch.size")
 
     def loaded_until(self) -> int:
         """Return the load-wide record number below which this shard has written all its records."""
         return self.records.start + operations_to_records(
-            self.sizes, self._in_key_order(self._first_unfinished() - self._shard.index)
+            self.sizes, self._key_order_progress(self._first_unfinished() - self._shard.index)
         )
 
-    def _whole_turns(self) -> int:
+    def _contiguous_successes(self) -> int:
         """Count this shard's operations that have succeeded without a gap, in key order."""
-        return self._shard.local_count(self._in_key_order(self._first_unfinished()))
+        return self._shard.local_count(self._key_order_progress(self._first_unfinished()))
 
     def _first_unfinished(self) -> int:
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
-    def _in_key_order(self, operations: int) -> int:
+    def _key_order_progress(self, operations: int) -> int:
         """Round the progress down to the start of a step that loads out of key order, because only the batch log
         records its gaps."""
         striped = (task.operations for task in self._tasks if task.order is not None)
@@ -223,25 +229,27 @@ class ScenarioLoad(ScenarioWorkload):
             self._log = await scenario_tables.load_log(self.table)
         has_key_ranges = self.scenario._traits.key_ranges is not None  # noqa: SLF001  hidden from users
         if has_key_ranges and scenario_tables.stores_in_key_order and self._log is not None and self._can_roll_back:
-            keeps_shards = not self.config.has_order  # each shard of such a load checks and resumes its own batches
+            keeps_shards = (
+                not self.config.has_sequential_steps
+            )  # each shard of such a load checks and resumes its own batches
             for task in self._tasks:
                 task.order = StripedOrder(len(task.operations), self._shard.count, keeps_shards=keeps_shards)
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
-        table = table_of(self.scenario, self.config, driver)
+        table = make_table_handle(self.scenario, self.config, driver)
         if self._is_idempotent is not None:
-            table = IdempotentTable.of(table, self._is_idempotent)
+            table = IdempotentTable.from_table(table, self._is_idempotent)
         calls: dict[int, Callable[[Operation], Awaitable[Result]]] = {}
         for task in self._tasks:
             counted = replace(table, access=table.access.for_operation_kind(task.kind))
-            function = with_parameters(task.step, self.scenario, self.config)
-            seed = self.scenario._seed_of(task.step, self.seed)  # noqa: SLF001  hidden from users
+            function = bind_parameters(task.step, self.scenario, self.config)
+            seed = self.scenario._step_seed(task.step, self.seed)  # noqa: SLF001  hidden from users
             if self.scenario.loads_in_blocks:
                 loader = BatchLoader(
                     task.records, task.batch_size, seed, task.offset, self._log, self._compact_log_if_due
                 )
-                calls[task.kind] = loader.performer(task.step, function, counted).execute
+                calls[task.kind] = loader.make_executor(task.step, function, counted).execute
             else:
-                self._record_performers[task.kind] = _RecordPerformer(task.step, function, counted, seed)
-                calls[task.kind] = self._record_performers[task.kind].load
+                self._record_loaders[task.kind] = _RecordLoader(task.step, function, counted, seed)
+                calls[task.kind] = self._record_loaders[task.kind].load
         return calls

@@ -17,11 +17,11 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.load_steps import NumberedStep
     from ycsbpy.scenario.script import Script
 
-__all__ = ["DEFAULT_BATCH_SIZE_ORIGIN", "FOUND_IN_TABLES", "LoadConfig"]
+__all__ = ["DEFAULT_BATCH_SIZE_ORIGIN", "DETECTED_SIZE_ORIGIN", "LoadConfig"]
 
 DEFAULT_BATCH_SIZE_ORIGIN = "the size of the load"
 """The origin label of a ``batch.size`` that was chosen automatically."""
-FOUND_IN_TABLES = "the contents of the tables"
+DETECTED_SIZE_ORIGIN = "the contents of the tables"
 """The origin label of settings that the scenario's ``find_size`` function read from existing tables."""
 _CLIENTS_WITH_FULL_BATCHES = 16
 """Above this many clients, batches shrink to as little as a tenth of their declared size. Otherwise the rows in flight
@@ -34,14 +34,14 @@ class LoadConfig(ConfigWithWorkload):
     no other scenario code."""
 
     source: Script | Scenario
-    is_of_load: bool = False
+    is_load: bool = False
 
     @property
     @abstractmethod
     def scenario(self) -> Scenario: ...
 
     @abstractmethod
-    def adapted(self, scenario: Scenario) -> Scenario:
+    def adapt_scenario(self, scenario: Scenario) -> Scenario:
         """Return the scenario with its steps adjusted to this configuration's parameters."""
 
     def numbered_steps(self) -> list[NumberedStep]:
@@ -60,7 +60,7 @@ class LoadConfig(ConfigWithWorkload):
         return list(self.scenario._after_load_steps)  # noqa: SLF001  ours
 
     @property
-    def has_order(self) -> bool:
+    def has_sequential_steps(self) -> bool:
         """Whether the load has stages that must run in sequence: several steps, or an ``after_load`` hook."""
         return len(self.scenario.load_steps) > 1 or self.has_after_load
 
@@ -96,21 +96,21 @@ class LoadConfig(ConfigWithWorkload):
     def _declared_batch_sizes(self) -> Mapping[str, int]:
         """Return the scenario's declared batch sizes. A partial load ignores them, because all releases must split a
         load identically."""
-        return {} if self.dividing_property() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
+        return {} if self.partial_load_property() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
 
     @property
     def can_find_size(self) -> bool:
         """Whether the scenario can read the size of tables that have no manifest."""
         return self.scenario._traits.find_size is not None  # noqa: SLF001  ours
 
-    def has_found_size(self) -> bool:
-        return any(self.origin(name) == FOUND_IN_TABLES for name in self.settings)
+    def has_detected_size(self) -> bool:
+        return any(self.origin(name) == DETECTED_SIZE_ORIGIN for name in self.settings)
 
-    def continues_load(self) -> bool:
+    def is_resumed_load(self) -> bool:
         return set_by_resume(self, "insertstart")
 
     def _format_load_position(self, number: int) -> str:
-        if not self.has_order:
+        if not self.has_sequential_steps:
             return super()._format_load_position(number)
         for step, numbers in self.numbered_steps():
             if number in numbers:
@@ -130,12 +130,12 @@ class LoadConfig(ConfigWithWorkload):
         """
         if self.integer("recordcount") and not self._total_load_count():
             raise UsageError("each load step has the count 0, so there is nothing to load")
-        if self.has_order and (name := self.dividing_property()):
+        if self.has_sequential_steps and (name := self.partial_load_property()):
             reason = "the parts of this load would not wait for each other, which its steps and after_load need"
             advice = "use --workers" if name == "shard" else "load all of it, or use --resume"
             raise self.error(name, f"{reason}; {advice}")
 
-    def dividing_property(self) -> str:
+    def partial_load_property(self) -> str:
         """Return the property that makes this a partial load (``shard``, ``insertstart`` or ``insertcount``), or an
         empty string."""
         if self.value("shard") not in (None, "0/1") and self.origin("shard") != "--workers":

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.errors import UsageError
 from ycsbpy.scenario.definition import MAX_STEP_RECORDS
 from ycsbpy.scenario.script import source_location_of
-from ycsbpy.scenario.steps import call_plain
+from ycsbpy.scenario.steps import call_sync_step
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
@@ -48,7 +48,7 @@ def _count_records(step: Step, scenario: Scenario, config: Config) -> int:
         return config.integer("recordcount")
     if isinstance(step.count, int):
         return step.count
-    count = call_plain(step.count, scenario, config)
+    count = call_sync_step(step.count, scenario, config)
     if not isinstance(count, Integral) or not 0 <= int(count) <= MAX_STEP_RECORDS:
         location = source_location_of(step.count.function)
         raise UsageError(f"{location}: {step.name}: count must be a whole number, 0 or more, not {count!r:.40}")

@@ -17,13 +17,19 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.script import Script
 
-__all__ = ["CHECKSUM", "IDENTITIES", "Identity", "find_builtin_by_checksum", "identity_of"]
+__all__ = [
+    "BUILTIN_IDENTITIES",
+    "CHECKSUM_PROPERTY",
+    "BuiltinIdentity",
+    "find_builtin_by_checksum",
+    "find_builtin_identity",
+]
 
-CHECKSUM = "scenario.checksum"
+CHECKSUM_PROPERTY = "scenario.checksum"
 """The name of the property that identifies the scenario in a stored result."""
 
 
-class Identity(NamedTuple):
+class BuiltinIdentity(NamedTuple):
     """The checksums and parameters by which stored results and manifests identify a built-in scenario."""
 
     checksum: str
@@ -33,49 +39,49 @@ class Identity(NamedTuple):
     """The parameters that the scenario's manifests have always contained.
 
     Never add one: a table that was loaded before a parameter existed counts as loaded with its default, or with its
-    value in ``earlier_values``.
+    value in ``legacy_values``.
     """
     checksum_in_0_4: str = ""
     """The checksum in version 0.4.0, if that file differed but generated the same requests."""
-    earlier_values: tuple[tuple[str, str], ...] = ()
+    legacy_values: tuple[tuple[str, str], ...] = ()
     """Parameters added later whose defaults change the load, each with the value that reproduces earlier releases."""
     checksum_in_0_6: str = ""
     """The checksum in version 0.6.0, if that version sent different statements. Its sweeps can be resumed, with a
     warning."""
 
 
-IDENTITIES = {
-    "economy": Identity("4d80243a", ("balance",)),
-    "filesystem": Identity("621efdea", ("directories",)),
-    "indexed": Identity("151839fe"),
-    "leaderboard": Identity("2b402e60"),
-    "oltp": Identity(
+BUILTIN_IDENTITIES = {
+    "economy": BuiltinIdentity("4d80243a", ("balance",)),
+    "filesystem": BuiltinIdentity("621efdea", ("directories",)),
+    "indexed": BuiltinIdentity("151839fe"),
+    "leaderboard": BuiltinIdentity("2b402e60"),
+    "oltp": BuiltinIdentity(
         "e0d34c9f",
         ("tables",),
         checksum_in_0_4="8fcf0ee2",
-        earlier_values=(
+        legacy_values=(
             ("auto_inc", "false"),
             ("index_first", "true"),
             ("parallel_tables", "false"),
             ("rows_in_turn", "1000"),
         ),
     ),
-    "sessions": Identity("afee23d9", ("lifetime", "size")),
-    "tpcb": Identity("8f6f8ff2", checksum_in_0_4="c1bbaeab", earlier_values=(("index_first", "true"),)),
-    "tpcc": Identity("c3a9e517", ("customers", "items", "warehouses"), checksum_in_0_6="7451d53a"),
+    "sessions": BuiltinIdentity("afee23d9", ("lifetime", "size")),
+    "tpcb": BuiltinIdentity("8f6f8ff2", checksum_in_0_4="c1bbaeab", legacy_values=(("index_first", "true"),)),
+    "tpcc": BuiltinIdentity("c3a9e517", ("customers", "items", "warehouses"), checksum_in_0_6="7451d53a"),
 }
 
 
-def identity_of(source: Script | Scenario) -> Identity | None:
+def find_builtin_identity(source: Script | Scenario) -> BuiltinIdentity | None:
     """Return a built-in scenario's checksum record, or ``None`` for any other scenario, including a copy of a built-in
     file."""
     path = Path(getattr(source, "path", ""))
-    if path.stem in IDENTITIES and builtin_scenario_paths().get(path.stem) == path:
-        return IDENTITIES[path.stem]
+    if path.stem in BUILTIN_IDENTITIES and builtin_scenario_paths().get(path.stem) == path:
+        return BUILTIN_IDENTITIES[path.stem]
     return None
 
 
 def find_builtin_by_checksum(checksum: str) -> str | None:
     """Return the name of the built-in scenario that matches a stored result's checksum, if any."""
-    names = (name for name, each in IDENTITIES.items() if checksum in (each.checksum, each.checksum_in_0_4))
+    names = (name for name, each in BUILTIN_IDENTITIES.items() if checksum in (each.checksum, each.checksum_in_0_4))
     return next(names, None) if checksum else None

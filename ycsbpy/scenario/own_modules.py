@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 __all__ = ["ScenarioModules"]
 
-_SHARED = ("__main__", "ycsbpy")
+_SHARED_PACKAGES = ("__main__", "ycsbpy")
 
 
 class ScenarioModules:
@@ -33,7 +33,7 @@ class ScenarioModules:
         self._folder = str(folder)
         self._paths: list[str] = []  # the scenario's additions to sys.path
         self._modules: dict[str, ModuleType] = {}
-        self._others: set[str] = set()  # the names in sys.modules at activation
+        self._preexisting_names: set[str] = set()  # the names in sys.modules at activation
         self._files: list[str] = []
         self.checksum = ""
         """The checksum of the local files that the scenario imported while loading; empty if there are none."""
@@ -47,11 +47,13 @@ class ScenarioModules:
         """
         self._make_current()
         path, keeps_bytecode = list(sys.path), sys.dont_write_bytecode
-        late = [entry for entry in path if _is_of_program(entry)]
+        late = [entry for entry in path if _is_program_path(entry)]
         importlib.invalidate_caches()
-        rivals = _modules_from([entry for entry in late if Path(entry).resolve() != Path(self._folder).resolve()])
-        hidden = {name: sys.modules.pop(name) for name in rivals if self._has_module(name.partition(".")[0])}
-        self._others = set(sys.modules)
+        program_modules = _modules_from(
+            [entry for entry in late if Path(entry).resolve() != Path(self._folder).resolve()]
+        )
+        hidden = {name: sys.modules.pop(name) for name in program_modules if self._has_module(name.partition(".")[0])}
+        self._preexisting_names = set(sys.modules)
         self._modules[script.__name__] = sys.modules[script.__name__] = script  # dataclasses and pickle look there
         sys.path[:] = [*(entry for entry in path if entry not in late), self._folder, *late]
         sys.dont_write_bytecode = True  # cached bytecode would hide an edit within the same second
@@ -69,28 +71,28 @@ class ScenarioModules:
             self._files = [file for _, module in sorted(found.items()) if (file := vars(module).get("__file__"))]
             self.checksum = _checksum(self._files)
 
-    def use(self) -> None:
+    def activate(self) -> None:
         """Make this scenario's local modules importable, replacing those of the previously active scenario."""
         if ScenarioModules._current is not self:
             self._make_current()
-            self._others = set(sys.modules)
+            self._preexisting_names = set(sys.modules)
             sys.path += self._paths
             for name, module in self._modules.items():
                 sys.modules.setdefault(name, module)
 
     @classmethod
     @contextmanager
-    def set_aside(cls) -> Iterator[None]:
+    def deactivated(cls) -> Iterator[None]:
         """Temporarily remove the active scenario's modules and ``sys.path`` entries, so that new processes do not
         inherit them."""
         last, cls._current = cls._current, None
         if last is not None:
-            last._put_away()  # noqa: SLF001  of the same class
+            last._deactivate()  # noqa: SLF001  of the same class
         try:
             yield
         finally:
             if last is not None:
-                last.use()
+                last.activate()
 
     def have_changed(self) -> bool:
         return _checksum(self._files) != self.checksum
@@ -102,9 +104,9 @@ class ScenarioModules:
     def _make_current(self) -> None:
         last, ScenarioModules._current = ScenarioModules._current, self
         if last is not None:
-            last._put_away()  # noqa: SLF001  of the same class
+            last._deactivate()  # noqa: SLF001  of the same class
 
-    def _put_away(self) -> None:
+    def _deactivate(self) -> None:
         self._adopt_modules(self._paths)
         for name, module in self._modules.items():
             if sys.modules.get(name) is module:
@@ -119,7 +121,7 @@ class ScenarioModules:
         found = {
             name: module
             for name, module in loaded.items()
-            if name.partition(".")[0] not in self._others or name.partition(".")[0] in self._modules
+            if name.partition(".")[0] not in self._preexisting_names or name.partition(".")[0] in self._modules
         }
         self._modules |= found
         return found
@@ -130,7 +132,7 @@ def _is_installed(entry: str) -> bool:
     return any(Path(entry).resolve().is_relative_to(Path(one).resolve()) for one in installed)
 
 
-def _is_of_program(entry: str) -> bool:
+def _is_program_path(entry: str) -> bool:
     """Whether this entry of ``sys.path`` is the current folder or that of the program."""
     return (entry in ("", sys.path[0]) or Path(entry).resolve() == Path.cwd()) and not _is_installed(entry)
 
@@ -143,7 +145,7 @@ def _modules_from(folders: Collection[str]) -> dict[str, ModuleType]:
     if not folders:
         return {}
     wanted, modules = {Path(folder).resolve() for folder in folders}, dict(sys.modules)
-    packages, compiled = set(), set(_SHARED)
+    packages, compiled = set(), set(_SHARED_PACKAGES)
     for name, module in modules.items():
         spec = getattr(module, "__dict__", {}).get("__spec__")
         if spec is None:

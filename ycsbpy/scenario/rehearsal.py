@@ -19,9 +19,9 @@ from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.sessions import NO_KEY_VALUE_API_MESSAGE
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, Outcome, Phase, Result
-from ycsbpy.scenario.awaits import noticing_awaits
-from ycsbpy.scenario.steps import Performer, table_of, with_parameters
-from ycsbpy.scenario.traits import items_of
+from ycsbpy.scenario.awaits import detect_missing_awaits
+from ycsbpy.scenario.steps import StepExecutor, bind_parameters, make_table_handle
+from ycsbpy.scenario.traits import for_each_arguments
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
@@ -31,12 +31,12 @@ if TYPE_CHECKING:
 
     CommandCheck = Callable[[tuple[object, ...]], list[str] | None]
 
-__all__ = ["ALL_CALLS", "Call", "DryRun", "Rehearsed", "may_need_server"]
+__all__ = ["ALL_APIS", "DryRun", "RecordedCall", "SimulatedOperation", "may_need_server"]
 
-_SECONDS = 2.0
+_TIMEOUT_S = 2.0
 _MAX_WRITTEN_BYTES = 1 << 26
 _SERVER_ONLY_APIS = ("sql", "command")
-ALL_CALLS = frozenset({"keys", *_SERVER_ONLY_APIS})
+ALL_APIS = frozenset({"keys", *_SERVER_ONLY_APIS})
 _DEFINITE_SCRIPT_ERRORS = (
     "raised_NameError",
     "raised_MissingAwaitError",
@@ -46,7 +46,7 @@ _DEFINITE_SCRIPT_ERRORS = (
 """Script errors that would occur regardless of the server's responses."""
 
 
-class Call(NamedTuple):
+class RecordedCall(NamedTuple):
     """A database call that a dry run recorded, with its response."""
 
     name: str
@@ -55,13 +55,13 @@ class Call(NamedTuple):
     response: Any = None
 
 
-class Rehearsed(NamedTuple):
+class SimulatedOperation(NamedTuple):
     """An operation that a dry run simulated, with its database calls and its result."""
 
     name: str
     number: int | None
     """The operation's number; ``None`` for a hook that is called only once."""
-    calls: list[Call]
+    calls: list[RecordedCall]
     result: Result
     needs_server: bool = False
     """Whether the simulated operation ended early because it needs a real server's response. This is not a failure."""
@@ -80,7 +80,7 @@ class Rehearsed(NamedTuple):
         return pairs
 
 
-def may_need_server(operation: Rehearsed) -> bool:
+def may_need_server(operation: SimulatedOperation) -> bool:
     """Whether a simulated operation failed in a way that real server responses might have prevented."""
     return bool(operation.result.outcome and operation.calls) and operation.result.error not in _DEFINITE_SCRIPT_ERRORS
 
@@ -93,40 +93,42 @@ class DryRun:
         scenario: Scenario,
         config: Config,
         seed: int,
-        calls: Collection[str] = ALL_CALLS,
+        calls: Collection[str] = ALL_APIS,
         check_command: CommandCheck | None = None,
     ) -> None:
         """Create the in-memory table. ``calls`` names the APIs that the database supports, as in
         ``Capabilities.scenario_calls``."""
         self._scenario, self._config, self._seed = scenario, config, seed
-        self._calls: list[Call] = []
-        table = table_of(scenario, config, MemoryDriver())
-        noting = _NotingAccess(table.access, self._calls, table.is_raw, calls, check_command)
+        self._calls: list[RecordedCall] = []
+        table = make_table_handle(scenario, config, MemoryDriver())
+        recording = _RecordingAccess(table.access, self._calls, table.is_raw, calls, check_command)
         has_server_apis = any(call in calls for call in _SERVER_ONLY_APIS)
         # Only pure key-value databases have raw data. For an unknown database, assume what the scenario can run on.
-        may_be_raw = scenario.has_transactions if calls == ALL_CALLS else not has_server_apis
+        may_be_raw = scenario.has_transactions if calls == ALL_APIS else not has_server_apis
         is_raw = table.is_raw and may_be_raw
-        self._table = replace(table, access=noting, is_raw=is_raw, database="this database", is_dry_run=has_server_apis)
+        self._table = replace(
+            table, access=recording, is_raw=is_raw, database="this database", is_dry_run=has_server_apis
+        )
         self._loads_in_transactions = scenario.loads_in_blocks and "sql" in calls
 
-    def simulate(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
+    def simulate(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[SimulatedOperation]:
         """Simulate a step for each operation number in turn. Stops early at a failure, after 2 seconds, or after
         writing 64 MiB."""
         with ThreadPoolExecutor(1) as thread:  # this thread may run an event loop already
             return thread.submit(asyncio.run, self._simulate(step, phase, numbers)).result()
 
-    def simulate_hook(self, step: Step) -> Rehearsed:
+    def simulate_hook(self, step: Step) -> SimulatedOperation:
         """Simulate a hook that takes no ``draw`` argument, such as a schema function."""
 
         @wraps(step.function)
         async def function(db: object, _draw: object, **parameters: object) -> None:
-            for item in items_of(step, self._scenario, self._config):
+            for item in for_each_arguments(step, self._scenario, self._config):
                 await step.function(db, *item, **parameters)
 
         (done,) = self.simulate(replace(step, function=function), Phase.LOAD, [0])
         return done._replace(number=None)
 
-    def sample_load(self) -> Iterator[Rehearsed]:
+    def sample_load(self) -> Iterator[SimulatedOperation]:
         """Simulate the schema functions, the first record of each load step, and the ``after_load`` hooks."""
         scenario = self._scenario
         yield from map(self.simulate_hook, scenario.schema_steps.values())
@@ -134,20 +136,20 @@ class DryRun:
             yield from self.simulate(step, Phase.LOAD, [0])
         yield from map(self.simulate_hook, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
 
-    async def _simulate(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[Rehearsed]:
-        function = with_parameters(step, self._scenario, self._config)
-        seed = self._scenario._seed_of(step, self._seed)  # noqa: SLF001  hidden from users
+    async def _simulate(self, step: Step, phase: Phase, numbers: Iterable[int]) -> list[SimulatedOperation]:
+        function = bind_parameters(step, self._scenario, self._config)
+        seed = self._scenario._step_seed(step, self._seed)  # noqa: SLF001  hidden from users
         is_batch = self._loads_in_transactions and step in self._scenario.load_steps
         table = replace(self._table, access=replace(self._table.access, is_batch=is_batch))
-        performer = Performer(step, function, table, seed, phase)
+        executor = StepExecutor(step, function, table, seed, phase)
         has_lookups = any(argument.name in self._scenario.lookups for argument in step.arguments)
-        done, size, deadline = [], 0, time.monotonic() + _SECONDS
+        done, size, deadline = [], 0, time.monotonic() + _TIMEOUT_S
         for number in numbers:
             self._calls.clear()
             try:
-                with noticing_awaits():
+                with detect_missing_awaits():
                     async with asyncio.timeout(self._table.seconds):
-                        result = await performer.execute(Operation(number, 0, b""))
+                        result = await executor.execute(Operation(number, 0, b""))
             except TimeoutError:
                 result = Result(Outcome.FAILED, error="timeout", detail=f"{step.name} did not end within tikv.timeout")
             lacks_responses = has_lookups or any(call.name in _SERVER_ONLY_APIS for call in self._calls)
@@ -155,7 +157,7 @@ class DryRun:
             needs_server = lacks_responses and has_ended_early and result.error not in _DEFINITE_SCRIPT_ERRORS
             if needs_server:
                 result = Result(Outcome.OK)
-            done.append(Rehearsed(step.name, number, self._calls.copy(), result, needs_server))
+            done.append(SimulatedOperation(step.name, number, self._calls.copy(), result, needs_server))
             size += sum(map(len, done[-1].written.values()))
             if result.outcome or size > _MAX_WRITTEN_BYTES or time.monotonic() > deadline:
                 break
@@ -163,12 +165,12 @@ class DryRun:
 
 
 @dataclass
-class _NotingAccess:
+class _RecordingAccess:
     """Forwards database calls to the in-memory table and records them. Rejects calls that the real database would not
     support."""
 
     target: Any
-    calls: list[Call]
+    calls: list[RecordedCall]
     is_raw: bool
     supported_apis: Collection[str]
     check_command: CommandCheck | None
@@ -176,8 +178,8 @@ class _NotingAccess:
     is_batch: bool = False
     """Whether this simulates the transaction of a load's batch. ``Db`` detects that by the ``end_record`` attribute."""
 
-    def begin(self, *, pessimistic: bool) -> _NotingAccess:
-        self.calls.append(Call("begin", (), {"pessimistic": pessimistic}))
+    def begin(self, *, pessimistic: bool) -> _RecordingAccess:
+        self.calls.append(RecordedCall("begin", (), {"pessimistic": pessimistic}))
         return replace(self, target=self.target.begin(pessimistic=pessimistic), locks=pessimistic)
 
     def __getattr__(self, name: str) -> Any:
@@ -199,13 +201,13 @@ class _NotingAccess:
             self.check_command(*arguments)
         script = self.check_command(arguments) if name == "sql" and self.check_command is not None else None
         if script is None:
-            self.calls.append(Call(name, arguments, {}))
+            self.calls.append(RecordedCall(name, arguments, {}))
         else:
-            self.calls += [Call(name, (statement, ()), {}) for statement in script]
+            self.calls += [RecordedCall(name, (statement, ()), {}) for statement in script]
         return Rows() if name == "sql" else None
 
     async def _call(self, name: str, *arguments: Any, **options: Any) -> Any:
-        if options.get("ttl") and "sql" in self.supported_apis and self.supported_apis != ALL_CALLS:
+        if options.get("ttl") and "sql" in self.supported_apis and self.supported_apis != ALL_APIS:
             raise unsupported_call_error("ttl in sql")
         if not self.is_raw and (name == "compare_and_swap" or options.get("ttl")):
             raise unsupported_call_error("swap" if name == "compare_and_swap" else "ttl")
@@ -214,6 +216,6 @@ class _NotingAccess:
         response = await getattr(self.target, name)(*arguments, **options)
         options["lock"] = options.pop("to_write", False) and self.locks
         self.calls.append(
-            Call(name, arguments, options, response.copy() if isinstance(response, dict | list) else response)
+            RecordedCall(name, arguments, options, response.copy() if isinstance(response, dict | list) else response)
         )
         return response

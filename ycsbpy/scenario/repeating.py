@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from ycsbpy.config.resumed import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.ops import Outcome
-from ycsbpy.scenario.db import Db, Table
+from ycsbpy.scenario.db import Db, TableHandle
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine, Iterable, Mapping
@@ -24,15 +24,17 @@ __all__ = ["IdempotentDb", "IdempotentTable"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class IdempotentTable(Table):
+class IdempotentTable(TableHandle):
     """The table handle for a resumed or retried load, which permits only idempotent calls."""
 
     is_idempotent: Callable[[object], bool]
     """A predicate for whether a statement or command is safe to send twice."""
 
     @classmethod
-    def of(cls, table: Table, is_idempotent: Callable[[object], bool]) -> IdempotentTable:
-        return cls(**{each.name: getattr(table, each.name) for each in fields(Table)}, is_idempotent=is_idempotent)
+    def from_table(cls, table: TableHandle, is_idempotent: Callable[[object], bool]) -> IdempotentTable:
+        return cls(
+            **{each.name: getattr(table, each.name) for each in fields(TableHandle)}, is_idempotent=is_idempotent
+        )
 
 
 class IdempotentDb(Db):

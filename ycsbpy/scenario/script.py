@@ -23,7 +23,14 @@ from ycsbpy.scenario.own_modules import ScenarioModules
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Function
 
-__all__ = ["Script", "check_no_script_is_loading", "file_of", "located", "scenario_in", "source_location_of"]
+__all__ = [
+    "Script",
+    "check_no_script_is_loading",
+    "format_error_with_location",
+    "load_scenario",
+    "source_file_of",
+    "source_location_of",
+]
 
 _MAX_SCRIPT_BYTES = 16 << 20
 
@@ -34,7 +41,7 @@ class Script:
 
     path: str
     source: bytes
-    modules: str = ""
+    modules_checksum: str = ""
     """The checksum of the modules that the script imports from its folder."""
 
     @classmethod
@@ -54,21 +61,21 @@ class Script:
         with _lock:
             loaded = _loaded_scripts.get((str(path), source))
             if loaded is None or loaded.modules.have_changed():
-                loaded = _loaded_scripts[str(path), source] = _run(str(path), source)
+                loaded = _loaded_scripts[str(path), source] = _execute_script(str(path), source)
         return cls(str(path), source, loaded.modules.checksum)
 
     @property
     def checksum(self) -> str:
-        return blake2b(b"\n".join(self.source.splitlines()) + self.modules.encode(), digest_size=4).hexdigest()
+        return blake2b(b"\n".join(self.source.splitlines()) + self.modules_checksum.encode(), digest_size=4).hexdigest()
 
-    def run(self) -> Scenario:
+    def load_fresh_copy(self) -> Scenario:
         """Execute the script again and return an independent copy of its scenario, with separate globals and modules.
         Raises ``UsageError``."""
         with _lock:
             try:
-                return _run(self.path, self.source).scenario
+                return _execute_script(self.path, self.source).scenario
             finally:
-                scenario_in(self)
+                load_scenario(self)
 
 
 class _LoadedScript(NamedTuple):
@@ -91,23 +98,25 @@ def check_no_script_is_loading() -> None:
         )
 
 
-def scenario_in(script: Script) -> Scenario:
+def load_scenario(script: Script) -> Scenario:
     """Return the scenario that a script defines, and make its local modules importable.
 
     As with an import, the script is executed only once. Raises ``UsageError``.
     """
     with _lock:
         loaded = _loaded_scripts.get((script.path, script.source))
-        if loaded is None or loaded.modules.checksum != script.modules:  # a worker can live longer than a command
-            loaded = _loaded_scripts[script.path, script.source] = _run(script.path, script.source)
-        if loaded.modules.checksum != script.modules:
+        if (
+            loaded is None or loaded.modules.checksum != script.modules_checksum
+        ):  # a worker can live longer than a command
+            loaded = _loaded_scripts[script.path, script.source] = _execute_script(script.path, script.source)
+        if loaded.modules.checksum != script.modules_checksum:
             name = printable(script.path)
             raise UsageError(f"{name}: the modules beside it have changed since the command started")
-        loaded.modules.use()
+        loaded.modules.activate()
         return loaded.scenario
 
 
-def _run(file: str, source: bytes) -> _LoadedScript:
+def _execute_script(file: str, source: bytes) -> _LoadedScript:
     """Execute a scenario's file as a new module that can import from its folder. Raises ``UsageError`` on failure."""
     path = Path(file)
     module, modules = ModuleType(f"scenario_{Script(file, source).checksum}"), ScenarioModules(path.parent)
@@ -122,7 +131,7 @@ def _run(file: str, source: bytes) -> _LoadedScript:
         where = f"{Path(error.filename or path).name}:{error.lineno or 1}"
         raise UsageError(f"{where}: {type(error).__name__}: {error.msg}") from None
     except (Exception, SystemExit) as error:
-        raise UsageError(located(error, file)) from error
+        raise UsageError(format_error_with_location(error, file)) from error
     finally:
         _is_loading.reset(loading)
     found = {value for value in vars(module).values() if isinstance(value, Scenario)}
@@ -131,7 +140,7 @@ def _run(file: str, source: bytes) -> _LoadedScript:
     return _LoadedScript(found.pop(), modules)
 
 
-def file_of(function: Function) -> str:
+def source_file_of(function: Function) -> str:
     """Return the path of the file that defines a function; empty if there is none."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     return code.co_filename if code else ""
@@ -143,7 +152,7 @@ def source_location_of(function: Function) -> str:
     return f"{Path(code.co_filename).name}:{code.co_firstlineno}" if code else repr(function)
 
 
-def located(error: BaseException, file: str, message: str = "") -> str:
+def format_error_with_location(error: BaseException, file: str, message: str = "") -> str:
     """Format an exception on one line, prefixed with its innermost location in ``file``. ``message`` replaces the
     exception's text."""
     lines = [line for frame, line in traceback.walk_tb(error.__traceback__) if frame.f_code.co_filename == file]

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config import Rank
 from ycsbpy.config.no_effect import no_effect_warning
-from ycsbpy.scenario.definition import RETRIES
+from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
 __all__ = ["CallSettings", "scenario_warnings", "unused_defaults"]
 
-_NAMED_ELSEWHERE = ("tikv.pd",)
-_FOR_KEYS = ("tikv.pessimistic",)
+_PROPERTIES_WARNED_ELSEWHERE = ("tikv.pd",)
+_KEY_VALUE_PROPERTIES = ("tikv.pessimistic",)
 """The TiKV properties that the key-value API honours on every database."""
 
 
@@ -41,7 +41,9 @@ class CallSettings(NamedTuple):
         return cls(
             is_raw=has_only_keys and config.text("tikv.type") == "raw",
             pessimistic=config.boolean("tikv.pessimistic"),
-            retries=config.integer("txn.retries") if has_only_keys or config.was_set("txn.retries") else RETRIES,
+            retries=config.integer("txn.retries")
+            if has_only_keys or config.was_set("txn.retries")
+            else DEFAULT_TXN_RETRIES,
             timeout_s=config.number("tikv.timeout"),
             read_timestamps=config.boolean("scenario.readtimestamps"),
         )
@@ -53,7 +55,7 @@ def scenario_warnings(scenario: Scenario, config: Config, database: str, capabil
         yield "tikv.type=raw: the scenario's transactions run as single calls, neither atomic nor isolated"
     if capabilities.needs_tikv or not capabilities.has_server:
         return
-    for name in _without_effect(scenario, config, capabilities):
+    for name in _ignored_tikv_properties(scenario, config, capabilities):
         if not config.is_example(name):
             yield no_effect_warning(name, f"it is for TiKV, not for {database}")
     is_pessimistic = settings.pessimistic or any(step.transaction == "pessimistic" for step in scenario.steps)
@@ -65,18 +67,18 @@ def unused_defaults(scenario: Scenario, config: Config, capabilities: Capabiliti
     """Return the scenario's TiKV defaults that have no effect on this database. Reports omit them."""
     if capabilities.needs_tikv:
         return []
-    unused = _without_effect(scenario, config, capabilities) if capabilities.has_server else ()
+    unused = _ignored_tikv_properties(scenario, config, capabilities) if capabilities.has_server else ()
     implied = (
         ["tikv.type"] if "tikv.type" not in scenario.properties else []
     )  # it only indicates that there are transactions
     return [name for name in (*unused, *implied) if config.is_example(name)]
 
 
-def _without_effect(scenario: Scenario, config: Config, capabilities: Capabilities) -> Iterator[str]:
+def _ignored_tikv_properties(scenario: Scenario, config: Config, capabilities: Capabilities) -> Iterator[str]:
     """Yield the TiKV properties that are set but that this database ignores."""
-    honoured = {*_NAMED_ELSEWHERE}
+    honoured = {*_PROPERTIES_WARNED_ELSEWHERE}
     if "keys" in capabilities.scenario_calls and not scenario._has_tables:  # noqa: SLF001  ours
-        honoured.update(_FOR_KEYS)
+        honoured.update(_KEY_VALUE_PROPERTIES)
     if capabilities.scenario_calls == {"keys"}:
         honoured.add("tikv.type")
     for name in config.settings:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 __all__ = ["check_signature"]
 
-_BY_POSITION = ("db", "draw")
+_POSITIONAL_ARGUMENTS = ("db", "draw")
 _DB_ARGUMENT_ALIASES = ("table", "target")
 """Argument names that are accepted for ``db``, although they are also property names."""
 
@@ -29,13 +29,13 @@ def check_signature(step: Step, scenario: Scenario) -> None:
     The decorator cannot check this, because parameters may be declared after the function.
     """
     takes_draw = step in scenario.operations.values() or step in scenario.load_steps
-    roles = _BY_POSITION if takes_draw else _BY_POSITION[:1]
+    roles = _POSITIONAL_ARGUMENTS if takes_draw else _POSITIONAL_ARGUMENTS[:1]
     arguments = list(inspect.signature(step.function).parameters.values())
     if any(argument.kind is argument.VAR_POSITIONAL for argument in arguments[:1]):
         return
     for role, argument in zip(roles, arguments, strict=False):
-        if _is_for_another_value(argument, role, scenario):
-            further = [each.name for each in arguments if _is_for_another_value(each, role, scenario)]
+        if _is_misplaced_argument(argument, role, scenario):
+            further = [each.name for each in arguments if _is_misplaced_argument(each, role, scenario)]
             names = dict.fromkeys([*roles, *further, *(each.name for each in step.arguments)])
             function = getattr(step.function, "__name__", step.name)
             raise UsageError(
@@ -44,7 +44,7 @@ def check_signature(step: Step, scenario: Scenario) -> None:
             )
 
 
-def _is_for_another_value(argument: inspect.Parameter, role: str, scenario: Scenario) -> bool:
+def _is_misplaced_argument(argument: inspect.Parameter, role: str, scenario: Scenario) -> bool:
     name = argument.name
     if argument.kind in (argument.KEYWORD_ONLY, argument.VAR_KEYWORD):
         return True
@@ -53,4 +53,4 @@ def _is_for_another_value(argument: inspect.Parameter, role: str, scenario: Scen
     declared = (*scenario.parameters, *scenario.lookups, *scenario._derived)  # noqa: SLF001  ours
     is_filled_by_name = name in declared or find_property(name) is not None
     has_default = argument.default is not argument.empty and argument.default is not None
-    return is_filled_by_name or has_default or name in _BY_POSITION
+    return is_filled_by_name or has_default or name in _POSITIONAL_ARGUMENTS

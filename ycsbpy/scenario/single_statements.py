@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.channels import Rows
 from ycsbpy.drivers.native_path import SingleStatementOperation
 from ycsbpy.drivers.places import record_call_site
-from ycsbpy.scenario.definition import RETRIES
-from ycsbpy.scenario.model_identity import identity_of
-from ycsbpy.scenario.steps import result_of_exception, with_parameters
+from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES
+from ycsbpy.scenario.model_identity import find_builtin_identity
+from ycsbpy.scenario.steps import bind_parameters, result_of_exception
 
 if TYPE_CHECKING:
     from ycsbpy._native.workload import DrawSource
@@ -25,9 +25,12 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Function, Scenario, Step
     from ycsbpy.scenario.load_config import LoadConfig
 
-__all__ = ["OPERATIONS", "single_statements"]
+__all__ = ["SINGLE_STATEMENT_OPERATIONS", "single_statements"]
 
-OPERATIONS = {"oltp": ("point_select", "update_index", "update_non_index", "delete"), "tpcb": ("select_only",)}
+SINGLE_STATEMENT_OPERATIONS = {
+    "oltp": ("point_select", "update_index", "update_non_index", "delete"),
+    "tpcb": ("select_only",),
+}
 """The built-in operations that consist of one SQL statement, by scenario name."""
 
 
@@ -35,9 +38,11 @@ def single_statements(
     scenario: Scenario, config: LoadConfig, step: Step, kind: int, source: DrawSource
 ) -> SingleStatementOperation | None:
     """Prepare a run's single-statement operation for the native engine. Return ``None`` if it must run in Python."""
-    if identity_of(config.source) is None or step.name not in OPERATIONS.get(scenario.name, ()):
+    if find_builtin_identity(config.source) is None or step.name not in SINGLE_STATEMENT_OPERATIONS.get(
+        scenario.name, ()
+    ):
         return None
-    function = with_parameters(step, scenario, config)
+    function = bind_parameters(step, scenario, config)
     empty, failure = _EmptyDb(), None
     try:
         next(function(empty, source.draw(0)).__await__(), None)
@@ -48,11 +53,11 @@ def single_statements(
     return SingleStatementOperation(
         name=step.name,
         kind=kind,
-        generate=_RecordingDb(function, source).generate_statement,
+        generate=_StatementCapturingDb(function, source).generate_statement,
         source_location=empty.locations.pop(),
         events_without_rows=empty.events,
         failure_without_rows=failure,
-        max_retries=config.integer("txn.retries") if config.was_set("txn.retries") else RETRIES,
+        max_retries=config.integer("txn.retries") if config.was_set("txn.retries") else DEFAULT_TXN_RETRIES,
     )
 
 
@@ -73,7 +78,7 @@ class _EmptyDb:
         self.events[event] += 1
 
 
-class _RecordingDb:
+class _StatementCapturingDb:
     """A fake ``db`` that captures each operation's statement and returns one row."""
 
     _call: SqlCall

@@ -18,63 +18,67 @@ from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.own_tables import RUNTIME_PLACEHOLDER
-from ycsbpy.scenario.script import file_of
+from ycsbpy.scenario.script import source_file_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
     from ycsbpy.scenario.definition import Step
 
-__all__ = ["checksum_of", "texts_of"]
+__all__ = ["collect_literals", "literals_checksum"]
 
-_FILE_NAME = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
+_FILE_NAME_PATTERN = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
 _MAX_FILE_BYTES = 16 << 20
-_STATEMENT = re.compile(r"\b(create|alter|rename|insert|replace|update|delete)|\.sql\b", re.IGNORECASE)
+_STATEMENT_PATTERN = re.compile(r"\b(create|alter|rename|insert|replace|update|delete)|\.sql\b", re.IGNORECASE)
 _TOKEN_OR_COMMENT = re.compile(r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL)
 """Matches an SQL token (captured), or a comment or pg_dump's random key (not captured). ``/*! … */`` is code in
 MySQL."""
 
 
-def texts_of(steps: Iterable[Step]) -> list[str]:
+def collect_literals(steps: Iterable[Step]) -> list[str]:
     """Return the literals and SQL files that the steps' functions use, in source order. Functions without source code
     are skipped."""
-    return [text for step in steps for text in _Collector(Path(file_of(step.function)).parent).of_value(step.function)]
+    return [
+        text
+        for step in steps
+        for text in _LiteralCollector(Path(source_file_of(step.function)).parent).visit_value(step.function)
+    ]
 
 
-def checksum_of(steps: Iterable[Step]) -> str:
+def literals_checksum(steps: Iterable[Step]) -> str:
     """Return a checksum of the literals that the steps use, ignoring comments, layout and variable names; empty without
     literals."""
-    tokens = [token for text in texts_of(steps) for token in _TOKEN_OR_COMMENT.findall(text) if token]
+    tokens = [token for text in collect_literals(steps) for token in _TOKEN_OR_COMMENT.findall(text) if token]
     return hashlib.sha256(json.dumps(tokens).encode()).hexdigest()[:12] if tokens else ""
 
 
-class _Collector:
+class _LiteralCollector:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         self._seen: set[int] = set()
 
-    def of_value(self, value: object) -> Iterator[str]:
+    def visit_value(self, value: object) -> Iterator[str]:
         if isinstance(value, Path):
-            yield from self._of_files(value)
+            yield from self._read_files(value)
         elif isinstance(value, str):
             yield value
-            if _FILE_NAME.fullmatch(value):
-                yield from self._of_files(Path(value))
+            if _FILE_NAME_PATTERN.fullmatch(value):
+                yield from self._read_files(Path(value))
         elif isinstance(value, int | bytes):
             yield repr(value)
         elif id(value) not in self._seen:
             self._seen.add(id(value))
             if isinstance(value, FunctionType):
-                yield from self._of_function(inspect.unwrap(value))
+                yield from self._visit_function(inspect.unwrap(value))
             elif isinstance(value, dict):
-                yield from (text for pair in value.items() for item in pair for text in self.of_value(item))
+                yield from (text for pair in value.items() for item in pair for text in self.visit_value(item))
             elif isinstance(value, list | tuple):
-                yield from (text for item in value for text in self.of_value(item))
+                yield from (text for item in value for text in self.visit_value(item))
 
-    def _of_files(self, path: Path) -> Iterator[str]:
+    def _read_files(self, path: Path) -> Iterator[str]:
         """Yield the contents of the files that match a path or glob. Falls back to subfolders, because the code may
         join a folder to the name."""
-        if not _FILE_NAME.fullmatch(path.name):
+        if not _FILE_NAME_PATTERN.fullmatch(path.name):
             return
         with suppress(OSError, ValueError):
             folder = (self._folder / path).parent
@@ -82,8 +86,8 @@ class _Collector:
                 if file.is_file() and file.stat().st_size <= _MAX_FILE_BYTES:
                     yield file.read_text(encoding="utf-8", errors="replace")
 
-    def _of_function(self, function: FunctionType) -> Iterator[str]:
-        file = Path(file_of(function))
+    def _visit_function(self, function: FunctionType) -> Iterator[str]:
+        file = Path(source_file_of(function))
         if self._folder not in (file.parent, file.parent.parent):
             return
         try:
@@ -97,37 +101,37 @@ class _Collector:
         definitions = (node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef))
         if definition := next(definitions, None):
             for statement in definition.body:
-                yield from self._of_node(statement, variables)
+                yield from self._visit_node(statement, variables)
 
-    def _of_node(self, node: ast.AST, variables: Mapping[str, object]) -> Iterator[str]:
+    def _visit_node(self, node: ast.AST, variables: Mapping[str, object]) -> Iterator[str]:
         children: Iterable[ast.AST] = ast.iter_child_nodes(node)
         match node:
             case ast.Expr(value=ast.Constant()):  # a docstring
                 return
             case ast.Constant(value=value):
-                yield from self.of_value(value)
+                yield from self.visit_value(value)
             case ast.JoinedStr(values=parts):
-                yield _joined_text(node, variables)
+                yield _evaluate_string(node, variables)
                 children = [part.value for part in parts if isinstance(part, ast.FormattedValue)]
             case ast.BinOp(op=ast.Add()):
-                yield _joined_text(node, variables)
+                yield _evaluate_string(node, variables)
             case ast.Name(id=name):
-                yield from self._of_variable(name, variables.get(name))
+                yield from self._visit_variable(name, variables.get(name))
             case ast.Attribute(value=ast.Name(id=owner), attr=name) if isinstance(variables.get(owner), ModuleType):
-                yield from self._of_variable(name, vars(variables[owner]).get(name))
+                yield from self._visit_variable(name, vars(variables[owner]).get(name))
         for child in children:
-            yield from self._of_node(child, variables)
+            yield from self._visit_node(child, variables)
 
-    def _of_variable(self, name: str, value: object) -> list[str]:
+    def _visit_variable(self, name: str, value: object) -> list[str]:
         """Return a variable's literals if it is a constant, a function or a statement. Other variables may be state,
         such as a counter."""
-        texts = list(self.of_value(value))
-        if name.isupper() or callable(value) or any(map(_STATEMENT.search, texts)):
+        texts = list(self.visit_value(value))
+        if name.isupper() or callable(value) or any(map(_STATEMENT_PATTERN.search, texts)):
             return texts
         return []
 
 
-def _joined_text(node: ast.expr, variables: Mapping[str, object]) -> str:
+def _evaluate_string(node: ast.expr, variables: Mapping[str, object]) -> str:
     """Evaluate an f-string or a concatenation, with a placeholder for each part that is not constant."""
     match node:
         case ast.Constant(value=str(text)):
@@ -135,9 +139,9 @@ def _joined_text(node: ast.expr, variables: Mapping[str, object]) -> str:
         case ast.Name(id=name) if isinstance(variables.get(name), str):
             return str(variables[name])
         case ast.FormattedValue(value=value):
-            return _joined_text(value, variables)
+            return _evaluate_string(value, variables)
         case ast.JoinedStr(values=parts):
-            return "".join(_joined_text(part, variables) for part in parts)
+            return "".join(_evaluate_string(part, variables) for part in parts)
         case ast.BinOp(left=left, op=ast.Add(), right=right):
-            return _joined_text(left, variables) + _joined_text(right, variables)
+            return _evaluate_string(left, variables) + _evaluate_string(right, variables)
     return RUNTIME_PLACEHOLDER

@@ -24,7 +24,7 @@ class StepOrder(KeyOrder):
         """Start with all steps blocked. ``operations`` is this shard's operation count per step, keyed by operation
         kind."""
         super().__init__()
-        self._left = dict(operations)
+        self._remaining = dict(operations)
         self._has_failure = False
         self.opened = {kind: asyncio.Event() for kind in operations}
         self._ended = {kind: asyncio.Event() for kind in operations}
@@ -37,8 +37,8 @@ class StepOrder(KeyOrder):
     def record_completion(self, kind: int, *, is_ok: bool) -> None:
         """Record that an operation of a load step has finished or will never start."""
         self._has_failure |= not is_ok
-        self._left[kind] -= 1
-        if not self._left[kind]:
+        self._remaining[kind] -= 1
+        if not self._remaining[kind]:
             self._ended[kind].set()
 
     async def wait_for_clients(self) -> None:
@@ -47,11 +47,11 @@ class StepOrder(KeyOrder):
     async def run_step(self, kind: int) -> bool:
         """Let the clients start a load step, and wait until it finishes. Return whether all operations succeeded."""
         self.opened[kind].set()
-        if self._left[kind]:
+        if self._remaining[kind]:
             await self._ended[kind].wait()
         return not self._has_failure
 
-    def open_all(self) -> None:
+    def release_all(self) -> None:
         """Release all waiting clients after the phase was stopped."""
         for event in self.opened.values():
             event.set()

@@ -15,14 +15,21 @@ from ycsbpy.drivers.sessions import SessionFactory, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.measure.mistakes import ScriptErrorResult
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.scenario.awaits import CLIENT
-from ycsbpy.scenario.cancellation import failing_if_cancelled_inside
-from ycsbpy.scenario.client_count import ALL_CLIENTS
-from ycsbpy.scenario.db import Db, MissingAwaitError, Table, database_failure, ends_as_expected, is_script_error
-from ycsbpy.scenario.definition import checked_tables
+from ycsbpy.scenario.awaits import CURRENT_CLIENT
+from ycsbpy.scenario.cancellation import fail_on_inner_cancellation
+from ycsbpy.scenario.client_count import TOTAL_CLIENT_COUNT
+from ycsbpy.scenario.db import (
+    Db,
+    MissingAwaitError,
+    TableHandle,
+    database_failure,
+    is_expected_outcome,
+    is_script_error,
+)
+from ycsbpy.scenario.definition import validate_table_names
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback
 from ycsbpy.scenario.repeating import IdempotentDb, IdempotentTable
-from ycsbpy.scenario.script import file_of, located, source_location_of
+from ycsbpy.scenario.script import format_error_with_location, source_file_of, source_location_of
 from ycsbpy.scenario.settings import CallSettings
 from ycsbpy.scenario.unawaited import unawaited_line
 
@@ -34,26 +41,26 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Function, Scenario, Step
 
 __all__ = [
-    "Performer",
-    "call_plain",
+    "StepExecutor",
+    "bind_parameters",
+    "call_sync_step",
     "exception_text",
+    "make_table_handle",
     "result_of_exception",
     "table_names",
-    "table_of",
-    "with_parameters",
 ]
 
 _OK_RESULT = Result(Outcome.OK)
 
 
-def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
+def make_table_handle(scenario: Scenario, config: Config, driver: DriverBase) -> TableHandle:
     """Create the table handle for a scenario's ``db``. Raises ``NotSupportedError`` if the driver has no key-value
     API."""
     if not isinstance(driver, Driver):
         raise NotSupportedError(f"{driver.name} has no key-value API, which a scenario needs")
     settings = CallSettings.from_config(config, capabilities_of(driver))
     access = driver.access(config.text("table"), atomic=scenario.atomic, read_timestamps=settings.read_timestamps)
-    table = Table(
+    table = TableHandle(
         access,
         is_raw=settings.is_raw,
         has_transactions=scenario.has_transactions,
@@ -68,12 +75,12 @@ def table_of(scenario: Scenario, config: Config, driver: DriverBase) -> Table:
     return replace(table, seconds=access.seconds, has_sessions=True)
 
 
-def with_parameters(
-    step: Step, scenario: Scenario, config: Config, found: Mapping[str, object] | None = None
+def bind_parameters(
+    step: Step, scenario: Scenario, config: Config, before_run_results: Mapping[str, object] | None = None
 ) -> Function:
     """Return a step's function with its parameter values bound.
 
-    ``found`` has the results of the ``before_run`` hooks, if they have run. Raises ``UsageError`` for an unknown
+    ``before_run_results`` has the results of the ``before_run`` hooks, if they have run. Raises ``UsageError`` for an unknown
     parameter.
     """
     values = {}
@@ -84,10 +91,10 @@ def with_parameters(
                 raise UsageError(
                     f"{source_location_of(step.function)}: {step.name}: only operations get the result of {name}"
                 )
-            values[name] = (found or {}).get(name)
+            values[name] = (before_run_results or {}).get(name)
             continue
         if derived := scenario._derived.get(name):  # noqa: SLF001  ours
-            values[name] = call_plain(derived, scenario, config)
+            values[name] = call_sync_step(derived, scenario, config)
             continue
         if name not in scenario.parameters and argument.default is not argument.empty:
             continue
@@ -97,21 +104,23 @@ def with_parameters(
             )
             raise UsageError(f"{source_location_of(step.function)}: {step.name}: there is no parameter {name}{hint}")
         values[name] = config.value(name)
-        if name == "threadcount" and ALL_CLIENTS.get():
-            values[name] = ALL_CLIENTS.get()
+        if name == "threadcount" and TOTAL_CLIENT_COUNT.get():
+            values[name] = TOTAL_CLIENT_COUNT.get()
     return partial(step.function, **values) if values else step.function
 
 
-def call_plain(step: Step, scenario: Scenario, config: Config) -> object:
+def call_sync_step(step: Step, scenario: Scenario, config: Config) -> object:
     """Call a synchronous function that takes only scenario parameters, such as ``count=``. Raises ``UsageError`` if it
     fails."""
-    function = with_parameters(step, scenario, config)
+    function = bind_parameters(step, scenario, config)
     try:
         return function()
     except UsageError:
         raise
     except Exception as error:
-        raise UsageError(f"{step.name} has failed: {located(error, file_of(step.function))}") from error
+        raise UsageError(
+            f"{step.name} has failed: {format_error_with_location(error, source_file_of(step.function))}"
+        ) from error
 
 
 def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
@@ -119,39 +128,39 @@ def table_names(scenario: Scenario, config: Config) -> tuple[str, ...]:
     function = scenario._tables_function  # noqa: SLF001  ours
     if function is None:
         return scenario.tables
-    if not (names := checked_tables(call_plain(function, scenario, config))):
+    if not (names := validate_table_names(call_sync_step(function, scenario, config))):
         raise UsageError(f"{source_location_of(function.function)}: the function of tables= returns no name")
     return names
 
 
-class Performer(OperationCaller):
+class StepExecutor(OperationCaller):
     """Executes the operations of one scenario step and counts their database calls. ``function`` has its parameters
     bound."""
 
-    def __init__(self, step: Step, function: Function, table: Table, seed: int, phase: Phase) -> None:
+    def __init__(self, step: Step, function: Function, table: TableHandle, seed: int, phase: Phase) -> None:
         self._step = step
         if phase != Phase.LOAD:
             table = replace(table, expected=step.expected | {ROLLBACK})
         self._is_transaction = bool(step.transaction) and not table.is_raw
-        mode = table.mode(step.transaction) if self._is_transaction else None
+        mode = table.transaction_options(step.transaction) if self._is_transaction else None
         db_type = IdempotentDb if isinstance(table, IdempotentTable) else Db
-        function = failing_if_cancelled_inside(function)
+        function = fail_on_inner_cancellation(function)
         super().__init__(
-            function, table, DrawSource(seed, phase), mode, db_type=db_type, client=CLIENT, done=_OK_RESULT
+            function, table, DrawSource(seed, phase), mode, db_type=db_type, client=CURRENT_CLIENT, done=_OK_RESULT
         )
         if table.has_sessions:
             self.tally.statements = table.access.statements
 
     def _result_of_error(self, db: Db, error: BaseException) -> Result:
         """Convert an exception from a scenario's function to the operation's result. Called from Cython."""
-        if ends_as_expected(db, error):
+        if is_expected_outcome(db, error):
             return _OK_RESULT
-        of_transaction = error if self._is_transaction and isinstance(error, AccessError) else None
-        failure = database_failure(db, of_transaction)
+        transaction_error = error if self._is_transaction and isinstance(error, AccessError) else None
+        failure = database_failure(db, transaction_error)
         if failure is None:
             return result_of_exception(self._step, error)
-        if is_script_error(db, of_transaction):
-            detail = exception_text(self._step, of_transaction or db._failure or error)  # noqa: SLF001
+        if is_script_error(db, transaction_error):
+            detail = exception_text(self._step, transaction_error or db._failure or error)  # noqa: SLF001
             return ScriptErrorResult(failure.outcome, error=failure.error, detail=detail)
         return failure
 
@@ -167,20 +176,20 @@ def exception_text(step: Step, error: BaseException) -> str:
         error = error.exceptions[0]
     if isinstance(error, MissingAwaitError):
         line = error.line
-        if error.is_of_db:
+        if error.is_db_call:
             line = unawaited_line(step.function) or line
-        location = _line_text(*line) if line else source_location_of(step.function)
+        location = _format_location(*line) if line else source_location_of(step.function)
         return f"{location}: in {step.name}, {error}"
     if isinstance(error, Rollback):
-        return located(error, file_of(step.function), NOTHING_TO_ROLL_BACK)
+        return format_error_with_location(error, source_file_of(step.function), NOTHING_TO_ROLL_BACK)
     if isinstance(error, StatementError) and error.line is not None:
-        return f"{_line_text(*error.line)}: {error.result.detail}"
+        return f"{_format_location(*error.line)}: {error.result.detail}"
     if isinstance(error, AccessError):
-        return located(error, file_of(step.function), error.result.detail)
-    return located(error, file_of(step.function), _missing_call(error))
+        return format_error_with_location(error, source_file_of(step.function), error.result.detail)
+    return format_error_with_location(error, source_file_of(step.function), _unknown_method_message(error))
 
 
-def _missing_call(error: BaseException) -> str:
+def _unknown_method_message(error: BaseException) -> str:
     """Return a message for the use of a nonexistent ``db`` or ``draw`` method, such as ``db.execute``; empty for other
     errors."""
     if not isinstance(error, AttributeError) or not isinstance(error.obj, Db | Draw):
@@ -189,5 +198,5 @@ def _missing_call(error: BaseException) -> str:
     return f"{name} has no {error.name}; it has {', '.join(each for each in dir(kind) if not each.startswith('_'))}"
 
 
-def _line_text(file: str, number: int) -> str:
+def _format_location(file: str, number: int) -> str:
     return f"{Path(file).name}:{number}"

@@ -7,38 +7,38 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import format_value
 from ycsbpy.errors import RunError
-from ycsbpy.scenario.load_config import FOUND_IN_TABLES
-from ycsbpy.scenario.traits import external_parameter
-from ycsbpy.scenario.unmeasured import call_step, unmeasured_db
+from ycsbpy.scenario.load_config import DETECTED_SIZE_ORIGIN
+from ycsbpy.scenario.traits import external_tables_parameter
+from ycsbpy.scenario.unmeasured import call_hook_with_db, unmeasured_db
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.scenario.load_config import LoadConfig
 
-__all__ = ["with_found_size"]
+__all__ = ["with_detected_size"]
 
 
-async def with_found_size(config: LoadConfig, driver: DriverBase) -> Config:
+async def with_detected_size(config: LoadConfig, driver: DriverBase) -> Config:
     """Fill in unset size parameters from the existing tables, using the scenario's ``find_size`` function.
 
     Raises ``RunError`` or ``ClusterError`` if another tool's tables cannot be read.
     """
     scenario = config.scenario
     step = scenario._traits.find_size
-    if step is None or config.has_found_size():
+    if step is None or config.has_detected_size():
         return config
     given = {name for name in config.settings if config.was_set(name) and not config.is_example(name)}
     try:
         with unmeasured_db(scenario, config, driver, only_reads=True) as db:
-            found = await call_step(db, step, scenario, config, given)
+            found = await call_hook_with_db(db, step, scenario, config, given)
     except RunError as error:
-        if name := external_parameter(scenario, config):
+        if name := external_tables_parameter(scenario, config):
             raise RunError(f"{name}: the tables cannot be used: {error}") from error
         return config  # the command itself reports that the scenario's tables are missing
     values = {name: format_value(value) for name, value in found.items() if name not in given}
     completed: Config = config
     for name, text in values.items():
-        completed = completed.with_value(name, text, FOUND_IN_TABLES)
+        completed = completed.with_value(name, text, DETECTED_SIZE_ORIGIN)
     used = ", ".join(f"{name}={text}" for name, text in values.items())
     return completed.with_warning(f"using {used}, as found in the tables") if values else config

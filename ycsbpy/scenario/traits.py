@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config.values import format_value, printable
 from ycsbpy.errors import UsageError
-from ycsbpy.scenario.steps import call_plain, table_names
+from ycsbpy.scenario.steps import call_sync_step, table_names
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -21,19 +21,19 @@ if TYPE_CHECKING:
 
 __all__ = [
     "advice_on_tables",
-    "external_parameter",
+    "external_tables_parameter",
+    "for_each_arguments",
     "for_partial_load",
-    "implied_by_parts",
-    "items_of",
     "key_ranges",
+    "partial_load_parameters",
     "validation_warnings",
     "without_unused_steps",
 ]
 
-_IN_PARTS = "a load in parts"
+_PARTIAL_LOAD_ORIGIN = "a load in parts"
 
 
-def external_parameter(scenario: Scenario, config: Config) -> str:
+def external_tables_parameter(scenario: Scenario, config: Config) -> str:
     """Return the parameter with which the user has chosen another tool's tables; empty for the scenario's own."""
     return next((name for name in scenario._traits.external if not config.is_default(name)), "")
 
@@ -45,11 +45,11 @@ def advice_on_tables(scenario: Scenario) -> str:
     return f"for another tool's tables, write {flags}" if flags else "the scenario's statements name its tables"
 
 
-def items_of(step: Step, scenario: Scenario, config: Config) -> Sequence[tuple[object, ...]]:
+def for_each_arguments(step: Step, scenario: Scenario, config: Config) -> Sequence[tuple[object, ...]]:
     """Return the arguments after ``db`` for each call of an ``after_load`` function."""
     if step._for_each is None:
         return [()]
-    return [(item,) for item in cast("Iterable[object]", call_plain(step._for_each, scenario, config))]
+    return [(item,) for item in cast("Iterable[object]", call_sync_step(step._for_each, scenario, config))]
 
 
 def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
@@ -58,7 +58,7 @@ def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
     scenario = config.scenario
     if (step := scenario._traits.key_ranges) is None:
         return {}
-    ranges = cast("Mapping[str, Sequence[int]]", call_plain(step, scenario, config))
+    ranges = cast("Mapping[str, Sequence[int]]", call_sync_step(step, scenario, config))
     if unknown := sorted(ranges.keys() - table_names(scenario, config)):
         raise UsageError(f"key_ranges: {printable(unknown[0])} is not in tables=")
     return ranges
@@ -67,10 +67,12 @@ def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
 def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
     """Return the scenario without ``after_load`` hooks that have no items, and without its load if it uses another
     tool's tables."""
-    if external_parameter(scenario, config):
+    if external_tables_parameter(scenario, config):
         scenario = copy(scenario)
         scenario.schema_steps, scenario._load_steps, scenario._after_load_steps = {}, {}, {}
-    needed = {name: step for name, step in scenario._after_load_steps.items() if items_of(step, scenario, config)}
+    needed = {
+        name: step for name, step in scenario._after_load_steps.items() if for_each_arguments(step, scenario, config)
+    }
     if len(needed) < len(scenario._after_load_steps):
         scenario = copy(scenario)
         scenario._after_load_steps = needed
@@ -80,21 +82,21 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
 def for_partial_load(config: LoadConfig) -> Config:
     """Apply the scenario's ``partial_load`` parameter values if the user split a load whose stages must run in
     sequence."""
-    if not config.dividing_property() or not config.has_order or config.continues_load():
+    if not config.partial_load_property() or not config.has_sequential_steps or config.is_resumed_load():
         return config
     declared = config.scenario._traits.partial_load
     values = {name: format_value(value) for name, value in declared.items() if not config.was_set(name)}
     adapted: Config = config
     for name, text in values.items():
-        adapted = adapted.with_value(name, text, _IN_PARTS)
+        adapted = adapted.with_value(name, text, _PARTIAL_LOAD_ORIGIN)
     used = ", ".join(f"{name}={text}" for name, text in values.items())
     return adapted.with_warning(f"a load in parts uses {used}; to keep the defaults, load with --workers")
 
 
-def implied_by_parts(config: Config) -> list[str]:
+def partial_load_parameters(config: Config) -> list[str]:
     """Return the parameters that ``for_partial_load`` has set. They need not match those of an existing table, because
     their values work with every completely loaded table."""
-    return [name for name in config.settings if config.origin(name) == _IN_PARTS]
+    return [name for name in config.settings if config.origin(name) == _PARTIAL_LOAD_ORIGIN]
 
 
 def validation_warnings(config: LoadConfig, command: Command) -> list[str]:
@@ -103,4 +105,4 @@ def validation_warnings(config: LoadConfig, command: Command) -> list[str]:
     if (step := scenario._traits.validate) is None:
         return []
     step = replace(step, function=partial(step.function, command), arguments=step.arguments[1:])
-    return [printable(text, 400) for text in cast("Sequence[str] | None", call_plain(step, scenario, config)) or ()]
+    return [printable(text, 400) for text in cast("Sequence[str] | None", call_sync_step(step, scenario, config)) or ()]

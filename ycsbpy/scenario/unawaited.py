@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 __all__ = ["unawaited_line"]
 
-_CALLS = (
+_DB_METHODS = (
     *("get", "get_many", "put", "put_many", "delete", "delete_many", "compare_and_swap", "scan"),
     *("sql", "command", "transaction"),
 )
@@ -27,11 +27,11 @@ _Definition = ast.FunctionDef | ast.AsyncFunctionDef
 def unawaited_line(function: Function) -> tuple[str, int] | None:
     """Return the file and line of the first unawaited ``db`` call in a function, or in its helpers in the same file."""
     code = getattr(inspect.unwrap(function), "__code__", None)
-    return None if code is None else _first_in(code)
+    return None if code is None else _find_unawaited_call(code)
 
 
 @lru_cache(maxsize=64)
-def _first_in(code: CodeType) -> tuple[str, int] | None:
+def _find_unawaited_call(code: CodeType) -> tuple[str, int] | None:
     linecache.checkcache(code.co_filename)
     try:
         tree = ast.parse("".join(linecache.getlines(code.co_filename)))
@@ -42,7 +42,7 @@ def _first_in(code: CodeType) -> tuple[str, int] | None:
     for definition in reached:  # the list grows during the loop
         if lines := list(_lines_without_await(definition)):
             return code.co_filename, min(lines)
-        names = _names(definition)
+        names = _referenced_names(definition)
         reached += [node for node in defined if node.name in names and node not in reached]
     return None
 
@@ -55,25 +55,25 @@ def _lines_without_await(definition: _Definition) -> Iterator[int]:
     """Yield the line of each ``db`` call that is neither awaited nor returned, directly or through a variable."""
     receivers = {"db", *(argument.arg for argument in definition.args.args[:1])}
     passing: list[ast.AST] = [node for node in ast.walk(definition) if isinstance(node, ast.Await | ast.Return)]
-    names = {name for node in passing for name in _names(node)} - receivers
+    names = {name for node in passing for name in _referenced_names(node)} - receivers
     for node in ast.walk(definition):
-        if isinstance(node, ast.Assign) and any(_names(target) & names for target in node.targets):
+        if isinstance(node, ast.Assign) and any(_referenced_names(target) & names for target in node.targets):
             passing.append(node.value)
-        elif isinstance(node, ast.Call) and _keeps_calls(node.func, names):
+        elif isinstance(node, ast.Call) and _consumes_coroutine(node.func, names):
             passing += node.args
     passed = {inner for node in passing for inner in ast.walk(node)}
     for node in ast.walk(definition):
         match node:
-            case ast.Call(ast.Attribute(ast.Name(receiver), call)) if receiver in receivers and call in _CALLS:
+            case ast.Call(ast.Attribute(ast.Name(receiver), call)) if receiver in receivers and call in _DB_METHODS:
                 if node not in passed:
                     yield node.lineno
 
 
-def _keeps_calls(function: ast.expr, awaited: set[str]) -> bool:
+def _consumes_coroutine(function: ast.expr, awaited: set[str]) -> bool:
     """Whether a called function takes over a coroutine: it creates a task, or adds to a list that is awaited."""
     makes_task = isinstance(function, ast.Attribute) and function.attr in ("create_task", "ensure_future", "gather")
-    return makes_task or bool(_names(function) & awaited)
+    return makes_task or bool(_referenced_names(function) & awaited)
 
 
-def _names(tree: ast.AST) -> set[str]:
+def _referenced_names(tree: ast.AST) -> set[str]:
     return {node.id for node in ast.walk(tree) if isinstance(node, ast.Name)}

@@ -12,10 +12,10 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import READ_ONLY_HOOK_MESSAGE
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.scenario.awaits import noticing_awaits
-from ycsbpy.scenario.cancellation import failing_if_cancelled_inside
-from ycsbpy.scenario.db import Db, Table, check_calls, database_failure, is_script_error
-from ycsbpy.scenario.steps import exception_text, table_of, with_parameters
+from ycsbpy.scenario.awaits import detect_missing_awaits
+from ycsbpy.scenario.cancellation import fail_on_inner_cancellation
+from ycsbpy.scenario.db import Db, TableHandle, database_failure, is_script_error, raise_unhandled_errors
+from ycsbpy.scenario.steps import bind_parameters, exception_text, make_table_handle
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import Session
     from ycsbpy.scenario.definition import Function, Scenario, Step
 
-__all__ = ["call_once", "call_step", "call_with", "connect_clients", "unmeasured_db"]
+__all__ = ["call_and_check", "call_hook", "call_hook_with_db", "connect_clients", "unmeasured_db"]
 
 
 @contextmanager
@@ -33,9 +33,9 @@ def unmeasured_db(
     scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool, db_type: type[Db] = Db
 ) -> Iterator[Db]:
     """Provide a ``db`` for a hook or check, whose calls are not measured."""
-    table = replace(table_of(scenario, config, driver), pessimistic=False)
+    table = replace(make_table_handle(scenario, config, driver), pessimistic=False)
     if not table.has_sessions:
-        access = _ReadOnly(table.access) if only_reads else table.access
+        access = _ReadOnlyAccess(table.access) if only_reads else table.access
         yield db_type(replace(table, access=access), access)
         return
     sessions = table.access.unmeasured(only_reads=only_reads)
@@ -46,38 +46,38 @@ def unmeasured_db(
         session.release()
 
 
-async def call_with(db: Db, function: Function, *arguments: object) -> Any:
+async def call_and_check(db: Db, function: Function, *arguments: object) -> Any:
     """Call ``function(db, *arguments)`` and return its result. Also raises for database calls that failed silently or
     were not awaited."""
-    with noticing_awaits() as client:
+    with detect_missing_awaits() as client:
         client.db = db
-        result = await failing_if_cancelled_inside(function)(db, *arguments)
-    check_calls(db)
+        result = await fail_on_inner_cancellation(function)(db, *arguments)
+    raise_unhandled_errors(db)
     if db._table.has_sessions:  # noqa: SLF001  hidden from users
         db._calls.check_ended()  # noqa: SLF001
     return result
 
 
-async def call_once(step: Step, scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool) -> Any:
+async def call_hook(step: Step, scenario: Scenario, config: Config, driver: DriverBase, *, only_reads: bool) -> Any:
     """Call a scenario's hook with a new ``db``, and return its result.
 
     Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
     """
     with unmeasured_db(scenario, config, driver, only_reads=only_reads) as db:
-        result = await call_step(db, step, scenario, config)
+        result = await call_hook_with_db(db, step, scenario, config)
     setting = getattr(db._table.access, "first_session_change", "")  # noqa: SLF001  only SQL servers have it
     if setting and step in scenario.lookups.values():
         connection_log().setting_before_run = printable(safe_data(" ".join(setting.split())), 80)
     return result
 
 
-async def call_step(db: Db, step: Step, scenario: Scenario, config: Config, *arguments: object) -> Any:
+async def call_hook_with_db(db: Db, step: Step, scenario: Scenario, config: Config, *arguments: object) -> Any:
     """Call a scenario's hook with the given ``db`` and ``arguments``, and return its result.
 
     Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
     """
     try:
-        return await call_with(db, with_parameters(step, scenario, config), *arguments)
+        return await call_and_check(db, bind_parameters(step, scenario, config), *arguments)
     except ClusterError as error:  # a query of the guard has failed
         raise ClusterError(f"{step.name} has failed: {error}") from error
     except (Exception, SystemExit) as error:
@@ -86,7 +86,7 @@ async def call_step(db: Db, step: Step, scenario: Scenario, config: Config, *arg
         raise RunError(f"{step.name} has failed: {exception_text(step, error)}") from error
 
 
-async def connect_clients(scenario: Scenario, config: Config, table: Table, clients: int) -> None:
+async def connect_clients(scenario: Scenario, config: Config, table: TableHandle, clients: int) -> None:
     """Open a session for each client of a phase, and run the ``on_connect`` hooks on it.
 
     Raises ``ClusterError`` if the database fails, and ``RunError`` for a script error.
@@ -112,21 +112,21 @@ class _OnConnect:
     steps: tuple[Step, ...]
     scenario: Scenario
     config: Config
-    table: Table = field(compare=False)
+    table: TableHandle = field(compare=False)
 
     async def __call__(self, session: Session) -> None:
         for step in self.steps:
-            await call_step(Db(self.table, session), step, self.scenario, self.config)
+            await call_hook_with_db(Db(self.table, session), step, self.scenario, self.config)
 
 
 @dataclass
-class _ReadOnly:
+class _ReadOnlyAccess:
     """A table access wrapper that rejects writes and forwards all other calls."""
 
     target: Any
 
-    def begin(self, *, pessimistic: bool) -> _ReadOnly:
-        return _ReadOnly(self.target.begin())
+    def begin(self, *, pessimistic: bool) -> _ReadOnlyAccess:
+        return _ReadOnlyAccess(self.target.begin())
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith(("put", "delete", "compare")):

@@ -10,22 +10,22 @@ from ycsbpy.config.values import Kind
 if TYPE_CHECKING:
     from ycsbpy.config import Config
 
-__all__ = ["AUTO", "WORKERS", "workers_of", "workers_property"]
+__all__ = ["AUTO", "WORKERS_PROPERTY", "workers_property", "workers_setting"]
 
 AUTO = "auto"
-WORKERS = "workers"
+WORKERS_PROPERTY = "workers"
 """The name of the worker-count property. Every scenario has it, unless a parameter or a driver's property uses the
 name."""
-_ABOUT_WORKERS = "How many worker processes run the scenario if --workers is not given: a number or auto."
+_WORKERS_HELP = "How many worker processes run the scenario if --workers is not given: a number or auto."
 
 
 def workers_property(*, is_stateless: bool) -> Property:
     """Create the ``workers`` property. It defaults to ``auto`` only for a stateless scenario, because processes do not
     share globals."""
-    return Property(WORKERS, Kind.TEXT, AUTO if is_stateless else "1", _ABOUT_WORKERS, affects_result=False)
+    return Property(WORKERS_PROPERTY, Kind.TEXT, AUTO if is_stateless else "1", _WORKERS_HELP, affects_result=False)
 
 
-def workers_of(config: Config) -> str | None:
+def workers_setting(config: Config) -> str | None:
     """Return the scenario's ``workers`` setting, a number or ``auto``; ``None`` if there is no such property."""
-    entry = config.properties.get(WORKERS)
-    return config.text(WORKERS) if entry is not None and entry.meaning == _ABOUT_WORKERS else None
+    entry = config.properties.get(WORKERS_PROPERTY)
+    return config.text(WORKERS_PROPERTY) if entry is not None and entry.meaning == _WORKERS_HELP else None

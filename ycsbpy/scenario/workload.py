@@ -16,13 +16,13 @@ from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.scenario.checks import run_checks
 from ycsbpy.scenario.dry_run import dry_run_lines
 from ycsbpy.scenario.fitting_databases import advise_databases
-from ycsbpy.scenario.known_statements import ONLY_COUNTING_ROWS, find_statements
-from ycsbpy.scenario.model_identity import identity_of
-from ycsbpy.scenario.rehearsal import ALL_CALLS, DryRun
+from ycsbpy.scenario.known_statements import ROW_COUNT_ONLY_SCENARIOS, find_statements
+from ycsbpy.scenario.model_identity import find_builtin_identity
+from ycsbpy.scenario.rehearsal import ALL_APIS, DryRun
 from ycsbpy.scenario.script import Script
 from ycsbpy.scenario.single_statements import single_statements
-from ycsbpy.scenario.steps import Performer, table_names, table_of, with_parameters
-from ycsbpy.scenario.unmeasured import call_once, connect_clients
+from ycsbpy.scenario.steps import StepExecutor, bind_parameters, make_table_handle, table_names
+from ycsbpy.scenario.unmeasured import call_hook, connect_clients
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -35,13 +35,13 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Operation, Result
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.load_config import LoadConfig
-    from ycsbpy.scenario.rehearsal import CommandCheck, Rehearsed
+    from ycsbpy.scenario.rehearsal import CommandCheck, SimulatedOperation
 
 __all__ = ["ScenarioWorkload"]
 
-_FIRST_KIND = len(KIND_NAMES)
-_SAMPLE_FOR_KEYS = 20_000
-_SAMPLE_FOR_SIZE = 200
+_FIRST_SCENARIO_KIND = len(KIND_NAMES)
+_KEY_SAMPLE_RECORDS = 20_000
+_SIZE_SAMPLE_RECORDS = 200
 
 
 class ScenarioWorkload(OperationChooser, Workload):
@@ -53,29 +53,29 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     describes_table = True
     seed: int
-    _calls_of_database = ALL_CALLS
+    _supported_apis = ALL_APIS
     """The APIs (``keys``, ``sql``, ``command``) that a dry run accepts; all of them until the database is known."""
     _check_command: CommandCheck | None = None
 
     def __init__(self, scenario: Scenario, config: LoadConfig, seed: int) -> None:
         self.scenario, self.config, self.seed = scenario, config, seed
         self.script = config.source if isinstance(config.source, Script) else None
-        self._identity = identity_of(config.source)
+        self._identity = find_builtin_identity(config.source)
         self.table = config.text("table")
         self.tables = table_names(scenario, config)
         self.weights = {name: config.number(f"weight.{name}") for name in scenario.operations}
         self._steps = [*scenario.operations.values(), *scenario.load_steps]
         self.kind_names = (*KIND_NAMES, *(step.name for step in self._steps))
         weights = list(self.weights.values()) if any(self.weights.values()) else [1]
-        super().__init__(seed, weights, _FIRST_KIND)
+        super().__init__(seed, weights, _FIRST_SCENARIO_KIND)
         self.needs_load = scenario.load_step is not None
-        self._lookup_results: dict[str, object] = {}
+        self._before_run_results: dict[str, object] = {}
         """The results of the ``before_run`` hooks, shared with reseeded copies of this workload."""
         self.checks_table = bool(scenario.checks)
         self.batches = scenario.loads_in_blocks
 
     def _ycsbpy_for_load(self) -> Workload:
-        return replace(self.config, is_of_load=True).make_workload(self.seed)
+        return replace(self.config, is_load=True).make_workload(self.seed)
 
     def operation_names(self, phase: Phase) -> Sequence[str]:
         if phase == Phase.LOAD:
@@ -83,14 +83,14 @@ class ScenarioWorkload(OperationChooser, Workload):
         return [name for name, weight in self.weights.items() if weight]
 
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
-        table = table_of(self.scenario, self.config, driver)
+        table = make_table_handle(self.scenario, self.config, driver)
         calls = {}
-        for kind, step in enumerate(self.scenario.operations.values(), _FIRST_KIND):
+        for kind, step in enumerate(self.scenario.operations.values(), _FIRST_SCENARIO_KIND):
             counted = replace(table, access=table.access.for_operation_kind(kind))
             if table.has_sessions:
-                counted.access.only_counts_rows = self._identity in ONLY_COUNTING_ROWS
-            function = with_parameters(step, self.scenario, self.config, self._lookup_results)
-            calls[kind] = Performer(step, function, counted, self.seed, phase).execute
+                counted.access.only_counts_rows = self._identity in ROW_COUNT_ONLY_SCENARIOS
+            function = bind_parameters(step, self.scenario, self.config, self._before_run_results)
+            calls[kind] = StepExecutor(step, function, counted, self.seed, phase).execute
         return calls
 
     async def create_schema(self, driver: DriverBase, notify: Callable[[str], None]) -> None:
@@ -98,13 +98,13 @@ class ScenarioWorkload(OperationChooser, Workload):
         ``ClusterError`` if the database fails."""
         for name, step in self.scenario.schema_steps.items():
             notify(f"creating the schema: {name} …")
-            await call_once(step, self.scenario, self.config, driver, only_reads=False)
+            await call_hook(step, self.scenario, self.config, driver, only_reads=False)
 
     def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
         names = self.operation_names(phase)
         if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).scenario_calls:
             return None
-        step, kind = self.scenario.operations[names[0]], self.kind_names.index(names[0], _FIRST_KIND)
+        step, kind = self.scenario.operations[names[0]], self.kind_names.index(names[0], _FIRST_SCENARIO_KIND)
         return single_statements(self.scenario, self.config, step, kind, DrawSource(self.seed, phase))
 
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:
@@ -114,22 +114,26 @@ class ScenarioWorkload(OperationChooser, Workload):
             self._ycsbpy_sql_scenario = self.scenario.name
             self._ycsbpy_tpmc_operation = self.scenario._traits.tpmc  # noqa: SLF001  ours
         for name, step in self.scenario.lookups.items():
-            if name not in self._lookup_results:
-                self._lookup_results[name] = await call_once(step, self.scenario, self.config, driver, only_reads=True)
+            if name not in self._before_run_results:
+                self._before_run_results[name] = await call_hook(
+                    step, self.scenario, self.config, driver, only_reads=True
+                )
 
     async def _ycsbpy_connect(self, driver: DriverBase, phase: Phase, clients: int) -> bool:
         await self._ycsbpy_before_phase(driver, phase)
-        table = table_of(self.scenario, self.config, driver)
+        table = make_table_handle(self.scenario, self.config, driver)
         if table.has_sessions:
             await connect_clients(self.scenario, self.config, table, clients)
-            await self._check_names_of_clients(driver, table.access)
+            await self._check_table_name_resolution(driver, table.access)
             if phase != Phase.LOAD and self.tables and self.scenario._traits.stateless:  # noqa: SLF001  ours
                 steps = [self.scenario.operations[name] for name in self.operation_names(phase)]
-                functions = [with_parameters(step, self.scenario, self.config, self._lookup_results) for step in steps]
+                functions = [
+                    bind_parameters(step, self.scenario, self.config, self._before_run_results) for step in steps
+                ]
                 await table.access.prepare(partial(find_statements, functions))
         return table.has_sessions
 
-    async def _check_names_of_clients(self, driver: DriverBase, clients: SessionFactory) -> None:
+    async def _check_table_name_resolution(self, driver: DriverBase, clients: SessionFactory) -> None:
         """Raise ``UsageError`` if an ``on_connect`` hook makes table names resolve to other tables than the load
         creates."""
         scenario_tables, has_set_up = capabilities_of(driver).scenario_tables, bool(self.scenario._connect_steps)  # noqa: SLF001  ours
@@ -148,24 +152,24 @@ class ScenarioWorkload(OperationChooser, Workload):
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
         if not isinstance(driver, Driver) or not capabilities_of(driver).has_access:
             raise NotSupportedError(f"the driver {driver.name} has no key-value API, which scenarios need")
-        self._calls_of_database = capabilities_of(driver).scenario_calls
+        self._supported_apis = capabilities_of(driver).scenario_calls
         if check_command := capabilities_of(driver).check_command:
             self._check_command = partial(check_command, driver)
         if self.tables and capabilities_of(driver).scenario_tables is not None:
-            self._calls_of_database -= {"keys"}
+            self._supported_apis -= {"keys"}
         if self.tables and capabilities_of(driver).scenario_tables is None and driver.keeps_data:
             database = "TiKV" if driver.needs_tikv else driver.name
             advice = advise_databases(self.script, self.config)
             raise NotSupportedError(f"{database} has only the key-value API, and this scenario has tables; {advice}")
         for step in (*self._steps, *self.scenario._connect_steps.values()):  # noqa: SLF001  hidden from users
-            with_parameters(step, self.scenario, self.config)
+            bind_parameters(step, self.scenario, self.config)
 
     def check_load_calls(self) -> None:
         """Raise ``NotSupportedError`` if a simulated start of the load uses an API that the database lacks. Checks only
         scenario files."""
         if self.script is None:
             return
-        dry_run = DryRun(self._stand_in, self.config, self.seed, self._calls_of_database, self._check_command)
+        dry_run = DryRun(self._sampling_copy, self.config, self.seed, self._supported_apis, self._check_command)
         for done in dry_run.sample_load():
             if done.result.error == "raised_NotSupportedError":
                 raise NotSupportedError(done.result.detail)
@@ -176,12 +180,12 @@ class ScenarioWorkload(OperationChooser, Workload):
     def dry_run(self, commands: Collection[str]) -> Iterable[str]:
         yield f"scenario {self.script.path if self.script else self.scenario.name}"
         yield from dry_run_lines(
-            self.scenario, self.config, self, self.records, commands, self._calls_of_database, self._check_command
+            self.scenario, self.config, self, self.records, commands, self._supported_apis, self._check_command
         )
 
     def with_seed(self, seed: int) -> Self:
         other = type(self)(self.scenario, self.config, seed)
-        other._lookup_results = self._lookup_results  # noqa: SLF001  of the same class
+        other._before_run_results = self._before_run_results  # noqa: SLF001  of the same class
         return other
 
     @property
@@ -197,7 +201,7 @@ class ScenarioWorkload(OperationChooser, Workload):
         return any(operation.written for operation in self._small_sample)
 
     def load_keys(self) -> Sequence[bytes]:
-        return list({key for operation in self._sample(_SAMPLE_FOR_KEYS) for key in operation.written})
+        return list({key for operation in self._sample(_KEY_SAMPLE_RECORDS) for key in operation.written})
 
     def load_bytes(self) -> int:
         total = 0
@@ -214,23 +218,23 @@ class ScenarioWorkload(OperationChooser, Workload):
         )
 
     @cached_property
-    def _small_sample(self) -> list[Rehearsed]:
-        return self._sample(_SAMPLE_FOR_SIZE) if self.script else []  # see ``_stand_in``
+    def _small_sample(self) -> list[SimulatedOperation]:
+        return self._sample(_SIZE_SAMPLE_RECORDS) if self.script else []  # see ``_sampling_copy``
 
     @cached_property
-    def _stand_in(self) -> Scenario:
+    def _sampling_copy(self) -> Scenario:
         """A separate copy of the scenario for sampling its load, because a load step may have state, such as an open
         file.
 
         A scenario object cannot be copied, so it is sampled only if the user requests pre-splitting.
         """
-        return self.config.adapted(self.script.run()) if self.script else self.scenario
+        return self.config.adapt_scenario(self.script.load_fresh_copy()) if self.script else self.scenario
 
-    def _sample(self, max_records: int) -> list[Rehearsed]:
+    def _sample(self, max_records: int) -> list[SimulatedOperation]:
         """Simulate the load for about ``max_records`` random records, divided proportionally among the steps, with at least
         one each."""
-        dry_run, sample = DryRun(self._stand_in, self.config, self.seed), []
-        for step, numbered in zip(self._stand_in.load_steps, self.config.numbered_steps(), strict=True):
+        dry_run, sample = DryRun(self._sampling_copy, self.config, self.seed), []
+        for step, numbered in zip(self._sampling_copy.load_steps, self.config.numbered_steps(), strict=True):
             records = numbered.relative_range(self.records)
             count = min(len(records), max(1, max_records * len(records) // max(1, len(self.records))))
             sample += dry_run.simulate(step, Phase.LOAD, random.Random(0).sample(records, count))  # noqa: S311  no secret

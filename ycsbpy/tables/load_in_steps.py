@@ -80,14 +80,14 @@ def check_same_steps(table: Table, config: LoadConfig) -> None:
     """
     counts = _counts(config)
     parts = {name: part for name, part in stored_parts(table, config).items() if part is not None}
-    was_extended = not config.has_order and any(part.recordcount == counts[0][1] for part in parts.values())
+    was_extended = not config.has_sequential_steps and any(part.recordcount == counts[0][1] for part in parts.values())
     for name, part in parts.items():
         if was_extended and part.next == part.end:  # a later load has added records to this complete one
             continue
         stored = (table.parse_entry(name, FORMAT) or {}).get("steps")
-        if stored is None and (not config.has_order or part.recordcount == counts[0][1]):
+        if stored is None and (not config.has_sequential_steps or part.recordcount == counts[0][1]):
             continue
-        if stored != counts or not config.has_order:
+        if stored != counts or not config.has_sequential_steps:
             raise UsageError(
                 f"--resume: the load of {table} has begun with other steps or counts than the scenario has now "
                 f"({printable(str(stored or part.recordcount), 300)}); {reload_advice(table)}"
@@ -104,7 +104,9 @@ def added_steps_text(table: Table, config: LoadConfig, parts: list[Part]) -> str
     now = _counts(cast("LoadConfig", as_loaded))
     end = max(part.recordcount for part in parts)
     stored = _stored_steps(table)
-    if not stored or (len(stored) == 1 and not config.has_order and now[0][1] == end):  # a later load has added records
+    if not stored or (
+        len(stored) == 1 and not config.has_sequential_steps and now[0][1] == end
+    ):  # a later load has added records
         stored = [["", end]]
     then = {str(step[0]): step[1] for step in stored}
     renamed = [count for name, count in then.items() if name not in {step[0] for step in now}]

@@ -11,7 +11,7 @@ import json
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.scenario.source_texts import texts_of
+from ycsbpy.scenario.source_texts import collect_literals
 from ycsbpy.tables.created_note import CreatedObjects, Stage
 from ycsbpy.tables.kept_note import Reason
 
@@ -48,9 +48,9 @@ async def narrowed(
     table stays owned only if the load's statements create it.
     """
     created_objects = replace(created_objects, checksums={})
-    if not (created_objects.objects or scenario._resets):
+    if not (created_objects.objects or scenario._writing_before_run_steps):
         return created_objects, {}
-    load_texts, run_texts = _load_texts(scenario), texts_of(scenario._resets)
+    load_texts, run_texts = _load_texts(scenario), collect_literals(scenario._writing_before_run_steps)
     of_load = _references((await manager.find_defined_objects(load_texts)).created)
     of_run = _references((await manager.find_defined_objects(run_texts)).created)
     renamed = (await manager.find_defined_objects([*load_texts, *run_texts])).renamed if run_texts else ()
@@ -60,7 +60,7 @@ async def narrowed(
             kept[each] = Reason.DOUBTFUL
         elif each.reference in of_run:
             kept[each] = Reason.BEFORE_RUN
-        elif each.reference not in of_load and (each.kind == "table" or scenario._resets):
+        elif each.reference not in of_load and (each.kind == "table" or scenario._writing_before_run_steps):
             kept[each] = Reason.DOUBTFUL
     doubtful = {manager.stable_identity(each.identity) for each in renamed}
     tables = {
@@ -75,12 +75,14 @@ async def narrowed(
 
 async def unlisted_objects(manager: ScenarioTableManager, scenario: Scenario) -> Kept:
     """Return the existing objects that a load before version 0.6.0 probably created without recording them."""
-    created, renamed = await manager.find_defined_objects([*_load_texts(scenario), *texts_of(scenario._resets)])
+    created, renamed = await manager.find_defined_objects(
+        [*_load_texts(scenario), *collect_literals(scenario._writing_before_run_steps)]
+    )
     return {each: Reason.UNLISTED for each in created if each not in renamed}
 
 
 def _load_texts(scenario: Scenario) -> list[str]:
-    return texts_of([*scenario.schema_steps.values(), *scenario._after_load_steps.values()])
+    return collect_literals([*scenario.schema_steps.values(), *scenario._after_load_steps.values()])
 
 
 def _references(objects: Iterable[DatabaseObject]) -> set[str]:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import SchemaHook
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.scenario.before_drop import drop_with_steps
+from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.tables.created_note import CreatedObjects, Stage
 from ycsbpy.tables.kept_note import Reason
 from ycsbpy.tables.ownership import guarded, listed
@@ -161,7 +161,7 @@ class ScenarioDrop:
             rights.is_trusted = not self._checks_before_drop(state)
             with guarded(manager.guard(rights)):
                 drop_proven = partial(self._drop_after_steps, state, notify)
-                await drop_with_steps(inventory.scenario, inventory.workload.config, self._driver, drop_proven, notify)
+                await drop_with_hooks(inventory.scenario, inventory.workload.config, self._driver, drop_proven, notify)
         else:
             await manager.drop(state.owned_tables, state.created.objects, notify, all_or_nothing=True)
         await manager.clear_load_log(inventory.table)

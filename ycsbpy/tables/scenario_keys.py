@@ -57,7 +57,7 @@ def _examples(config: ScenarioConfig, *, of_load: bool) -> set[bytes]:
         done += dry_run.simulate(step, Phase.LOAD, range(min(_EXAMPLES, len(numbers))))
     done += map(dry_run.simulate_hook, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
     if not of_load:
-        done += map(dry_run.simulate_hook, scenario._resets)  # noqa: SLF001  hidden from users
+        done += map(dry_run.simulate_hook, scenario._writing_before_run_steps)  # noqa: SLF001  hidden from users
         for step in scenario.operations.values():
             done += dry_run.simulate(step, Phase.RUN, range(_EXAMPLES))
     return {key for operation in done for key in operation.written}

@@ -13,13 +13,13 @@ from ycsbpy.drivers.own_tables import SchemaHook
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.scenario.after_load import call_after_load
-from ycsbpy.scenario.before_drop import drop_with_steps
+from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.load import ScenarioLoad
 from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
-from ycsbpy.scenario.table_size import with_found_size
-from ycsbpy.scenario.traits import advice_on_tables, implied_by_parts, key_ranges
-from ycsbpy.scenario.unmeasured import call_once
+from ycsbpy.scenario.table_size import with_detected_size
+from ycsbpy.scenario.traits import advice_on_tables, key_ranges, partial_load_parameters
+from ycsbpy.scenario.unmeasured import call_hook
 from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED, DROPPING, MANIFEST_ENTRY
 from ycsbpy.tables.emptied_note import record_load_end, record_run_end, record_run_start
@@ -70,7 +70,7 @@ class ScenarioLifecycle(DataLifecycle):
         self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
         self.tables = workload.tables
         self.has_schema = bool(self._scenario.schema_steps) or self._config.has_after_load
-        if isinstance(workload, ScenarioLoad) and workload.config.has_order:
+        if isinstance(workload, ScenarioLoad) and workload.config.has_sequential_steps:
             self.ordered_load = workload
 
     def complete_intent(self, intent: JobIntent) -> JobIntent:
@@ -113,7 +113,7 @@ class ScenarioLifecycle(DataLifecycle):
         if (catalog := _scenario_catalog(table)) is None or "sql" not in capabilities_of(table.driver).scenario_calls:
             return config
         await self._check_table_option(catalog, table)
-        return await with_found_size(self._config, table.driver)
+        return await with_detected_size(self._config, table.driver)
 
     async def _check_table_option(self, catalog: ScenarioTables, table: Table) -> None:
         """Raise ``UsageError`` if ``--table`` names an SQL table, which the scenario's statements would not use."""
@@ -135,7 +135,7 @@ class ScenarioLifecycle(DataLifecycle):
             return
         await self._check_table_option(catalog, table)
         adds_records = job.config.was_set("insertstart")
-        is_first = _is_first(job) or (self._config.continues_load() and job.config.integer("insertstart") > 0)
+        is_first = _is_first(job) or (self._config.is_resumed_load() and job.config.integer("insertstart") > 0)
         if is_first:  # the other parts may see its schema half done
             found = (await self._state_for_load(table, self._config)).ownership
             is_new_load = not (job.drops_table or adds_records)
@@ -150,7 +150,7 @@ class ScenarioLifecycle(DataLifecycle):
             await check_log_has_tables(table, self._config)
         if adds_records and not job.drops_table and table.manifest is not None:
             earlier = await state_of(table, job.config, range(job.config.integer("insertstart")), inspect_tables=False)
-            implied = implied_by_parts(job.config) if earlier.condition is Condition.COMPLETE else ()
+            implied = partial_load_parameters(job.config) if earlier.condition is Condition.COMPLETE else ()
             table.manifest.check_same_schema(job.config, except_for=implied)
 
     async def _state_for_load(self, table: Table, config: Config) -> TableState:
@@ -175,7 +175,7 @@ class ScenarioLifecycle(DataLifecycle):
             await catalog.table_manager.create_key_table(self._workload.table)
         if table is not None and self._scenario.schema_steps:
             table.was_empty = bool(self.tables) or await table.is_empty()
-        has_own_objects = self.tables or self.has_schema or self._scenario._resets  # noqa: SLF001  ours
+        has_own_objects = self.tables or self.has_schema or self._scenario._writing_before_run_steps  # noqa: SLF001  ours
         if catalog is None or not has_own_objects:
             if _is_first(job):
                 await schema()
@@ -232,7 +232,7 @@ class ScenarioLifecycle(DataLifecycle):
         notify: Callable[[str], None],
         broadcast: Broadcast | None,
     ) -> None:
-        shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._resets  # noqa: SLF001
+        shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._writing_before_run_steps  # noqa: SLF001
         if catalog is not None and shard.index == 0 and not self._workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
                 await catalog.inventory.watch_absent_tables()
@@ -253,7 +253,7 @@ class ScenarioLifecycle(DataLifecycle):
         broadcast: Broadcast | None,
     ) -> None:
         """Call the writing ``before_run`` functions on the first load generator, and broadcast their results."""
-        shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._resets  # noqa: SLF001
+        shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._writing_before_run_steps  # noqa: SLF001
         wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
         results: dict[str, object] | None = dict.fromkeys(step.name for step in resets)
         assert results is not None
@@ -265,11 +265,11 @@ class ScenarioLifecycle(DataLifecycle):
             async with nullcontext() if catalog is None else altering(catalog.inventory, SchemaHook.BEFORE_RUN, notify):
                 for step in resets:
                     notify(f"before the run: {step.name} …")
-                    result = await call_once(step, self._scenario, self._config, driver, only_reads=False)
+                    result = await call_hook(step, self._scenario, self._config, driver, only_reads=False)
                     results[step.name] = result if step.name in wanted else None
         if broadcast is not None and (results := await broadcast(results)) is None:
             raise RunError("the first worker has ended during before_run")
-        self._workload._lookup_results.update(results)  # noqa: SLF001  ours
+        self._workload._before_run_results.update(results)  # noqa: SLF001  ours
 
     async def _check_reset(self, table: Table, name: str) -> None:
         """Raise ``UsageError`` if a writing ``before_run`` function could modify someone else's tables."""
@@ -286,7 +286,7 @@ class ScenarioLifecycle(DataLifecycle):
                 if (catalog := _scenario_catalog(table)) is not None and CREATED not in table.metadata:
                     await catalog.inventory.restore_created_objects()
                     await catalog.inventory.claim_appeared()
-                if catalog is not None and self.tables and self._config.is_of_load and not table.is_lost:
+                if catalog is not None and self.tables and self._config.is_load and not table.is_lost:
                     await record_load_end(table, catalog.inventory)
                 await record_run_end(table)
                 if table.is_lost and MANIFEST_ENTRY in table.known:
@@ -349,7 +349,7 @@ class ScenarioLifecycle(DataLifecycle):
             lines.extend(await table.catalog.drop(table.name, selection))
 
         if _scenario_catalog(table) is None and await self._has_written(table):
-            await drop_with_steps(self._scenario, self._config, table.driver, delete_data, selection.say)
+            await drop_with_hooks(self._scenario, self._config, table.driver, delete_data, selection.say)
         else:
             await delete_data()
         if _scenario_catalog(table) is not None and not table.uses_metadata:

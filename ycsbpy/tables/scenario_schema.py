@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.own_tables import SchemaHook
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.scenario.model_identity import identity_of
-from ycsbpy.scenario.source_texts import checksum_of, texts_of
+from ycsbpy.scenario.model_identity import find_builtin_identity
+from ycsbpy.scenario.source_texts import collect_literals, literals_checksum
 from ycsbpy.tables.created_note import Stage
 from ycsbpy.tables.description import is_explicit, manifest_properties
 from ycsbpy.tables.kept_note import Reason
@@ -131,7 +131,7 @@ async def altering(
 async def _mistaken_by_source(inventory: Inventory, state: Ownership, entry: CreatedObjects, kept: Kept) -> set[str]:
     """Return the user's tables that the schema's source would try to create, for a schema edited after the load."""
     created = (
-        await inventory.table_manager.find_defined_objects(texts_of(inventory.scenario.schema_steps.values()))
+        await inventory.table_manager.find_defined_objects(collect_literals(inventory.scenario.schema_steps.values()))
     ).created
     known = {
         *(state.present[name] for name in state.owned_tables),
@@ -145,7 +145,7 @@ async def check_operations(inventory: Inventory, notify: Notify) -> None:
     state, workload = await inventory.ownership(), inventory.workload
     operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
     guard = inventory.table_manager.guard(inventory.rights(SchemaHook.BEFORE_RUN, state, {}, notify))
-    if reason := await guard.find_colliding_write(texts_of(operations), only_removals=True):
+    if reason := await guard.find_colliding_write(collect_literals(operations), only_removals=True):
         raise UsageError(printable(f"nothing was run, because an operation {reason}{_ADVICE_TO_INSIST}", 600))
 
 
@@ -157,10 +157,10 @@ def changed_functions(entry: CreatedObjects, config: LoadConfig) -> list[str]:
 
 def _checksums(config: LoadConfig) -> dict[str, str]:
     """Return source checksums of ``schema`` and ``after_load``. Built-in scenarios have none, as releases edit them."""
-    if identity_of(config.source) is not None:
+    if find_builtin_identity(config.source) is not None:
         return {}
     functions = {"schema": config.scenario.schema_steps, "after_load": config.scenario._after_load_steps}  # noqa: SLF001
-    return {name: checksum_of(steps.values()) for name, steps in functions.items()}
+    return {name: literals_checksum(steps.values()) for name, steps in functions.items()}
 
 
 class _GuardedCall:
@@ -195,7 +195,7 @@ class _GuardedCall:
             rights.advice = _ADVICE_TO_REPLACE if entry.lacks_objects else ""
         if purpose is SchemaHook.AFTER_LOAD:
             rights.save_ddl_checksums = lambda: inventory.write(self._with_sent(self._entry))
-            if is_retry or inventory.workload.config.continues_load():
+            if is_retry or inventory.workload.config.is_resumed_load():
                 rights.earlier_ddl_checksums = entry.sent
         self._guard = self._table_manager.guard(rights)
 
@@ -218,7 +218,7 @@ class _GuardedCall:
         Without a list of owned objects, the table may come from an earlier load, so a warning must suffice.
         """
         if self._rights.colliding_tables and self._inventory.uses_metadata and not self._entry.lacks_objects:
-            texts = texts_of(self._inventory.scenario.load_steps)
+            texts = collect_literals(self._inventory.scenario.load_steps)
             if reason := await self._guard.find_colliding_write(texts):
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 

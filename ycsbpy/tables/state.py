@@ -127,7 +127,7 @@ async def _loss_of_records(table: Table, config: LoadConfig, ownership: Ownershi
     """
     scenario, created, log = config.scenario, ownership.created, await table.load_log()
     was_filled = not (created.was_left_empty or created.lacks_objects)  # earlier releases did not record this
-    if was_filled and not scenario._resets and await table.is_empty():  # noqa: SLF001  ours
+    if was_filled and not scenario._writing_before_run_steps and await table.is_empty():  # noqa: SLF001  ours
         if EMPTIED in table.metadata or ownership.is_of_release:  # earlier releases wrote no such marker
             reason = f"the tables are empty, probably because of an earlier run; {reload_advice(table)}"
             return TableState(Condition.CONSUMED, reason)

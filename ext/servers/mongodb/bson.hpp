@@ -75,7 +75,7 @@ class Elements {
     explicit Elements(const Element& outer) {
         expect(outer.type == Type::document || outer.type == Type::array, "a document has another type");
         expect(outer.value.ends_with('\0'), "a document has no end");
-        _left = servers::Reader(outer.value.substr(0, outer.value.size() - 1));
+        _remaining = servers::Reader(outer.value.substr(0, outer.value.size() - 1));
     }
 
     /// Take a whole document from the front of a message.
@@ -83,12 +83,12 @@ class Elements {
         return Elements({Type::document, {}, value(Type::document, message)});
     }
 
-    [[nodiscard]] bool empty() const noexcept { return _left.empty(); }
+    [[nodiscard]] bool empty() const noexcept { return _remaining.empty(); }
 
     Element take() {
-        const auto type = static_cast<Type>(_left.byte());
-        const std::string_view name = _left.text();
-        return {type, name, value(type, _left)};
+        const auto type = static_cast<Type>(_remaining.byte());
+        const std::string_view name = _remaining.text();
+        return {type, name, value(type, _remaining)};
     }
 
   private:
@@ -131,7 +131,7 @@ class Elements {
         servers::bad_reply("an element has an unknown type");
     }
 
-    servers::Reader _left{{}};
+    servers::Reader _remaining{{}};
 };
 
 /// Encodes BSON elements. `begin` and `open` return the offset to pass to `close`.

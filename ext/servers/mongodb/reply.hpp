@@ -41,7 +41,7 @@ struct Error {
 /// A document that a query has found.
 class ResultDocument {
   public:
-    explicit ResultDocument(Elements all) : _all(all), _left(all) {
+    explicit ResultDocument(Elements all) : _all(all), _remaining(all) {
         while (!all.empty()) {
             const Element element = all.take();
             if (element.name != "_id") {
@@ -56,12 +56,12 @@ class ResultDocument {
     /// Return the value of a binary field. The search resumes after the previous match, as fields are mostly in order.
     [[nodiscard]] std::optional<std::string_view> value(std::string_view name) {
         for (int round = 0; round < 2; ++round) {
-            while (!_left.empty()) {
-                if (const Element element = _left.take(); element.name == name && element.is_bytes()) {
+            while (!_remaining.empty()) {
+                if (const Element element = _remaining.take(); element.name == name && element.is_bytes()) {
                     return element.bytes();
                 }
             }
-            _left = _all;
+            _remaining = _all;
         }
         return std::nullopt;
     }
@@ -71,7 +71,7 @@ class ResultDocument {
 
   private:
     Elements _all;
-    Elements _left;
+    Elements _remaining;
 };
 
 /// A parsed reply. Its views point into the message buffer.

@@ -48,11 +48,11 @@ class Reply {
 
     /// Consume one reply from the front of `bytes`. Returns false and consumes nothing if the reply is incomplete.
     [[nodiscard]] bool take(std::string_view& bytes) {
-        _left = bytes;
-        if (_left.empty() || !take_value()) {
+        _remaining = bytes;
+        if (_remaining.empty() || !take_value()) {
             return false;
         }
-        bytes = _left;
+        bytes = _remaining;
         return true;
     }
 
@@ -70,7 +70,7 @@ class Reply {
     static constexpr std::int64_t kMaxNumber = std::int64_t{1} << 32;
 
     bool take_value() {
-        kind = static_cast<Kind>(_left.front());
+        kind = static_cast<Kind>(_remaining.front());
         switch (kind) {
             case Kind::status:
             case Kind::error:
@@ -91,40 +91,40 @@ class Reply {
     }
 
     bool take_line() {
-        const std::size_t end = _left.substr(0, kMaxLineBytes).find("\r\n");
+        const std::size_t end = _remaining.substr(0, kMaxLineBytes).find("\r\n");
         if (end == std::string_view::npos) {
-            expect(_left.size() < kMaxLineBytes, "a line is too long");
+            expect(_remaining.size() < kMaxLineBytes, "a line is too long");
             return false;
         }
-        text = _left.substr(1, end - 1);
-        _left.remove_prefix(end + 2);
+        text = _remaining.substr(1, end - 1);
+        _remaining.remove_prefix(end + 2);
         return true;
     }
 
     /// Parse a line with a type byte and an integer of at least -1.
     bool take_number() {
-        const bool is_negative = _left.size() > 1 && _left[1] == '-';
+        const bool is_negative = _remaining.size() > 1 && _remaining[1] == '-';
         const std::size_t first = is_negative ? 2 : 1;
         std::size_t end = first;
-        for (_number = 0; end < _left.size() && _left[end] != '\r'; ++end) {
-            expect(_left[end] >= '0' && _left[end] <= '9' && end < 12, "a number is wrong");
-            _number = 10 * _number + (_left[end] - '0');
+        for (_number = 0; end < _remaining.size() && _remaining[end] != '\r'; ++end) {
+            expect(_remaining[end] >= '0' && _remaining[end] <= '9' && end < 12, "a number is wrong");
+            _number = 10 * _number + (_remaining[end] - '0');
         }
-        if (end + 2 > _left.size()) {
+        if (end + 2 > _remaining.size()) {
             return false;
         }
-        expect(end > first && _left[end + 1] == '\n', "a number is wrong");
+        expect(end > first && _remaining[end + 1] == '\n', "a number is wrong");
         expect(is_negative ? _number == 1 : _number <= kMaxNumber, "a number is out of range");
         _number = is_negative ? -1 : _number;
-        _left.remove_prefix(end + 2);
+        _remaining.remove_prefix(end + 2);
         return true;
     }
 
     bool take_text(std::string_view& taken) {
-        if (_left.empty()) {
+        if (_remaining.empty()) {
             return false;
         }
-        expect(_left.front() == '$', "an array holds something else than texts");
+        expect(_remaining.front() == '$', "an array holds something else than texts");
         if (!take_number()) {
             return false;
         }
@@ -133,12 +133,12 @@ class Reply {
             return true;
         }
         const auto size = static_cast<std::size_t>(_number);
-        if (size + 2 > _left.size()) {
+        if (size + 2 > _remaining.size()) {
             return false;
         }
-        expect(_left[size] == '\r' && _left[size + 1] == '\n', "a text is longer than its length");
-        taken = {_left.data(), size};
-        _left.remove_prefix(size + 2);
+        expect(_remaining[size] == '\r' && _remaining[size + 1] == '\n', "a text is longer than its length");
+        taken = {_remaining.data(), size};
+        _remaining.remove_prefix(size + 2);
         return true;
     }
 
@@ -156,7 +156,7 @@ class Reply {
         return true;
     }
 
-    std::string_view _left;
+    std::string_view _remaining;
     std::int64_t _number = 0;
 };
 

@@ -30,22 +30,22 @@ inline void expect(bool condition, const char* otherwise) {
 /// Reads a complete message from front to back. Throws `BadReply` on reading past its end.
 class Reader {
   public:
-    explicit Reader(std::string_view message) noexcept : _left(message) {}
+    explicit Reader(std::string_view message) noexcept : _remaining(message) {}
 
-    [[nodiscard]] bool empty() const noexcept { return _left.empty(); }
-    [[nodiscard]] std::string_view rest() const noexcept { return _left; }
+    [[nodiscard]] bool empty() const noexcept { return _remaining.empty(); }
+    [[nodiscard]] std::string_view rest() const noexcept { return _remaining; }
 
     std::string_view bytes(std::uint64_t count) {
-        expect(count <= _left.size(), "a message is too short");
-        const std::string_view taken(_left.data(), static_cast<std::size_t>(count));
-        _left.remove_prefix(taken.size());
+        expect(count <= _remaining.size(), "a message is too short");
+        const std::string_view taken(_remaining.data(), static_cast<std::size_t>(count));
+        _remaining.remove_prefix(taken.size());
         return taken;
     }
 
     /// Read a NUL-terminated string, and return it without the terminator.
     std::string_view text() {
-        const std::string_view taken = bytes(_left.find('\0'));
-        _left.remove_prefix(1);
+        const std::string_view taken = bytes(_remaining.find('\0'));
+        _remaining.remove_prefix(1);
         return taken;
     }
 
@@ -69,7 +69,7 @@ class Reader {
     }
 
   private:
-    std::string_view _left;
+    std::string_view _remaining;
 };
 
 /// The bytes that a connection has to send.

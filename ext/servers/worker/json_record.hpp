@@ -28,7 +28,7 @@ class JsonRecord {
     /// Parse a stored value; returns false if it is not a record. `stored` must outlive calls of `value` and `changed`.
     [[nodiscard]] bool parse(std::string_view stored) {
         _members.clear();
-        _left = stored;
+        _remaining = stored;
         if (!take('{')) {
             return false;
         }
@@ -42,7 +42,7 @@ class JsonRecord {
             _members.push_back(member);
         }
         skip_spaces();
-        return _left.empty();
+        return _remaining.empty();
     }
 
     /// Return the decoded value of a configured field in the parsed record.
@@ -171,17 +171,18 @@ class JsonRecord {
     }
 
     void skip_spaces() noexcept {
-        while (!_left.empty() && (_left[0] == ' ' || _left[0] == '\n' || _left[0] == '\r' || _left[0] == '\t')) {
-            _left.remove_prefix(1);
+        while (!_remaining.empty() &&
+               (_remaining[0] == ' ' || _remaining[0] == '\n' || _remaining[0] == '\r' || _remaining[0] == '\t')) {
+            _remaining.remove_prefix(1);
         }
     }
 
     bool take(char sign) noexcept {
         skip_spaces();
-        if (!_left.starts_with(sign)) {
+        if (!_remaining.starts_with(sign)) {
             return false;
         }
-        _left.remove_prefix(1);
+        _remaining.remove_prefix(1);
         return true;
     }
 
@@ -190,11 +191,12 @@ class JsonRecord {
         if (!take('"')) {
             return false;
         }
-        for (std::size_t end = _left.find('"'); end != std::string_view::npos; end = _left.find('"', end + 1)) {
-            text = _left.substr(0, end);
+        for (std::size_t end = _remaining.find('"'); end != std::string_view::npos;
+             end = _remaining.find('"', end + 1)) {
+            text = _remaining.substr(0, end);
             const std::size_t backslashes = end - (text.find_last_not_of('\\') + 1);
             if (backslashes % 2 == 0) {
-                _left.remove_prefix(end + 1);
+                _remaining.remove_prefix(end + 1);
                 return true;
             }
         }
@@ -203,7 +205,7 @@ class JsonRecord {
 
     const std::vector<std::string>& _names;
     std::vector<Member> _members;
-    std::string_view _left;
+    std::string_view _remaining;
     std::string _plain;
     std::string _text;
 };

@@ -9,7 +9,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import load_config
 from ycsbpy.errors import PropertyError
 from ycsbpy.minicluster import MiniCluster
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.tables.description import Manifest, completed
 
 SCENARIO = """
@@ -79,11 +79,11 @@ def test_a_secret_that_has_expired_can_be_replaced(command):
 
 
 def test_an_earlier_release_has_not_stored_whether_it_took_the_default(command):
-    stored = json.loads(Manifest.from_config(configured(["s.py"]), seed=1).text())
+    stored = json.loads(Manifest.from_config(load_config_with_scenario(["s.py"]), seed=1).text())
     del stored["secrets"]
     description = Manifest.parse(json.dumps(stored), "t")
-    assert description.missing_secrets(configured(["s.py"])) == ["api_token"]
-    assert description.missing_secrets(configured(["s.py"], ["api_token=hunter2"])) == []
+    assert description.missing_secrets(load_config_with_scenario(["s.py"])) == ["api_token"]
+    assert description.missing_secrets(load_config_with_scenario(["s.py"], ["api_token=hunter2"])) == []
 
 
 def test_a_masked_property_is_not_taken_for_its_value(monkeypatch):

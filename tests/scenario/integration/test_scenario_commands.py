@@ -14,7 +14,7 @@ import ycsbpy
 from ycsbpy import Scenario
 from ycsbpy.cli.app import app
 from ycsbpy.config.shipped_workloads import builtin_scenario_paths
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 
 
 def invoke(line, code=0):
@@ -34,7 +34,7 @@ def once(scenario, cluster, driver="native", api="V1"):
 @pytest.mark.parametrize("driver", ["native", "python", "memory"])
 @pytest.mark.parametrize("mode", ["raw", "lone", "optimistic", "pessimistic"])
 def test_the_calls(cluster, monkeypatch, driver, mode):
-    monkeypatch.setattr("ycsbpy.scenario.db._PAGE", 2)
+    monkeypatch.setattr("ycsbpy.scenario.db._SCAN_PAGE_SIZE", 2)
     scenario = Scenario(f"calls_{driver}_{mode}", transactions=mode != "raw", atomic=mode == "raw")
     keys = [b"a", b"a\xff", b"a\xff\xff", b"b", b"\xff"]
     pairs = [(key, key * 2) for key in keys]
@@ -62,7 +62,9 @@ def test_the_calls(cluster, monkeypatch, driver, mode):
     )
 
 
-MODELS_ON_KEYS = [model for model in builtin_scenario_paths() if not configured([model]).make_workload(0).tables]
+MODELS_ON_KEYS = [
+    model for model in builtin_scenario_paths() if not load_config_with_scenario([model]).make_workload(0).tables
+]
 DAMAGE = {
     "economy": (b"account0000000001", b"99999", "instead of 40,000"),
     "filesystem": (b"A" + bytes(8) + b"Dorphan", b"Amissing!", "does not exist"),

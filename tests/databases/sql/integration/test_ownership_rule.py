@@ -14,7 +14,7 @@ import ycsbpy
 from ycsbpy.commands.drop import drop
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import RunError, UsageError
-from ycsbpy.scenario.config import configured
+from ycsbpy.scenario.config import load_config_with_scenario
 
 on_both = on(MariaDB, PostgreSQL)
 ITEM, EXTRA = "CREATE TABLE item (id int)", "CREATE TABLE extra (id int)"
@@ -123,7 +123,11 @@ def test_the_question_lists_the_database_and_the_objects(app):
     run(app, scenario)
     questions = []
     flags = [f"{name}={value}" for name, value in app.properties.items()]
-    drop(app.database, configured([scenario], flags, extra=driver_properties(app.database)), confirm=questions.append)
+    drop(
+        app.database,
+        load_config_with_scenario([scenario], flags, extra=driver_properties(app.database)),
+        confirm=questions.append,
+    )
     deleted, _, staying = questions[0].partition("It keeps")
     assert all(name in deleted for name in (app.name, "item", "recent"))
     assert "extra" in staying

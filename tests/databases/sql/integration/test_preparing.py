@@ -96,7 +96,7 @@ def test_preparing_ends_at_a_connections_share_of_the_servers_limit(server, scen
 def test_rows_that_are_not_converted_are_counted_like_those_of_a_copied_scenario(server, scenario):
     built_in, copied = (
         run(server, each, test="read_only", seed=1, **SIZES[scenario]).calls["read_only"]
-        for each in (scenario, Script.read(scenario).run())
+        for each in (scenario, Script.read(scenario).load_fresh_copy())
     )
     assert built_in.keys_found == copied.keys_found > 14
     assert built_in.bytes_read == copied.bytes_read

@@ -11,7 +11,7 @@ from shared_servers import on
 from slow_proxy import Proxy
 
 from ycsbpy.config.shipped_workloads import builtin_scenario_paths
-from ycsbpy.scenario.single_statements import OPERATIONS
+from ycsbpy.scenario.single_statements import SINGLE_STATEMENT_OPERATIONS
 
 ENGINES = ("native", "python")
 SIZES = {"oltp": {"recordcount": 20, "tables": 2}, "tpcb": {"recordcount": 20}}
@@ -76,7 +76,9 @@ def run_and_listen(server, model, **properties):
 
 @on(MariaDB, PostgreSQL)
 @pytest.mark.sanitized
-@pytest.mark.parametrize(("model", "test"), [(model, test) for model, tests in OPERATIONS.items() for test in tests])
+@pytest.mark.parametrize(
+    ("model", "test"), [(model, test) for model, tests in SINGLE_STATEMENT_OPERATIONS.items() for test in tests]
+)
 def test_both_paths_send_and_report_the_same(server, model, test):
     results = []
     for engine in ("auto", "python"):
