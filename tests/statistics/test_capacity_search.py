@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 from simulated_queue import SimulatedQueue
 
-from ycsbpy.statistics.capacity_search import CapacitySearch, Ending
+from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -47,7 +47,7 @@ def steep(capacity: float, allowed: float = 0.01) -> Cluster:
 
 def test_finds_the_highest_rate() -> None:
     right, other = search_on(steep(20_000)), search_on(steep(18_000))
-    assert right.ending is Ending.HELD
+    assert right.end_reason is SearchEndReason.CONFIRMED
     assert right.low < 20_000 < right.high
     assert abs(right.rate / 20_000 - 1) < 0.03
     assert abs(other.rate / 20_000 - 1) > 0.03  # the check can fail
@@ -65,12 +65,12 @@ def test_starts_lower_if_the_first_rate_is_too_high() -> None:
 
 def test_says_if_the_lowest_rate_is_too_high() -> None:
     answer = search_on(lambda _rate, _second: [0.5])
-    assert (answer.ending, answer.rate) == (Ending.TOO_LOW, 0)
+    assert (answer.end_reason, answer.rate) == (SearchEndReason.MISSED_AT_LOWEST_RATE, 0)
 
 
 def test_ends_if_no_rate_is_too_high() -> None:
     answer = search_on(lambda _rate, _second: [0])
-    assert answer.ending is Ending.STOPPED
+    assert answer.end_reason is SearchEndReason.STOPPED
     assert answer.rate > 1000
     assert math.isinf(answer.high)
 
@@ -114,7 +114,7 @@ def test_a_single_stall_does_not_end_the_doubling() -> None:
 @pytest.mark.parametrize("steps", [0, 2, 7])
 def test_an_interrupted_search_returns_its_best_result(steps: int) -> None:
     answer = search_on(steep(20_000), most_steps=steps)
-    assert answer.ending is Ending.STOPPED
+    assert answer.end_reason is SearchEndReason.STOPPED
     assert answer.rate == pytest.approx({0: 0, 2: 2000, 7: 20_000}[steps], rel=0.1)
     assert math.isinf(answer.high) == (steps == 2)
 

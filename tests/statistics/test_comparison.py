@@ -8,10 +8,18 @@ import random
 import pytest
 from simulated_runs import simulated_run
 
-from ycsbpy.statistics.comparison import RATE, Estimate, Speed, compare, estimates, level_of, typical
+from ycsbpy.statistics.comparison import (
+    RATE,
+    Estimate,
+    Speed,
+    combine_estimates,
+    compare,
+    estimate_run_metrics,
+    significance_level,
+)
 from ycsbpy.statistics.student import critical_value
 
-LEVEL = level_of(1)
+LEVEL = significance_level(1)
 DESIGNS = [(1, 1), (2, 1), (3, 1), (10, 1), (3, 3)]
 NOISES = {
     "calm": ({}, 0.03),
@@ -24,7 +32,9 @@ NOISES = {
 
 
 def runs(rng, count, figure=99.0, seconds=60, **noise):
-    return [estimates(simulated_run(rng, seconds, **noise), [50.0, 99.0], LEVEL)[figure] for _ in range(count)]
+    return [
+        estimate_run_metrics(simulated_run(rng, seconds, **noise), [50.0, 99.0], LEVEL)[figure] for _ in range(count)
+    ]
 
 
 def failed_gates(noise: str, cases: int, pool: int) -> dict[tuple[int, int], list[float]]:
@@ -90,7 +100,7 @@ def test_a_handful_of_operations_proves_nothing() -> None:
 
 
 def test_more_runs_narrow_the_figure_of_a_build() -> None:
-    one, five = (typical([Estimate(math.log(100), 0.01)] * count) for count in (1, 5))
+    one, five = (combine_estimates([Estimate(math.log(100), 0.01)] * count) for count in (1, 5))
     assert one.low < five.low < 100 < five.high < one.high
 
 

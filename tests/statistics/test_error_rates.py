@@ -11,7 +11,7 @@ import pytest
 
 from ycsbpy.report.server_changes import server_changes
 from ycsbpy.report.variants import Point, Variant
-from ycsbpy.statistics.comparison import RATE, SEGMENTS_PER_RUN, Range, average
+from ycsbpy.statistics.comparison import RATE, SEGMENTS_PER_RUN, IntervalEstimate, estimate_mean
 
 
 class Noise(NamedTuple):
@@ -37,7 +37,7 @@ NOISES = {
 
 def run(rng, spread, level=0.0):
     """The blocks of a run differ by 3 %."""
-    estimate = average([rng.gauss(1, 0.03) for _ in range(SEGMENTS_PER_RUN)])
+    estimate = estimate_mean([rng.gauss(1, 0.03) for _ in range(SEGMENTS_PER_RUN)])
     return estimate._replace(value=estimate.value + rng.gauss(level, spread))
 
 
@@ -69,7 +69,7 @@ def share_false(reports, rows, noise):
 @pytest.fixture(autouse=True)
 def without_intervals_of_variants(monkeypatch):
     """No verdict depends on them, and they would take half of the time."""
-    monkeypatch.setattr("ycsbpy.report.variants.typical", lambda *_: Range(1, 1, 1))
+    monkeypatch.setattr("ycsbpy.report.variants.combine_estimates", lambda *_: IntervalEstimate(1, 1, 1))
 
 
 def test_a_small_sample_of_reports():

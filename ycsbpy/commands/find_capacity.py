@@ -42,7 +42,7 @@ from ycsbpy.runner.run_problems import (
     is_client_bound,
 )
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.statistics.capacity_search import CapacitySearch, Ending
+from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
 from ycsbpy.tables.extent import after_deletes
 from ycsbpy.tables.insert_position import first_free
 from ycsbpy.wording import counted, duration
@@ -61,7 +61,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.statistics.capacity_search import SearchResult, Step
+    from ycsbpy.statistics.capacity_search import SearchResult, SearchStep
     from ycsbpy.workload.base import Workload
 
 __all__ = ["RateSearch", "build_search_job", "capacity_job", "capacity_search", "validate_slos"]
@@ -240,7 +240,7 @@ def _count_slo_violations(slos: Sequence[Objective], series: Mapping[str, Series
 class _StepCounter(NullObserver):
     """Feeds a step's per-second counts to the capacity search, and stops the step once there is enough data."""
 
-    def __init__(self, step: Step, search: CapacitySearch, slos: Sequence[Objective]) -> None:
+    def __init__(self, step: SearchStep, search: CapacitySearch, slos: Sequence[Objective]) -> None:
         self.measurements = _StepMeasurements(step.rate, [SloMissCount(0, 0)] * len(slos))
         self.stop = StopSignal()
         self._begin_ns = step.settle * NS_PER_SECOND
@@ -316,7 +316,7 @@ class _StepRunner:
         plan = replace(self._plan, target=max_rate, seconds=_PROBE_SECONDS, clients=self.clients, arrival_seed=None)
         return await self._run_phase(replace(self._order, plan=plan))
 
-    async def run(self, step: Step, counter: _StepCounter) -> Summary:
+    async def run(self, step: SearchStep, counter: _StepCounter) -> Summary:
         """Run a step until its end, or until the counter or the user stops it."""
         self._steps_started += 1
         seed = self._plan.arrival_seed
@@ -478,9 +478,9 @@ class RateSearch:
     def _build_result(
         self, estimate: SearchResult, limit: Limit, client_rate: float, clients: int, nearest: _StepMeasurements
     ) -> Capacity:
-        if estimate.ending is Ending.TOO_LOW:
+        if estimate.end_reason is SearchEndReason.MISSED_AT_LOWEST_RATE:
             limit = Limit.TOO_STRICT
-        elif estimate.ending is Ending.MAX_RATE_REACHED:
+        elif estimate.end_reason is SearchEndReason.MAX_RATE_REACHED:
             limit = Limit.MAX_RATE
         slo = self._slos[estimate.slo_index]
         return Capacity(
@@ -492,7 +492,7 @@ class RateSearch:
             objective=str(slo),
             kind=_displayed_slo(self._slos, estimate.slo_index).kind,
             points=self._curve_points(estimate.slo_index, nearest),
-            held=estimate.ending in (Ending.HELD, Ending.MAX_RATE_REACHED),
+            held=estimate.end_reason in (SearchEndReason.CONFIRMED, SearchEndReason.MAX_RATE_REACHED),
             stalls=estimate.stalls,
             clients=clients,
             client_rate=client_rate,
@@ -608,14 +608,17 @@ def _result_problems(capacity: Capacity, estimate: SearchResult, minutes: float,
     elif capacity.limit is Limit.CLIENT:
         yield _client_limit_problem(last)
     elif capacity.limit is Limit.CLUSTER:
-        if estimate.ending is Ending.NOT_HELD:
+        if estimate.end_reason is SearchEndReason.NOT_CONFIRMED:
             text = "the last target rate that was tested at length missed the SLOs"
             yield make_problem(ProblemKind.NOT_HELD, f"{text}; {longer} gives more time")
         if estimate.stalls:
             stalls = counted(estimate.stalls, "second")
             text = f"{stalls} with stalls decided the result, so another search can differ a lot"
             yield make_problem(ProblemKind.RARE_STALLS, f"{text}; {longer} averages over more of them")
-        elif estimate.ending is not Ending.NOT_HELD and estimate.high / estimate.low > _WIDE_INTERVAL_RATIO:
+        elif (
+            estimate.end_reason is not SearchEndReason.NOT_CONFIRMED
+            and estimate.high / estimate.low > _WIDE_INTERVAL_RATIO
+        ):
             yield make_problem(
                 ProblemKind.WIDE_INTERVAL, f"the time was too short to narrow it down; {longer} gives more time"
             )

@@ -15,7 +15,7 @@ from ycsbpy.report.variants import (
     run_info_of,
     variant_name,
 )
-from ycsbpy.statistics.comparison import RATE, THROUGHPUT_LEVEL, SharedNoise
+from ycsbpy.statistics.comparison import RATE, THROUGHPUT_SIGNIFICANCE, PooledNoise
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -106,17 +106,17 @@ def server_pairs(variants: Sequence[Variant]) -> list[tuple[Variant, Variant]]:
 
 def server_significance_level(variants: Sequence[Variant], metric: str) -> float:
     """Return the significance level for comparing a metric between servers, with Bonferroni's correction."""
-    level = THROUGHPUT_LEVEL if metric in (RATE, "tpmc") else _LATENCY_SIGNIFICANCE
+    level = THROUGHPUT_SIGNIFICANCE if metric in (RATE, "tpmc") else _LATENCY_SIGNIFICANCE
     return level / pairs if (pairs := len(server_pairs(variants))) else SIGNIFICANCE_LEVEL
 
 
-def shared_noise(variants: Sequence[Variant], metric: str) -> SharedNoise:
+def shared_noise(variants: Sequence[Variant], metric: str) -> PooledNoise:
     """Estimate a metric's run-to-run noise from the repetitions of all variants."""
     variable = server_variable(variants)
     rows: dict[str, list[Variant]] = {}
     for variant in variants:
         rows.setdefault(variant_name({**variant.values, variable: ""}), []).append(variant)
-    return SharedNoise([each.estimates(metric) for each in row if not each.failures] for row in rows.values())
+    return PooledNoise([each.estimates(metric) for each in row if not each.failures] for row in rows.values())
 
 
 def throughput_metric(variants: Sequence[Variant]) -> str:

@@ -29,7 +29,7 @@ from ycsbpy.report.model_changes import changed_statement_warnings
 from ycsbpy.report.statement_changes import RunGroupCalls, describe_largest_change
 from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.report.write_cost import differing_server_settings, durability_mismatch_warning, has_writes, setup_of
-from ycsbpy.statistics.comparison import NARROW, THROUGHPUT_LEVEL, Speed, compare, level_of
+from ycsbpy.statistics.comparison import EQUIVALENCE_MARGIN, THROUGHPUT_SIGNIFICANCE, Speed, compare, significance_level
 from ycsbpy.wording import per_second, seconds
 
 if TYPE_CHECKING:
@@ -179,7 +179,7 @@ def _match_conditions(conditions: Sequence[FailOn], rows: Sequence[ComparisonRow
 
 def _smallest_relevant_change(conditions: Sequence[FailOn], kind: str, rank: float | None) -> float:
     """Return the smallest relative change of a metric that matters, given the conditions."""
-    return min([NARROW, *(each.share for each in conditions if each.concerns(kind, rank))])
+    return min([EQUIVALENCE_MARGIN, *(each.share for each in conditions if each.concerns(kind, rank))])
 
 
 def _compare_metrics(
@@ -193,9 +193,9 @@ def _compare_metrics(
     ranks = sorted({*COMPARED_PERCENTILES, *(condition.rank for condition in conditions if condition.rank)})
     metrics = [(TOTAL, None), *((kind, rank) for kind in kinds for rank in ranks)]
     gated = [metric for metric in metrics if any(each.concerns(*metric) for each in conditions)]
-    gate_level = rate_level = latency_level = level_of(len(kinds), len(gated))
+    gate_level = rate_level = latency_level = significance_level(len(kinds), len(gated))
     if min(len(old), len(new)) > 1:  # for a single run, stricter levels would only magnify the assumed noise
-        rate_level = gate_level if (TOTAL, None) in gated else THROUGHPUT_LEVEL
+        rate_level = gate_level if (TOTAL, None) in gated else THROUGHPUT_SIGNIFICANCE
         latency_level = _LATENCY_SIGNIFICANCE / len(metrics)
     rows = [_rate_row(TOTAL, old, new, rate_level, conditions)]
     for kind in kinds:
@@ -203,7 +203,7 @@ def _compare_metrics(
         for rank in ranks:
             before, after = ([run[rank] for run in side] for side in sides)
             level = gate_level if (kind, rank) in gated else latency_level
-            change = compare(before, after, level, narrow=_smallest_relevant_change(conditions, kind, rank))
+            change = compare(before, after, level, margin=_smallest_relevant_change(conditions, kind, rank))
             rows.append(ComparisonRow(kind, rank, change))
     if any(each.kinds != set(kinds) for each in runs):
         return rows, []
@@ -225,7 +225,7 @@ def _overall_rows(
         if all(name in run for side in sides for run in side):
             before, after = ([run[name] for run in side] for side in sides)
             yield ComparisonRow(
-                name, None, compare(before, after, level, more_is_faster=name in THROUGHPUT_TITLES, narrow=narrow)
+                name, None, compare(before, after, level, more_is_faster=name in THROUGHPUT_TITLES, margin=narrow)
             )
 
 
@@ -239,7 +239,7 @@ def _capacity_rows(
     before, after = ([each for each in side if each.has_metrics] for side in (old, new))
     if not before:
         raise UsageError(f"{old[0].name}: this search found no rate, so there is nothing to compare with")
-    return [_rate_row(CAPACITY, before, after, level_of(1), conditions)] if after else []
+    return [_rate_row(CAPACITY, before, after, significance_level(1), conditions)] if after else []
 
 
 def _rate_row(
@@ -247,7 +247,7 @@ def _rate_row(
 ) -> ComparisonRow:
     before, after = ([each.rate() for each in side] for side in (old, new))
     change = compare(
-        before, after, level, more_is_faster=True, narrow=_smallest_relevant_change(conditions, kind, None)
+        before, after, level, more_is_faster=True, margin=_smallest_relevant_change(conditions, kind, None)
     )
     return ComparisonRow(kind, None, change)
 
@@ -397,7 +397,7 @@ def _advice_for_inconclusive(
             if each.result == "inconclusive"
         ]
     else:
-        goals = [(row, NARROW) for row in rows if row.change.speed is Speed.UNKNOWN]
+        goals = [(row, EQUIVALENCE_MARGIN) for row in rows if row.change.speed is Speed.UNKNOWN]
     if not goals:
         return
     needed_runs = [row.change.runs_to_show(share) for row, share in goals]

@@ -18,7 +18,15 @@ from ycsbpy.measure.summary import sql_throughputs
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
 from ycsbpy.scenario.config import upgrade_stored_settings
-from ycsbpy.statistics.comparison import RATE, SEGMENTS_PER_RUN, UNSTEADY, Estimate, RunWindows, average, estimates
+from ycsbpy.statistics.comparison import (
+    MAX_RUN_STDDEV,
+    RATE,
+    SEGMENTS_PER_RUN,
+    Estimate,
+    RunWindows,
+    estimate_mean,
+    estimate_run_metrics,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -142,7 +150,7 @@ class NamedDocument:
         if (capacity := self.document.capacity) is not None:
             error = math.log(capacity.high / capacity.low) / 4 if capacity.high and capacity.low else 0.0
             found = Estimate(math.log(capacity.rate), error, at_least=capacity.high is None)
-            return found._replace(spread=UNSTEADY / 2) if capacity.stalls else found
+            return found._replace(spread=MAX_RUN_STDDEV / 2) if capacity.stalls else found
         run = self.run
         responses = run.accounting.ok + run.accounting.not_found
         value = math.log(run.throughput * responses / run.accounting.ok)
@@ -162,7 +170,7 @@ class NamedDocument:
                     metrics[name] = rate._replace(value=math.log(value), error=error)
         p95 = self.latencies(TOTAL, [95.0], level, service=service)[95.0]
         mean_ns = max(1, self.run.glance(service=service).mean_ns)
-        mean = average([segment.glance(service=service).mean_ns for segment in self.segments] or [mean_ns])
+        mean = estimate_mean([segment.glance(service=service).mean_ns for segment in self.segments] or [mean_ns])
         if math.isinf(p95.error):  # the run has too few operations
             mean = mean._replace(error=math.inf)
         return {**metrics, "mean": mean._replace(value=math.log(mean_ns)), "p95": p95}
@@ -178,10 +186,10 @@ class NamedDocument:
 
         parts = [(segment.get(kind), segment.seconds) for segment in self.segments]
         if not any(part for part, _ in parts):
-            return estimates(RunWindows([whole], [self.run.throughput], percentile_ns), ranks, level)
+            return estimate_run_metrics(RunWindows([whole], [self.run.throughput], percentile_ns), ranks, level)
         windows = [part.latencies(service=service) if part else CoarseCounts() for part, _ in parts]
         rates = [part.count / seconds if part else 0.0 for part, seconds in parts]
-        return estimates(RunWindows(windows, rates, percentile_ns), ranks, level)
+        return estimate_run_metrics(RunWindows(windows, rates, percentile_ns), ranks, level)
 
 
 def with_unset_variables(settings: Sequence[Mapping[str, str]]) -> list[dict[str, str]]:

@@ -20,7 +20,7 @@ from ycsbpy.report.comparison_rows import change_text, format_max_change, interv
 from ycsbpy.report.measured import differing_settings
 from ycsbpy.report.variants import Variant, format_metric, variant_name
 from ycsbpy.report.winner import limited_by_client
-from ycsbpy.statistics.comparison import RATE, Change, SharedNoise, Speed, compare
+from ycsbpy.statistics.comparison import RATE, Change, PooledNoise, Speed, compare
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -60,7 +60,7 @@ def server_changes(variants: Sequence[Variant]) -> list[ServerChange]:
     return changes
 
 
-def _compare(old: Variant, new: Variant, metric: str, level: float, noise: SharedNoise) -> tuple[Change | None, str]:
+def _compare(old: Variant, new: Variant, metric: str, level: float, noise: PooledNoise) -> tuple[Change | None, str]:
     if old.failures or new.failures:
         return None, "failed"
     if metric not in old.figures or metric not in new.figures:

@@ -19,7 +19,7 @@ from ycsbpy.report.model_changes import changed_statement_warnings
 from ycsbpy.report.run_facts import RunInfo
 from ycsbpy.report.subject import Subject
 from ycsbpy.report.why import is_too_short
-from ycsbpy.statistics.comparison import RATE, typical
+from ycsbpy.statistics.comparison import RATE, combine_estimates
 from ycsbpy.wording import duration, per_second
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.capacity import Capacity
     from ycsbpy.report.document import Document
     from ycsbpy.report.measured import NamedDocument
-    from ycsbpy.statistics.comparison import Estimate, Range
+    from ycsbpy.statistics.comparison import Estimate, IntervalEstimate
 
 __all__ = [
     "SERVER_VARIABLE",
@@ -180,13 +180,15 @@ class Variant:
         return next((each.limit_rule for each in self.points if each.limit == self.limit), "")
 
     @cached_property
-    def figures(self) -> dict[str, Range]:
+    def figures(self) -> dict[str, IntervalEstimate]:
         """The metrics combined over the variant's runs, with 95 % intervals. Latencies are in nanoseconds."""
         names = dict.fromkeys(name for point in self.points for name in point.figures)
         partial = {
             name for name in THROUGHPUT_TITLES if len(self.estimates(name)) < len(self.estimates(RATE))
         }  # old reports
-        return {name: typical(self.estimates(name), SIGNIFICANCE_LEVEL) for name in names if name not in partial}
+        return {
+            name: combine_estimates(self.estimates(name), SIGNIFICANCE_LEVEL) for name in names if name not in partial
+        }
 
     def estimates(self, name: str) -> list[Estimate]:
         """Return the named metric of each run that has it."""

@@ -18,7 +18,7 @@ from ycsbpy.report.comparable import (
 from ycsbpy.report.comparison_rows import change_text
 from ycsbpy.report.measured import differing_settings
 from ycsbpy.report.variants import SIGNIFICANCE_LEVEL, Variant, run_info_of, variant_name
-from ycsbpy.statistics.comparison import RATE, Change, SharedNoise, Speed, compare
+from ycsbpy.statistics.comparison import RATE, Change, PooledNoise, Speed, compare
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -71,7 +71,7 @@ def limited_by_client(variants: Sequence[Variant]) -> list[Variant]:
 
 
 def _pick_winner(
-    rivals: Sequence[Variant], test: Mapping[str, str], metric: str, level: float, noise: SharedNoise
+    rivals: Sequence[Variant], test: Mapping[str, str], metric: str, level: float, noise: PooledNoise
 ) -> WinnerDecision:
     def name(variant: Variant) -> str:
         return variant_name({name: value for name, value in variant.values.items() if name not in test})

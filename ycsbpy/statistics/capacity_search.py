@@ -27,30 +27,30 @@ from enum import Enum
 from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.statistics.crossing import Crossing, StepCounts
+from ycsbpy.statistics.crossing import CapacityEstimator, StepCounts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.statistics.crossing import CrossingRange
+    from ycsbpy.statistics.crossing import CapacityQuantiles
 
-__all__ = ["CapacitySearch", "Ending", "SearchResult", "Step"]
+__all__ = ["CapacitySearch", "SearchEndReason", "SearchResult", "SearchStep"]
 
-_USUAL_S = 180
+_DEFAULT_SEARCH_S = 180
 """The default time budget in seconds. Nearly all searches with the step lengths below end within it."""
-_NARROW_S, _HOLD_S, _BUDGET_S = 10, 30, 115
-_MAX_DOUBLING_S = 2 * _USUAL_S
+_REFINE_STEP_S, _CONFIRM_STEP_S, _REFINE_BUDGET_S = 10, 30, 115
+_MAX_DOUBLING_S = 2 * _DEFAULT_SEARCH_S
 """The search ends if doubling has found no limit after this many seconds. Slow clusters need long steps."""
 _MIN_MEASURED_S = 3
-_NEAR, _NEAR_S = 0.03, 15
+_NEAR_RATE_TOLERANCE, _MIN_SECONDS_NEAR_RESULT = 0.03, 15
 """The estimate counts as narrow only after this many seconds were measured within 3 % of it."""
-_FAR = 10
+_CLEAR_MISS_FACTOR = 10
 """A step clearly misses an SLO if its late operations exceed the allowed number by this factor."""
-_FEW_SECONDS = 10
-_LOWER_RATE, _LOWER_S = 0.85, 20
+_STALL_CHECK_THRESHOLD_S = 10
+_STALL_CHECK_RATE_FACTOR, _STALL_CHECK_STEP_S = 0.85, 20
 
 
-class Step(NamedTuple):
+class SearchStep(NamedTuple):
     """One step of a capacity search: run at ``rate``, ignore ``settle`` seconds, then measure for up to ``seconds``.
 
     The step ends early if an SLO is clearly missed, or after ``min_seconds`` seconds if all are clearly met.
@@ -62,14 +62,14 @@ class Step(NamedTuple):
     min_seconds: int = _MIN_MEASURED_S
 
 
-class Ending(Enum):
+class SearchEndReason(Enum):
     """The reason why a capacity search ended."""
 
-    HELD = "held"
+    CONFIRMED = "held"
     """The rate met the SLOs for half a minute."""
-    NOT_HELD = "not held"
+    NOT_CONFIRMED = "not held"
     """Time ran out, and the sustained test of the final rate missed an SLO."""
-    TOO_LOW = "too low"
+    MISSED_AT_LOWEST_RATE = "too low"
     """Even the lowest rate missed an SLO."""
     MAX_RATE_REACHED = "at most"
     """The highest allowed rate met the SLOs for half a minute."""
@@ -90,7 +90,7 @@ class SearchResult:
     rate: float
     low: float
     high: float
-    ending: Ending
+    end_reason: SearchEndReason
     slo_index: int = 0
     stalls: int = 0
 
@@ -109,22 +109,22 @@ class CapacitySearch:
         first_rate: float,
         *,
         tolerance: float = 0.03,
-        seconds: float = _USUAL_S,
+        seconds: float = _DEFAULT_SEARCH_S,
         max_rate: float = math.inf,
     ) -> None:
-        self._crossings = [Crossing(fraction) for fraction in allowed_fractions]
+        self._estimators = [CapacityEstimator(fraction) for fraction in allowed_fractions]
         self._tolerance = tolerance
-        self._scale = seconds / _USUAL_S
+        self._scale = seconds / _DEFAULT_SEARCH_S
         self._max_rate = max_rate
-        self._spent = 0
+        self._elapsed_s = 0
         self._result: SearchResult | None = None
-        self._steps = self._double_and_narrow(min(first_rate, max_rate))
-        self._step: Step | None = None
+        self._steps = self._search_steps(min(first_rate, max_rate))
+        self._step: SearchStep | None = None
         self._counts: list[StepCounts] = []
 
-    def next_step(self) -> Step | None:
+    def next_step(self) -> SearchStep | None:
         """Return the next step, or ``None`` if the search has ended."""
-        self._keep_counts()
+        self._commit_step_counts()
         self._step = next(self._steps, None)
         self.repeat_step()
         return self._step
@@ -132,16 +132,16 @@ class CapacitySearch:
     def repeat_step(self) -> None:
         """Discard the current step's counts, so that the step can run again."""
         rate = self._step.rate if self._step else 0.0
-        self._counts = [StepCounts(rate) for _ in self._crossings]
+        self._counts = [StepCounts(rate) for _ in self._estimators]
 
     def forget_misses_above(self, rate: float) -> None:
         """Discard the steps above ``rate`` that missed an SLO."""
-        crossings = self._crossings
-        for number in reversed(range(len(crossings[0].steps))):
-            is_missed = any(crossing.excess(crossing.steps[number]) > 1 for crossing in crossings)
-            if is_missed and crossings[0].steps[number].rate > rate:
-                for crossing in crossings:
-                    del crossing.steps[number]
+        estimators = self._estimators
+        for number in reversed(range(len(estimators[0].steps))):
+            is_missed = any(estimator.late_ratio(estimator.steps[number]) > 1 for estimator in estimators)
+            if is_missed and estimators[0].steps[number].rate > rate:
+                for estimator in estimators:
+                    del estimator.steps[number]
 
     def add_second(self, counts: Sequence[tuple[int, int]]) -> bool:
         """Record one second as (operations, late operations) for each SLO. Return True if the step is over."""
@@ -150,7 +150,7 @@ class CapacitySearch:
             step.operations.append(operations)
             step.late.append(late)
         seconds = len(self._counts[0].late)
-        is_missed, is_met = self._is_clear()
+        is_missed, is_met = self._early_verdict()
         return (
             seconds >= self._step.seconds
             or (is_missed and seconds >= _MIN_MEASURED_S)
@@ -159,7 +159,7 @@ class CapacitySearch:
 
     def result(self) -> SearchResult:
         """Return the result. If the search has not ended, this ends it with the best result so far."""
-        self._keep_counts()
+        self._commit_step_counts()
         self._steps = iter(())
         if self._result is None:
             self._result = self._result_so_far()
@@ -167,42 +167,42 @@ class CapacitySearch:
 
     # ---- the stages of the search
 
-    def _double_and_narrow(self, rate: float) -> Iterator[Step]:
-        yield from self._try(rate)
-        if self._lowest_missed() <= rate:
+    def _search_steps(self, rate: float) -> Iterator[SearchStep]:
+        yield from self._probe_rate(rate)
+        if self._lowest_missed_rate() <= rate:
             rate /= 10
-            yield from self._try(rate)
-            if self._lowest_missed() <= rate:
-                self._result = SearchResult(0, 0, 0, Ending.TOO_LOW, self._worst())
+            yield from self._probe_rate(rate)
+            if self._lowest_missed_rate() <= rate:
+                self._result = SearchResult(0, 0, 0, SearchEndReason.MISSED_AT_LOWEST_RATE, self._worst_slo_index())
                 return
-        while min(rate * 2, self._max_rate) < self._lowest_missed():
+        while min(rate * 2, self._max_rate) < self._lowest_missed_rate():
             if rate >= self._max_rate:
-                yield Step(rate, 1, self._long(_HOLD_S), self._long(_HOLD_S))
-                if self._excess() <= 1:
-                    self._result = SearchResult(rate, rate, math.inf, Ending.MAX_RATE_REACHED)
+                yield SearchStep(rate, 1, self._scale_duration(_CONFIRM_STEP_S), self._scale_duration(_CONFIRM_STEP_S))
+                if self._worst_late_ratio() <= 1:
+                    self._result = SearchResult(rate, rate, math.inf, SearchEndReason.MAX_RATE_REACHED)
                     return
-            if self._spent > self._long(_MAX_DOUBLING_S):
+            if self._elapsed_s > self._scale_duration(_MAX_DOUBLING_S):
                 return
             if rate < self._max_rate:
                 rate = min(rate * 2, self._max_rate)
-                yield from self._try(rate)
-        yield from self._narrow(rate)
+                yield from self._probe_rate(rate)
+        yield from self._refine_estimate(rate)
 
-    def _narrow(self, rate: float) -> Iterator[Step]:
+    def _refine_estimate(self, rate: float) -> Iterator[SearchStep]:
         while True:
             slo_index, at = self._estimate()
-            is_narrow = at.high / at.low < 1 + 2 * self._tolerance and self._seconds_near(at.middle) >= self._long(
-                _NEAR_S
-            )
-            in_time = self._spent <= self._long(_BUDGET_S)
+            is_narrow = at.high / at.low < 1 + 2 * self._tolerance and self._seconds_near_rate(
+                at.middle
+            ) >= self._scale_duration(_MIN_SECONDS_NEAR_RESULT)
+            in_time = self._elapsed_s <= self._scale_duration(_REFINE_BUDGET_S)
             if in_time and not is_narrow:
-                is_far = abs(math.log(at.middle / rate)) > 0.05 or self._excess() > 3
+                is_far = abs(math.log(at.middle / rate)) > 0.05 or self._worst_late_ratio() > 3
                 rate = min(at.middle, self._max_rate)
-                yield Step(rate, 2 if is_far else 1, self._long(_NARROW_S))
+                yield SearchStep(rate, 2 if is_far else 1, self._scale_duration(_REFINE_STEP_S))
                 continue
             rate = min(at.cautious, self._max_rate)
-            yield Step(rate, 2, self._long(_HOLD_S), self._long(_HOLD_S))
-            held = self._excess() <= 1
+            yield SearchStep(rate, 2, self._scale_duration(_CONFIRM_STEP_S), self._scale_duration(_CONFIRM_STEP_S))
+            held = self._worst_late_ratio() <= 1
             if held or not in_time:
                 break
         slo_index, at = self._estimate()
@@ -210,82 +210,87 @@ class CapacitySearch:
             rate if held else min(rate, at.cautious),
             at.low,
             at.high,
-            Ending.HELD if held else Ending.NOT_HELD,
+            SearchEndReason.CONFIRMED if held else SearchEndReason.NOT_CONFIRMED,
             slo_index,
         )
         seconds = self._late_seconds(slo_index, rate)
-        if seconds < _FEW_SECONDS:
-            yield Step(rate * _LOWER_RATE, 1, self._long(_LOWER_S), self._long(_LOWER_S))
-            if self._crossings[slo_index].excess(self._crossings[slo_index].steps[-1]) > 1 / 4:
+        if seconds < _STALL_CHECK_THRESHOLD_S:
+            yield SearchStep(
+                rate * _STALL_CHECK_RATE_FACTOR,
+                1,
+                self._scale_duration(_STALL_CHECK_STEP_S),
+                self._scale_duration(_STALL_CHECK_STEP_S),
+            )
+            if self._estimators[slo_index].late_ratio(self._estimators[slo_index].steps[-1]) > 1 / 4:
                 self._result = replace(self._result, stalls=seconds)
 
-    def _long(self, seconds: int) -> int:
+    def _scale_duration(self, seconds: int) -> int:
         return max(1, round(seconds * self._scale))
 
-    def _try(self, rate: float) -> Iterator[Step]:
+    def _probe_rate(self, rate: float) -> Iterator[SearchStep]:
         """Yield a step at ``rate`` that is long enough to allow ten late operations, if time permits.
 
         A step that narrowly misses an SLO runs again, because a single stall must not end the doubling.
         """
-        needed = 10 / min(crossing.allowed_fraction for crossing in self._crossings) / rate
-        step = Step(rate, 2, min(self._long(30), max(5, round(needed))))
+        needed = 10 / min(estimator.allowed_fraction for estimator in self._estimators) / rate
+        step = SearchStep(rate, 2, min(self._scale_duration(30), max(5, round(needed))))
         yield step
-        if 1 < self._excess() < _FAR:
+        if 1 < self._worst_late_ratio() < _CLEAR_MISS_FACTOR:
             yield step
 
-    def _estimate(self) -> tuple[int, CrossingRange]:
+    def _estimate(self) -> tuple[int, CapacityQuantiles]:
         """Estimate the capacity. Return the index of the limiting SLO, and the rate at which it is first missed."""
-        missed = [index for index, crossing in enumerate(self._crossings) if crossing.lowest_missed < math.inf]
-        estimates = [(index, self._crossings[index].estimate()) for index in missed]
+        missed = [index for index, estimator in enumerate(self._estimators) if estimator.lowest_missed_rate < math.inf]
+        estimates = [(index, self._estimators[index].estimate()) for index in missed]
         return min(estimates, key=lambda estimate: estimate[1].middle)
 
     def _result_so_far(self) -> SearchResult:
-        missed = self._lowest_missed()
-        met = max((step.rate for step in self._crossings[0].steps if step.rate < missed), default=0.0)
+        missed = self._lowest_missed_rate()
+        met = max((step.rate for step in self._estimators[0].steps if step.rate < missed), default=0.0)
         if met * 2 < missed < math.inf:  # too far apart to estimate what is between them
-            return SearchResult(met, met, missed, Ending.STOPPED, self._worst())
+            return SearchResult(met, met, missed, SearchEndReason.STOPPED, self._worst_slo_index())
         if missed < math.inf:
             slo_index, at = self._estimate()
-            return SearchResult(min(at.cautious, self._max_rate), at.low, at.high, Ending.STOPPED, slo_index)
-        return SearchResult(met, met, math.inf if met else 0, Ending.STOPPED)
+            return SearchResult(min(at.cautious, self._max_rate), at.low, at.high, SearchEndReason.STOPPED, slo_index)
+        return SearchResult(met, met, math.inf if met else 0, SearchEndReason.STOPPED)
 
     # ---- the current step
 
-    def _keep_counts(self) -> None:
+    def _commit_step_counts(self) -> None:
         """Add the current step's counts to the estimate, unless no second was measured."""
         if self._step is not None and self._counts[0].late:
-            for crossing, counts in zip(self._crossings, self._counts, strict=True):
-                crossing.steps.append(counts)
-            self._spent += self._step.settle + len(self._counts[0].late)
+            for estimator, counts in zip(self._estimators, self._counts, strict=True):
+                estimator.steps.append(counts)
+            self._elapsed_s += self._step.settle + len(self._counts[0].late)
             self.repeat_step()
 
-    def _is_clear(self) -> tuple[bool, bool]:
+    def _early_verdict(self) -> tuple[bool, bool]:
         """Return whether an SLO is clearly missed in the current step, and whether all are clearly met."""
-        pairs = list(zip(self._crossings, self._counts, strict=True))
-        clear = [crossing.is_clear(counts) for crossing, counts in pairs]
-        missed = [crossing.excess(counts) > 1 for crossing, counts in pairs]
+        pairs = list(zip(self._estimators, self._counts, strict=True))
+        clear = [estimator.is_conclusive(counts) for estimator, counts in pairs]
+        missed = [estimator.late_ratio(counts) > 1 for estimator, counts in pairs]
         return any(map(min, clear, missed)), all(clear) and not any(missed)
 
-    def _excess(self) -> float:
+    def _worst_late_ratio(self) -> float:
         """Return the last step's ratio of late to allowed late operations, for the worst SLO."""
-        return max(crossing.excess(crossing.steps[-1]) for crossing in self._crossings)
+        return max(estimator.late_ratio(estimator.steps[-1]) for estimator in self._estimators)
 
-    def _worst(self) -> int:
-        excesses = [crossing.excess(crossing.steps[-1]) for crossing in self._crossings]
+    def _worst_slo_index(self) -> int:
+        excesses = [estimator.late_ratio(estimator.steps[-1]) for estimator in self._estimators]
         return excesses.index(max(excesses))
 
-    def _lowest_missed(self) -> float:
-        return min(crossing.lowest_missed for crossing in self._crossings)
+    def _lowest_missed_rate(self) -> float:
+        return min(estimator.lowest_missed_rate for estimator in self._estimators)
 
-    def _seconds_near(self, rate: float) -> int:
+    def _seconds_near_rate(self, rate: float) -> int:
         """Return the number of seconds that were measured at about this rate."""
-        return len(self._late_near(0, rate))
+        return len(self._late_counts_near_rate(0, rate))
 
     def _late_seconds(self, slo_index: int, rate: float) -> int:
         """Return how few seconds account for 80 % of the late operations at about this rate."""
-        late = sorted(self._late_near(slo_index, rate), reverse=True)
+        late = sorted(self._late_counts_near_rate(slo_index, rate), reverse=True)
         return sum(before < 0.8 * sum(late) for before in accumulate(late, initial=0))
 
-    def _late_near(self, slo_index: int, rate: float) -> list[int]:
-        steps = self._crossings[slo_index].steps
-        return [late for step in steps if abs(math.log(step.rate / rate)) < _NEAR for late in step.late]
+    def _late_counts_near_rate(self, slo_index: int, rate: float) -> list[int]:
+        steps = self._estimators[slo_index].steps
+        return [late for step in steps if abs(math.log(step.rate / rate)) < _NEAR_RATE_TOLERANCE for late in step.late]

@@ -2,11 +2,11 @@
 
 A run's metric deviates from its build's true value for two reasons, both measured in natural logarithms:
 
-- Sampling *error* within the run. ``estimates`` derives it from blocks of seconds, because slow operations come in
+- Sampling *error* within the run. ``estimate_run_metrics`` derives it from blocks of seconds, because slow operations come in
   bursts.
 - The *spread*, or standard deviation between runs, caused by changing conditions. Two or three runs reveal little about
   it, so ``compare`` starts from a prior. The runs update that prior, and so do the other rows of a sweep
-  (``SharedNoise``).
+  (``PooledNoise``).
 
 ``docs/compare.md`` states the assumptions for users.
 """
@@ -20,59 +20,59 @@ from itertools import pairwise
 from statistics import NormalDist, fmean, stdev
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from ycsbpy.statistics.spread_prior import FACTORS, SpreadPrior, probabilities
+from ycsbpy.statistics.spread_prior import SPREAD_FACTORS, SpreadPrior, normalize_log_weights
 from ycsbpy.statistics.student import critical_value
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
 __all__ = [
+    "EQUIVALENCE_MARGIN",
+    "MAX_RUN_STDDEV",
     "MIN_SEGMENTS",
-    "NARROW",
     "RATE",
     "SEGMENTS_PER_RUN",
-    "THROUGHPUT_LEVEL",
-    "UNSTEADY",
+    "THROUGHPUT_SIGNIFICANCE",
     "Change",
-    "Counts",
     "Estimate",
+    "IntervalEstimate",
     "MetricKey",
-    "Range",
+    "PooledNoise",
     "RunWindows",
-    "SharedNoise",
     "Speed",
-    "average",
+    "WindowHistogram",
+    "combine_estimates",
     "compare",
-    "estimates",
-    "level_of",
-    "typical",
+    "estimate_mean",
+    "estimate_run_metrics",
+    "significance_level",
 ]
 
 RATE = "rate"
 MetricKey = str | float
 """Identifies a compared metric: ``RATE``, or a percentile from 0 to 100."""
 
-NARROW = 0.1
+EQUIVALENCE_MARGIN = 0.1
 """The verdict is "no difference" only if the relative change is known to be smaller than this."""
-THROUGHPUT_LEVEL = 0.02
+THROUGHPUT_SIGNIFICANCE = 0.02
 """The significance level that all throughput comparisons in a report share.
 
 At most 5 % of the reports on equal builds may show a change. The remainder is for latencies and unmodelled noise.
 """
 SEGMENTS_PER_RUN, MIN_SEGMENTS = 20, 5
 _MIN_OPERATIONS = 20
-_BURST = 10
+_ASSUMED_BURST_SIZE = 10
 """The assumed burst size of slow operations, if a run is too short to measure it."""
-_RESOLUTION = 0.003
+_MIN_STANDARD_ERROR = 0.003
 """The lower limit for a metric's relative standard error."""
 
-_STEADY, _STEADY_TAIL, UNSTEADY = 0.02, 0.1, 0.3
+_STEADY_RUN_STDDEV, _STEADY_TAIL_STDDEV, MAX_RUN_STDDEV = 0.02, 0.1, 0.3
 """The prior run-to-run standard deviations: for steady runs, for their tail percentiles, and the maximum."""
-_POWER = NormalDist().inv_cdf(0.8)
+_POWER_Z_SCORE = NormalDist().inv_cdf(0.8)
 """The z-score for a statistical power of 80 %."""
 
 
-class Counts(Protocol):
+class WindowHistogram(Protocol):
     """A latency histogram of a part of a run."""
 
     @property
@@ -89,7 +89,7 @@ class RunWindows:
     Latencies are in nanoseconds. Response times include dropped operations; the rates do not.
     """
 
-    windows: Sequence[Counts]
+    windows: Sequence[WindowHistogram]
     rates: Sequence[float]
     percentile_ns: Callable[[float], int]
 
@@ -103,11 +103,11 @@ class Estimate(NamedTuple):
 
     value: float
     error: float
-    spread: float = _STEADY
+    spread: float = _STEADY_RUN_STDDEV
     at_least: bool = False
 
 
-class Range(NamedTuple):
+class IntervalEstimate(NamedTuple):
     """A metric's estimated value, with the bounds of its interval."""
 
     value: float
@@ -150,22 +150,22 @@ class Change:
         """The smallest ratio between two builds that these runs could detect with 80 % power."""
         if self.low <= -1:
             return math.inf
-        return math.pow((1 + self.high) / (1 + self.low), (1 + _POWER / _normal_value(self._level)) / 2)
+        return math.pow((1 + self.high) / (1 + self.low), (1 + _POWER_Z_SCORE / _critical_z(self._level)) / 2)
 
     def runs_to_show(self, share: float) -> float:
         """Estimate the runs per build needed to detect a relative change of ``share`` with 80 % power.
 
         The last term is Guenther's correction for a variance that is estimated from the same runs.
         """
-        z = _normal_value(self._level)
-        return 2 * ((z + _POWER) * self.noise / math.log1p(share)) ** 2 + z**2 / 4 if share > 0 else math.inf
+        z = _critical_z(self._level)
+        return 2 * ((z + _POWER_Z_SCORE) * self.noise / math.log1p(share)) ** 2 + z**2 / 4 if share > 0 else math.inf
 
     def shown_by(self, runs: int) -> float:
         """Estimate the smallest relative change that this many runs per build detect with 80 % power."""
-        return math.expm1((_normal_value(self._level) + _POWER) * self.noise * math.sqrt(2 / runs))
+        return math.expm1((_critical_z(self._level) + _POWER_Z_SCORE) * self.noise * math.sqrt(2 / runs))
 
 
-def level_of(kinds: int, gated: int = 0) -> float:
+def significance_level(kinds: int, gated: int = 0) -> float:
     """Return the two-sided significance level for each interval, corrected for multiple comparisons.
 
     5 % is divided among the ``kinds`` of operations, or, if that is stricter, among the one-sided tests of the
@@ -177,37 +177,39 @@ def level_of(kinds: int, gated: int = 0) -> float:
 # ---- one run
 
 
-def estimates(run: RunWindows, ranks: Sequence[float], level: float) -> dict[MetricKey, Estimate]:
+def estimate_run_metrics(run: RunWindows, ranks: Sequence[float], level: float) -> dict[MetricKey, Estimate]:
     """Estimate a run's rate and percentiles, with errors that suit the significance ``level``."""
     count = min(SEGMENTS_PER_RUN, len(run.windows))
     parts = [slice(*ends) for ends in pairwise(len(run.windows) * segment // count for segment in range(count + 1))]
     segments = _RunSegments([run.windows[part] for part in parts], run.percentile_ns)
-    metrics: dict[MetricKey, Estimate] = {RATE: average([fmean(run.rates[part]) for part in parts])}
+    metrics: dict[MetricKey, Estimate] = {RATE: estimate_mean([fmean(run.rates[part]) for part in parts])}
     metrics.update({rank: segments.estimate(rank, level) for rank in ranks})
     if segments.total < _MIN_OPERATIONS:
         return {metric: estimate._replace(error=math.inf) for metric, estimate in metrics.items()}
     return metrics
 
 
-def average(values: Sequence[float]) -> Estimate:
+def estimate_mean(values: Sequence[float]) -> Estimate:
     """Estimate a rate or a mean latency from its values in consecutive segments of a run."""
     mean = fmean(values)
     if not mean:
         return Estimate(0.0, math.inf)
     if len(values) < MIN_SEGMENTS:
-        return Estimate(math.log(mean), _STEADY, UNSTEADY / 2)
-    wander = stdev(values) / mean
-    return Estimate(math.log(mean), wander / math.sqrt(len(values)), math.hypot(_STEADY, wander))
+        return Estimate(math.log(mean), _STEADY_RUN_STDDEV, MAX_RUN_STDDEV / 2)
+    relative_stddev = stdev(values) / mean
+    return Estimate(
+        math.log(mean), relative_stddev / math.sqrt(len(values)), math.hypot(_STEADY_RUN_STDDEV, relative_stddev)
+    )
 
 
 class _RunSegments:
     """A run's latencies, divided into consecutive time segments that are treated as independent samples."""
 
-    def __init__(self, segments: Sequence[Sequence[Counts]], percentile_ns: Callable[[float], int]) -> None:
+    def __init__(self, segments: Sequence[Sequence[WindowHistogram]], percentile_ns: Callable[[float], int]) -> None:
         self._segments = [segment for segment in segments if any(window.total for window in segment)]
         self._totals = [sum(window.total for window in segment) for segment in self._segments]
         self._percentile_ns = percentile_ns
-        self._are_enough = len(self._segments) >= MIN_SEGMENTS
+        self._has_enough_segments = len(self._segments) >= MIN_SEGMENTS
         self.total = sum(self._totals)
 
     def estimate(self, rank: float, level: float) -> Estimate:
@@ -216,37 +218,37 @@ class _RunSegments:
         The fraction of operations above a percentile is uncertain, so the true value could be that of a lower rank. The
         distance to that value gives the error. Higher ranks are not used, because they rest on few or no operations.
         """
-        z = _normal_value(level)
-        t = critical_value(level, len(self._segments) - 1) if self._are_enough else z
+        z = _critical_z(level)
+        t = critical_value(level, len(self._segments) - 1) if self._has_enough_segments else z
         lowest = rank
         for _ in range(2):  # the fraction above the lower rank varies more, especially with a single stall
             lowest = max(0.0, min(lowest, rank - 100 * t * self._tail_fraction_error(lowest)))
         value = self._log_percentile(rank)
         error = (value - self._log_percentile(lowest)) / z
         if rank <= 50:
-            return Estimate(value, error, math.hypot(_STEADY, self._wander()))
+            return Estimate(value, error, math.hypot(_STEADY_RUN_STDDEV, self._median_stddev()))
         # An uncertain tail comes from disturbances, which differ from run to run.
-        return Estimate(value, error, math.hypot(_STEADY_TAIL, 1.5 * self._wander(), 3 * error))
+        return Estimate(value, error, math.hypot(_STEADY_TAIL_STDDEV, 1.5 * self._median_stddev(), 3 * error))
 
     def _tail_fraction_error(self, rank: float) -> float:
         """Return the standard error of the fraction of operations above a percentile."""
         share = 1 - rank / 100
         by_chance = math.sqrt(self.total * share * (1 - share) + 1) / max(self.total, 1)
-        if not self._are_enough:
-            return max(math.sqrt(_BURST) * by_chance, min(share / 4, 0.02))
-        below = self._below(rank)
+        if not self._has_enough_segments:
+            return max(math.sqrt(_ASSUMED_BURST_SIZE) * by_chance, min(share / 4, 0.02))
+        below = self._counts_below_percentile(rank)
         usual = sum(below) / self.total
         squares = sum((part - usual * total) ** 2 for part, total in zip(below, self._totals, strict=True))
         return max(by_chance, math.sqrt(squares * len(below) / (len(below) - 1)) / self.total)
 
-    def _wander(self) -> float:
+    def _median_stddev(self) -> float:
         """Return the standard deviation of the log median between segments. Whole runs are expected to vary as much."""
-        if not self._are_enough:
-            return UNSTEADY / 2
-        shares = (part / total for part, total in zip(self._below(50), self._totals, strict=True))
+        if not self._has_enough_segments:
+            return MAX_RUN_STDDEV / 2
+        shares = (part / total for part, total in zip(self._counts_below_percentile(50), self._totals, strict=True))
         return stdev(self._log_percentile(100 * min(max(share, 0.1), 0.9)) for share in shares)
 
-    def _below(self, rank: float) -> list[int]:
+    def _counts_below_percentile(self, rank: float) -> list[int]:
         value_ns = self._percentile_ns(rank)
         return [sum(window.at_or_below(value_ns) for window in segment) for segment in self._segments]
 
@@ -257,7 +259,7 @@ class _RunSegments:
 # ---- several runs
 
 
-class SharedNoise:
+class PooledNoise:
     """Pools the evidence on one metric's run-to-run variance over all rows of a sweep.
 
     A row has the runs of one test, with a group for each server. Rows must be independent, so two metrics of the same
@@ -268,14 +270,18 @@ class SharedNoise:
         self._row_of: dict[tuple[float, ...], int] = {}
         likelihoods: list[list[float]] = []
         for row in rows:
-            if sides := [side for side in map(_usable, row) if len(side) > 1]:
+            if sides := [side for side in map(_with_finite_error, row) if len(side) > 1]:
                 self._row_of |= dict.fromkeys(map(_values, sides), len(likelihoods))
-                likelihoods.append(probabilities(sum(side.fit for side in case) for case in _fits(sides).values()))
+                likelihoods.append(
+                    normalize_log_weights(
+                        sum(side.log_likelihood for side in case) for case in _fit_candidate_spreads(sides).values()
+                    )
+                )
         self._prior = SpreadPrior(likelihoods)
 
     def prior_for(self, sides: Sequence[Sequence[Estimate]]) -> list[float]:
-        """Return the prior probability of each of the ``FACTORS`` for these groups of runs, based on the other rows."""
-        return self._prior.without({self._row_of[key] for key in map(_values, sides) if key in self._row_of})
+        """Return the prior probability of each of the ``SPREAD_FACTORS`` for these groups of runs, based on the other rows."""
+        return self._prior.excluding_rows({self._row_of[key] for key in map(_values, sides) if key in self._row_of})
 
 
 def compare(
@@ -284,67 +290,67 @@ def compare(
     level: float,
     *,
     more_is_faster: bool = False,
-    narrow: float = NARROW,
-    shared: SharedNoise | None = None,
+    margin: float = EQUIVALENCE_MARGIN,
+    shared: PooledNoise | None = None,
 ) -> Change:
     """Compare one metric between old and new runs at the significance ``level``. Set ``more_is_faster`` for rates."""
     plain = [fmean(run.value for run in side) for side in (old, new)]
-    old, new = _usable(old), _usable(new)
+    old, new = _with_finite_error(old), _with_finite_error(new)
     if not old or not new:
         return Change(math.exp(plain[0]), math.exp(plain[1]), -1.0, math.inf, math.inf, Speed.UNKNOWN)
-    cases, weights = _cases((old, new), shared)
+    cases, weights = _posterior_fits((old, new), shared)
     before, after = (fmean([side.mean for side in each], weights) for each in zip(*cases, strict=True))
-    below = _half_width([theirs.error_above(old_fit) for old_fit, theirs in cases], weights, level)
-    above = _half_width([old_fit.error_above(theirs) for old_fit, theirs in cases], weights, level)
+    below = _half_width([new_fit.error_above(old_fit) for old_fit, new_fit in cases], weights, level)
+    above = _half_width([old_fit.error_above(new_fit) for old_fit, new_fit in cases], weights, level)
     low = -math.inf if any(run.at_least for run in old) else after - before - below
     high = math.inf if any(run.at_least for run in new) else after - before + above
     noise = fmean([math.sqrt(fmean(side.variance * side.runs for side in case)) for case in cases], weights)
     if low <= 0 <= high:
         # A run with a stall has little weight. It proves nothing, but must not be overlooked either.
         low, high = min(low, plain[1] - plain[0]), max(high, plain[1] - plain[0])
-        speed = Speed.SAME if max(-math.expm1(low), math.expm1(high)) <= narrow else Speed.UNKNOWN
+        speed = Speed.SAME if max(-math.expm1(low), math.expm1(high)) <= margin else Speed.UNKNOWN
     else:
         speed = Speed.FASTER if (low > 0) == more_is_faster else Speed.SLOWER
     return Change(math.exp(before), math.exp(after), math.expm1(low), math.expm1(high), noise, speed, level)
 
 
-def typical(runs: Sequence[Estimate], level: float = 0.05) -> Range:
+def combine_estimates(runs: Sequence[Estimate], level: float = 0.05) -> IntervalEstimate:
     """Combine the estimates of one or more runs into a single value with an interval."""
-    if not _usable(runs):
-        return Range(math.exp(fmean(run.value for run in runs)), 0.0, math.inf)
-    cases, weights = _cases((_usable(runs),))
+    if not _with_finite_error(runs):
+        return IntervalEstimate(math.exp(fmean(run.value for run in runs)), 0.0, math.inf)
+    cases, weights = _posterior_fits((_with_finite_error(runs),))
     value = math.exp(fmean([side.mean for (side,) in cases], weights))
     factor = math.exp(_half_width([math.sqrt(side.variance) for (side,) in cases], weights, level))
-    return Range(value, value / factor, math.inf if any(run.at_least for run in runs) else value * factor)
+    return IntervalEstimate(value, value / factor, math.inf if any(run.at_least for run in runs) else value * factor)
 
 
-class _Side(NamedTuple):
+class _GroupFit(NamedTuple):
     """A group of runs, fitted for a given run-to-run standard deviation. ``variance`` is that of the ``mean``."""
 
     mean: float
     variance: float
-    fit: float
+    log_likelihood: float
     runs: int
 
     @classmethod
-    def of(cls, runs: Sequence[Estimate], spread: float) -> _Side:
-        weighted = [(1 / (spread**2 + max(run.error, _RESOLUTION) ** 2), run.value) for run in runs]
+    def of(cls, runs: Sequence[Estimate], spread: float) -> _GroupFit:
+        weighted = [(1 / (spread**2 + max(run.error, _MIN_STANDARD_ERROR) ** 2), run.value) for run in runs]
         total = sum(weight for weight, _ in weighted)
         mean = sum(weight * value for weight, value in weighted) / total
         fit = sum(math.log(weight) - weight * (value - mean) ** 2 for weight, value in weighted) - math.log(total)
         return cls(mean, 1 / total, fit / 2, len(runs))
 
-    def error_above(self, other: _Side) -> float:
+    def error_above(self, other: _GroupFit) -> float:
         """Return the standard error of how far this group's mean is above the other's, which may be too low by chance.
 
         The other group's errors say little about that, because errors are measured downwards. This group's variance
         therefore serves as a minimum, since equal builds vary alike.
         """
         alike = self.variance * self.runs / other.runs
-        return math.sqrt(self.variance + max(alike, min(other.variance, UNSTEADY**2 / other.runs)))
+        return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_STDDEV**2 / other.runs)))
 
 
-def _usable(runs: Sequence[Estimate]) -> list[Estimate]:
+def _with_finite_error(runs: Sequence[Estimate]) -> list[Estimate]:
     return [run for run in runs if math.isfinite(run.error)]
 
 
@@ -352,22 +358,22 @@ def _values(runs: Sequence[Estimate]) -> tuple[float, ...]:
     return tuple(run.value for run in runs)
 
 
-def _fits(sides: Sequence[Sequence[Estimate]]) -> dict[float, list[_Side]]:
+def _fit_candidate_spreads(sides: Sequence[Sequence[Estimate]]) -> dict[float, list[_GroupFit]]:
     """Fit each group of runs at every candidate standard deviation."""
-    expected = fmean(min(run.spread, UNSTEADY) for side in sides for run in side)
-    return {expected * factor: [_Side.of(side, expected * factor) for side in sides] for factor in FACTORS}
+    expected = fmean(min(run.spread, MAX_RUN_STDDEV) for side in sides for run in side)
+    return {expected * factor: [_GroupFit.of(side, expected * factor) for side in sides] for factor in SPREAD_FACTORS}
 
 
-def _cases(
-    sides: Sequence[Sequence[Estimate]], shared: SharedNoise | None = None
-) -> tuple[list[list[_Side]], list[float]]:
+def _posterior_fits(
+    sides: Sequence[Sequence[Estimate]], shared: PooledNoise | None = None
+) -> tuple[list[list[_GroupFit]], list[float]]:
     """Fit each group of runs at every candidate standard deviation. Return the fits and their posterior weights.
 
-    The prior falls steeply above ``UNSTEADY``.
+    The prior falls steeply above ``MAX_RUN_STDDEV``.
     """
-    fits, prior = _fits(sides), (shared or SharedNoise([sides])).prior_for(sides)
-    weights = probabilities(
-        math.log(probability) - math.log1p((spread / UNSTEADY) ** 4) + sum(side.fit for side in case)
+    fits, prior = _fit_candidate_spreads(sides), (shared or PooledNoise([sides])).prior_for(sides)
+    weights = normalize_log_weights(
+        math.log(probability) - math.log1p((spread / MAX_RUN_STDDEV) ** 4) + sum(side.log_likelihood for side in case)
         for probability, (spread, case) in zip(prior, fits.items(), strict=True)
     )
     return list(fits.values()), weights
@@ -375,7 +381,7 @@ def _cases(
 
 def _half_width(errors: Sequence[float], weights: Sequence[float], level: float) -> float:
     """Return the interval half-width of a mixture of normal distributions with these standard deviations."""
-    low, high = 0.0, _normal_value(level) * max(errors)
+    low, high = 0.0, _critical_z(level) * max(errors)
     while high - low > 1e-3 * high:
         middle = (low + high) / 2
         outside = fmean([math.erfc(middle / error / math.sqrt(2)) for error in errors], weights)
@@ -383,5 +389,5 @@ def _half_width(errors: Sequence[float], weights: Sequence[float], level: float)
     return high
 
 
-def _normal_value(level: float) -> float:
+def _critical_z(level: float) -> float:
     return NormalDist().inv_cdf(1 - level / 2)

@@ -19,17 +19,17 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-__all__ = ["Crossing", "CrossingRange", "StepCounts"]
+__all__ = ["CapacityEstimator", "CapacityQuantiles", "StepCounts"]
 
 _SLOPES = [0.3 * 500 ** (position / 17) for position in range(18)]
-_GRID, _ROUGH_GRID = 0.003, 0.015
+_FINE_GRID_STEP, _COARSE_GRID_STEP = 0.003, 0.015
 """The spacing of candidate rates, in natural logarithms. The coarse grid locates the range for the fine one."""
-_IMPLAUSIBLE = 12.0
+_LOG_LIKELIHOOD_CUTOFF = 12.0
 """Candidate rates that are e¹² times less likely than the best are excluded."""
-_REACH = 3.0
+_MAX_LOG_LATE_RATIO = 3.0
 """The model holds within a factor of e³ of the allowed late fraction. Beyond that, a step only shows "far too many" or
 "hardly any"."""
-_UNKNOWN_BURST = 20.0
+_DEFAULT_BURST_SIZE = 20.0
 
 
 @dataclass(slots=True)
@@ -41,7 +41,7 @@ class StepCounts:
     late: list[int] = field(default_factory=list)
 
 
-class CrossingRange(NamedTuple):
+class CapacityQuantiles(NamedTuple):
     """Quantiles of the estimated rate at which an SLO is first missed.
 
     ``low`` is the 2.5 % quantile, ``cautious`` the 35 %, ``middle`` the 50 % and ``high`` the 97.5 % quantile.
@@ -53,7 +53,7 @@ class CrossingRange(NamedTuple):
     high: float
 
 
-class _Evidence(NamedTuple):
+class _StepObservation(NamedTuple):
     """One step's counts of late operations, as input for the model. ``log_excess`` is ``log(late / allowed)``."""
 
     log_rate: float
@@ -62,56 +62,58 @@ class _Evidence(NamedTuple):
     log_excess: float
 
 
-class Crossing:
+class CapacityEstimator:
     """Estimates the rate above which too many operations miss an SLO. Append each measured step to ``steps``."""
 
     def __init__(self, allowed_fraction: float) -> None:
         self.allowed_fraction = allowed_fraction
         self.steps: list[StepCounts] = []
-        self._burst = _UNKNOWN_BURST
+        self._burst = _DEFAULT_BURST_SIZE
 
     @property
-    def lowest_missed(self) -> float:
+    def lowest_missed_rate(self) -> float:
         """The lowest rate at which every step missed the SLO; infinite if there is none."""
-        met = {step.rate for step in self.steps if self.excess(step) <= 1}
+        met = {step.rate for step in self.steps if self.late_ratio(step) <= 1}
         return min((step.rate for step in self.steps if step.rate not in met), default=math.inf)
 
-    def excess(self, step: StepCounts) -> float:
+    def late_ratio(self, step: StepCounts) -> float:
         """Return a step's number of late operations, as a multiple of the allowed number."""
         return sum(step.late) / max(self.allowed_fraction * sum(step.operations), 1e-9)
 
-    def is_clear(self, step: StepCounts) -> bool:
+    def is_conclusive(self, step: StepCounts) -> bool:
         """Whether a step has already shown that its rate is much too high or too low."""
         late, allowed = sum(step.late), self.allowed_fraction * sum(step.operations)
         return late > 4 * max(allowed, self._burst) or (late < allowed / 4 and allowed > 6 * self._burst)
 
-    def estimate(self) -> CrossingRange:
+    def estimate(self) -> CapacityQuantiles:
         """Estimate the rate at which the SLO is first missed, from all steps so far."""
         self._burst = self._burst_size()
-        evidence = [self._evidence(step) for step in self.steps]
+        evidence = [self._to_observation(step) for step in self.steps]
         highest = max(step.rate for step in self.steps)
-        start, end = math.log(min(self.lowest_missed, highest) / 2), math.log(highest) + 0.2
-        rough = {crossing: self._fits(evidence, crossing) for crossing in _grid(start, end, _ROUGH_GRID)}
+        start, end = math.log(min(self.lowest_missed_rate, highest) / 2), math.log(highest) + 0.2
+        rough = {
+            crossing: self._log_likelihoods(evidence, crossing) for crossing in _grid(start, end, _COARSE_GRID_STEP)
+        }
         best = max(map(max, rough.values()))
-        plausible = [crossing for crossing, fits in rough.items() if max(fits) > best - _IMPLAUSIBLE]
-        start, end = max(start, min(plausible) - _ROUGH_GRID), min(end, max(plausible) + _ROUGH_GRID)
-        grid = _grid(start, end, max(_GRID, (end - start) / 100))
-        fits = [self._fits(evidence, crossing) for crossing in grid]
+        plausible = [crossing for crossing, fits in rough.items() if max(fits) > best - _LOG_LIKELIHOOD_CUTOFF]
+        start, end = max(start, min(plausible) - _COARSE_GRID_STEP), min(end, max(plausible) + _COARSE_GRID_STEP)
+        grid = _grid(start, end, max(_FINE_GRID_STEP, (end - start) / 100))
+        fits = [self._log_likelihoods(evidence, crossing) for crossing in grid]
         best = max(map(max, fits))
         weights = [sum(math.exp(fit - best) for fit in row) for row in fits]
         below = [total - weight / 2 for total, weight in zip(accumulate(weights), weights, strict=True)]
         points = (_interpolate(part * sum(weights), below, grid) for part in (0.025, 0.35, 0.5, 0.975))
-        return CrossingRange(*map(math.exp, points))
+        return CapacityQuantiles(*map(math.exp, points))
 
-    def _evidence(self, step: StepCounts) -> _Evidence:
+    def _to_observation(self, step: StepCounts) -> _StepObservation:
         allowed = max(self.allowed_fraction * sum(step.operations), 1e-9)
-        late = min(sum(step.late), allowed * math.exp(_REACH))
-        return _Evidence(math.log(step.rate), allowed, late, math.log(max(late, 1e-9) / allowed))
+        late = min(sum(step.late), allowed * math.exp(_MAX_LOG_LATE_RATIO))
+        return _StepObservation(math.log(step.rate), allowed, late, math.log(max(late, 1e-9) / allowed))
 
-    def _fits(self, steps: Sequence[_Evidence], crossing: float) -> list[float]:
-        return [self._fit(steps, crossing, slope) for slope in _SLOPES]
+    def _log_likelihoods(self, steps: Sequence[_StepObservation], crossing: float) -> list[float]:
+        return [self._log_likelihood(steps, crossing, slope) for slope in _SLOPES]
 
-    def _fit(self, steps: Sequence[_Evidence], crossing: float, slope: float) -> float:
+    def _log_likelihood(self, steps: Sequence[_StepObservation], crossing: float, slope: float) -> float:
         """Return the log-likelihood of the steps, given a slope and the logarithm of a candidate capacity.
 
         Late operations come in bursts, so their number varies more than that of independent events. Steps far from the
@@ -120,7 +122,7 @@ class Crossing:
         """
         fit = 0.0
         for log_rate, allowed, late, log_excess in steps:
-            reach = min(max(slope * (log_rate - crossing), -_REACH), _REACH)
+            reach = min(max(slope * (log_rate - crossing), -_MAX_LOG_LATE_RATIO), _MAX_LOG_LATE_RATIO)
             expected = allowed * math.exp(reach)
             deviance = max(2 * (late * (log_excess - reach) - late + expected), 0.0)
             doubt = 1 + ((0.3 * reach) ** 2 + (0.003 * slope) ** 2) * expected / self._burst
@@ -132,12 +134,12 @@ class Crossing:
 
         Bursts can be longer than a second, so blocks of five seconds are examined too.
         """
-        near = [step for step in self.steps if 1 / 20 < self.excess(step) < 3]
+        near = [step for step in self.steps if 1 / 20 < self.late_ratio(step) < 3]
         sizes = [_variance_over_mean(near, seconds) for seconds in (1, 5)]
         longest = (
             20 * self.allowed_fraction * self.steps[-1].rate
         )  # otherwise one long burst would void all other steps
-        return min(max(sizes), max(longest, _UNKNOWN_BURST)) or _UNKNOWN_BURST
+        return min(max(sizes), max(longest, _DEFAULT_BURST_SIZE)) or _DEFAULT_BURST_SIZE
 
 
 def _variance_over_mean(steps: Sequence[StepCounts], seconds: int) -> float:

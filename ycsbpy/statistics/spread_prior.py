@@ -4,8 +4,8 @@ Three runs per server reveal little about one row's spread, but many rows do if 
 assumes that they are. This model also allows that they are not, so that one noisy test neither gets the narrow interval
 of the steady ones nor hides a change in them.
 
-A row's spread is its expected spread times one of the ``FACTORS``. A *hypothesis* is a distribution of these factors
-over the rows: a typical factor with one of the ``_SHAPES``. ``test_error_rates.py`` has the simulations by which the
+A row's spread is its expected spread times one of the ``SPREAD_FACTORS``. A *hypothesis* is a distribution of these factors
+over the rows: a typical factor with one of the ``_DISTRIBUTION_SHAPES``. ``test_error_rates.py`` has the simulations by which the
 numbers were chosen.
 """
 
@@ -21,10 +21,10 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
-__all__ = ["FACTORS", "SpreadPrior", "probabilities"]
+__all__ = ["SPREAD_FACTORS", "SpreadPrior", "normalize_log_weights"]
 
 
-class _Shape(NamedTuple):
+class _DistributionShape(NamedTuple):
     """A hypothesis on how much the noise differs between a sweep's rows, with its prior ``probability``.
 
     ``deviation`` is the standard deviation of the ordinary rows' log factors. An outlier's factor can be far larger.
@@ -36,9 +36,13 @@ class _Shape(NamedTuple):
 
 
 _LOG_FACTORS = tuple(step / 4 for step in range(-14, 19))
-FACTORS = tuple(map(math.exp, _LOG_FACTORS))
-_SHAPES = (_Shape(0.6, 0.15, 0.02), _Shape(0.2, 0.15, 0.25), _Shape(0.2, 0.5, 0.1))
-_HYPOTHESES = tuple(product(_LOG_FACTORS, _SHAPES))
+SPREAD_FACTORS = tuple(map(math.exp, _LOG_FACTORS))
+_DISTRIBUTION_SHAPES = (
+    _DistributionShape(0.6, 0.15, 0.02),
+    _DistributionShape(0.2, 0.15, 0.25),
+    _DistributionShape(0.2, 0.5, 0.1),
+)
+_HYPOTHESES = tuple(product(_LOG_FACTORS, _DISTRIBUTION_SHAPES))
 _TYPICAL_DEVIATION = 0.65
 """The prior standard deviation of the typical log factor: the factor is between 0.5 and 2 in about 2 of 3 cases."""
 _OUTLIER_DEVIATION = 1.0
@@ -48,7 +52,7 @@ class SpreadPrior:
     """The prior distribution of one row's run-to-run noise, learned from the other rows of a sweep."""
 
     def __init__(self, rows: Sequence[Sequence[float]]) -> None:
-        """Build the prior from each row's likelihood at each of the ``FACTORS``."""
+        """Build the prior from each row's likelihood at each of the ``SPREAD_FACTORS``."""
         self._evidence = [[math.log(_dot(row, each)) for each in _distributions()] for row in rows]
         # More noise than expected shifts the prior at once. Less noise does not, because runs may agree by chance.
         centre = max(0.0, median_high([_LOG_FACTORS[row.index(max(row))] for row in rows] or [0.0]))
@@ -58,15 +62,15 @@ class SpreadPrior:
         ]
         self._total = [sum(terms) for terms in zip(assumed, *self._evidence, strict=True)]
 
-    def without(self, indexes: Collection[int]) -> list[float]:
+    def excluding_rows(self, indexes: Collection[int]) -> list[float]:
         """Return the prior without the evidence of these rows, so that their runs do not count twice in their
         comparison."""
         terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
-        weights = probabilities(total - sum(excluded) for total, *excluded in terms)
+        weights = normalize_log_weights(total - sum(excluded) for total, *excluded in terms)
         return [_dot(weights, of_factor) for of_factor in zip(*_distributions(), strict=True)]
 
 
-def probabilities(log_weights: Iterable[float]) -> list[float]:
+def normalize_log_weights(log_weights: Iterable[float]) -> list[float]:
     """Turn the logarithms of weights into probabilities whose sum is 1."""
     logarithms = list(log_weights)
     largest = max(logarithms)
@@ -77,11 +81,11 @@ def probabilities(log_weights: Iterable[float]) -> list[float]:
 
 @cache
 def _distributions() -> list[list[float]]:
-    """Return the probability of each of the ``FACTORS`` under each hypothesis."""
+    """Return the probability of each of the ``SPREAD_FACTORS`` under each hypothesis."""
     distributions = []
     for typical, shape in _HYPOTHESES:
-        ordinary = probabilities(_log_density(at, typical, shape.deviation) for at in _LOG_FACTORS)
-        outlier = probabilities(_log_density(at, max(typical, 0), _OUTLIER_DEVIATION) for at in _LOG_FACTORS)
+        ordinary = normalize_log_weights(_log_density(at, typical, shape.deviation) for at in _LOG_FACTORS)
+        outlier = normalize_log_weights(_log_density(at, max(typical, 0), _OUTLIER_DEVIATION) for at in _LOG_FACTORS)
         shares = (1 - shape.outlier_share, shape.outlier_share)
         distributions.append([_dot(shares, pair) for pair in zip(ordinary, outlier, strict=True)])
     return distributions
