@@ -34,7 +34,7 @@ from ycsbpy.databases.tikv.catalog import TikvCatalog
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.pre_split import split_and_scatter
 from ycsbpy.drivers.memory import MemoryDriver
-from ycsbpy.tables.deletion import Deletion
+from ycsbpy.tables.deletion import TableDropper
 from ycsbpy.tables.description import Manifest
 from ycsbpy.workload.boundaries import region_boundaries
 from ycsbpy.workload.core import CoreWorkload
@@ -80,7 +80,7 @@ def drop_seconds(regions: int, keys_in_region: int) -> float:
     with cluster(regions, 3, flags=(DELAY, f"--keys={keys_in_region}")) as simulated:
         config = make_config({"tikv.pd": simulated.pd})
         table: Any = SimpleNamespace(name="usertable", metadata={}, manifest=Manifest.from_config(config))
-        selection, began = Deletion(table, config, lambda _line: None), time.monotonic()
+        selection, began = TableDropper(table, config, lambda _line: None), time.monotonic()
         asyncio.run(TikvCatalog(MemoryDriver(), config).drop(table.name, selection))
         assert selection.result.deleted == regions * keys_in_region
         return time.monotonic() - began

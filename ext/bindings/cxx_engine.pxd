@@ -18,7 +18,7 @@ cdef extern from "tikv/regions/key_range.hpp" namespace "ycsbpy::tikv" nogil:
         string start
         string end
 
-    vector[KeyRange] joined(vector[KeyRange]) except +
+    vector[KeyRange] merge_ranges(vector[KeyRange]) except +
 
 
 cdef extern from "network/loop/tls_files.hpp" namespace "ycsbpy::loop" nogil:

@@ -43,7 +43,7 @@ from cxx_engine cimport (
     Totals,
     PdQueries,
     has_tls,
-    joined,
+    merge_ranges,
     kNoCount,
 )
 from cxx_pacing cimport CatchUp, Schedule as CxxSchedule
@@ -139,7 +139,7 @@ cdef class Engine(PhaseEngine):
         cdef PdQueries wanted
         with nogil:
             wanted = engine.pd_queries(wait_ns)
-        ranges = [(<bytes> one.start, <bytes> one.end) for one in joined(wanted.ranges)]
+        ranges = [(<bytes> one.start, <bytes> one.end) for one in merge_ranges(wanted.ranges)]
         return ranges, wanted.stores, wanted.pd_leader
 
     def on_response(self, str problem not None=""):

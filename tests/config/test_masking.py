@@ -20,8 +20,8 @@ from ycsbpy.config.values import Kind, printable
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.experiment.plan import SweepOptions, SweepPlan
 from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.tables.description import Manifest, completed, manifest_properties
-from ycsbpy.tables.load_parts import Part
+from ycsbpy.tables.description import Manifest, apply_manifest, manifest_properties
+from ycsbpy.tables.load_parts import LoadPart
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -286,9 +286,9 @@ def test_a_description_has_amounts_but_no_secrets(scenario):
 )
 def test_what_releases_stored_with_more_masks_still_matches(scenario, files, given, stored, progress):
     config = load_config_with_scenario(files, [given, "recordcount=2"])
-    text = json.dumps(json.loads(Manifest.from_config(config, seed=1).text()) | stored)
-    assert completed(config, text) == config
-    assert Part.from_config(config).name(config) == progress
+    text = json.dumps(json.loads(Manifest.from_config(config, seed=1).serialize()) | stored)
+    assert apply_manifest(config, text) == config
+    assert LoadPart.from_config(config).checkpoint_name(config) == progress
 
 
 @pytest.mark.parametrize(

@@ -11,9 +11,9 @@ from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.tables import holes
-from ycsbpy.tables.holes import Acknowledged, HoleSearch
-from ycsbpy.tables.load_parts import Part
-from ycsbpy.tables.suspects import Suspects
+from ycsbpy.tables.holes import AcknowledgedRecords, LostRecordSearch
+from ycsbpy.tables.load_parts import LoadPart
+from ycsbpy.tables.suspects import SuspectRanges
 from ycsbpy.workload.core import CoreWorkload
 
 STRETCH = 300
@@ -35,11 +35,11 @@ class AllBut(MemoryDriver):
 
 
 def search(driver, suspects, *runs, shard=0, shards=1, batch=1):
-    records = Acknowledged(Part(0, 0, runs[-1].stop, shard, shards, batch, runs[-1].stop), runs)
-    found = asyncio.run(HoleSearch(driver, WORKLOAD, records, STRETCH).find_all(suspects))
-    assert asyncio.run(HoleSearch(AllBut(driver.missing), WORKLOAD, records, STRETCH).finds_any(suspects)) == bool(
-        found
-    )
+    records = AcknowledgedRecords(LoadPart(0, 0, runs[-1].stop, shard, shards, batch, runs[-1].stop), runs)
+    found = asyncio.run(LostRecordSearch(driver, WORKLOAD, records, STRETCH).find_all(suspects))
+    assert asyncio.run(
+        LostRecordSearch(AllBut(driver.missing), WORKLOAD, records, STRETCH).finds_any(suspects)
+    ) == bool(found)
     return found
 
 
@@ -47,7 +47,7 @@ def test_the_cost_does_not_grow_with_the_table():
     reads = []
     for size in (10**5, 10**9):
         driver = AllBut(range(size // 3 - 1000, size // 3, 3))  # one of three servers has lost them
-        found = search(driver, Suspects.at(size // 3), range(size))
+        found = search(driver, SuspectRanges.at_records(size // 3), range(size))
         assert (found.missing, found.is_exact) == (334, True)
         assert found.ranges == [range(size // 3 - 1000, size // 3)]
         reads.append(len(driver.asked))
@@ -63,7 +63,7 @@ def test_each_acknowledged_record_of_a_shard_is_counted_once(seed):
     own = {number for number in range(12_000) if number // batch % shards == shard and number not in failed}
     driver = AllBut(lost | set(failed))
     runs = range(failed.start), range(failed.stop, 12_000)
-    found = search(driver, Suspects.at(*places), *runs, shard=shard, shards=shards, batch=batch)
+    found = search(driver, SuspectRanges.at_records(*places), *runs, shard=shard, shards=shards, batch=batch)
     assert found.missing == len(lost & own)
     assert all(any(number in hole for hole in found.ranges) for number in lost & own)
     assert own.issuperset(driver.asked)
@@ -72,10 +72,10 @@ def test_each_acknowledged_record_of_a_shard_is_counted_once(seed):
 @pytest.mark.parametrize(
     ("suspects", "runs"),
     [
-        (Suspects(stalls=[range(5003, 5100)]), [range(99_999)]),
-        (Suspects(stalls=[range(4900, 5100)]), [range(99_999)]),
-        (Suspects(), [range(5003), range(5010, 99_999)]),
-        (Suspects(), [range(5003)]),
+        (SuspectRanges(stalls=[range(5003, 5100)]), [range(99_999)]),
+        (SuspectRanges(stalls=[range(4900, 5100)]), [range(99_999)]),
+        (SuspectRanges(), [range(5003), range(5010, 99_999)]),
+        (SuspectRanges(), [range(5003)]),
     ],
     ids=["before a stall", "within a stall", "before failed inserts", "in the sample"],
 )
@@ -85,9 +85,9 @@ def test_a_weak_sign_leads_to_the_whole_hole(suspects, runs):
 
 def test_the_end_of_a_huge_hole_is_found_by_jumps(monkeypatch):
     monkeypatch.setattr(holes, "_MAX_EXHAUSTIVE_READS", 1000)
-    monkeypatch.setattr(holes, "_AT_ONCE", 16)
+    monkeypatch.setattr(holes, "_READ_BATCH_SIZE", 16)
     driver = AllBut(range(99 * 10**7, 10**9))
-    found = search(driver, Suspects.at(10**9), range(10**9))
+    found = search(driver, SuspectRanges.at_records(10**9), range(10**9))
     [hole] = found.ranges
     assert 98 * 10**7 < hole.start <= 99 * 10**7 < hole.stop == 10**9
     assert str(found).startswith("at least ")
@@ -96,20 +96,20 @@ def test_the_end_of_a_huge_hole_is_found_by_jumps(monkeypatch):
 
 def test_reads_that_fail_are_repeated_and_never_count_as_missing(monkeypatch):
     monkeypatch.setattr(holes, "_RETRY_PAUSES_S", (0, 0))
-    found = search(AllBut({7}, failures=3), Suspects.at(9), range(10))
+    found = search(AllBut({7}, failures=3), SuspectRanges.at_records(9), range(10))
     assert str(found) == "1 acknowledged record is gone (number 7)"
     with pytest.raises(ClusterError, match="connection_lost"):
-        search(AllBut({7}, failures=99), Suspects.at(9), range(10))
+        search(AllBut({7}, failures=99), SuspectRanges.at_records(9), range(10))
 
 
 def test_a_note_stays_small_and_keeps_every_place():
     places = [number**2 * 10**9 for number in range(500)]
-    text = json.dumps((Suspects() + Suspects.at(*places)).to_checkpoint())
-    stored = Suspects.from_checkpoint(json.loads(text)).interruptions
+    text = json.dumps((SuspectRanges() + SuspectRanges.at_records(*places)).to_checkpoint())
+    stored = SuspectRanges.from_checkpoint(json.loads(text)).interruptions
     assert len(text) < 1500
     assert all(any(place in one for one in stored) for place in places)
 
 
 @pytest.mark.parametrize("member", [None, 5, "ab", [[1]], [[1.5, 2]], [["a", "b"]], [[-1, 2]], [[0, 10**30]]])
 def test_a_damaged_note_has_no_places(member):
-    assert not Suspects.from_checkpoint({"suspect": member})
+    assert not SuspectRanges.from_checkpoint({"suspect": member})

@@ -12,7 +12,7 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.tables.insert_position import AHEAD, GAP, first_free
+from ycsbpy.tables.insert_position import LOOKAHEAD_OFFSETS, MIN_UNUSED_RECORDS, first_unused_record
 from ycsbpy.workload.core import CoreWorkload
 
 VALUES: dict[str, Any] = {"recordcount": 100, "fieldcount": 1, "fieldlength": 3}
@@ -43,21 +43,21 @@ def with_records(*numbers: int) -> Counting:
 @pytest.mark.parametrize("start", [0, 100])
 def test_the_first_free_number(there: int, start: int) -> None:
     driver = with_records(*range(start, start + there))
-    assert asyncio.run(first_free(driver, workload(), start)) == start + there
-    assert driver.reads <= len(AHEAD) + 2 * max(1, there).bit_length() + 3
+    assert asyncio.run(first_unused_record(driver, workload(), start)) == start + there
+    assert driver.reads <= len(LOOKAHEAD_OFFSETS) + 2 * max(1, there).bit_length() + 3
 
 
 def test_gaps_of_inserts_that_failed_are_looked_over() -> None:
     driver = with_records(*(number for number in range(100, 400) if number % 7))
-    assert asyncio.run(first_free(driver, workload(), 100)) == 399
-    driver = with_records(*range(100, 110), *range(110 + GAP - 1, 300))
-    assert asyncio.run(first_free(driver, workload(), 100)) == 300
+    assert asyncio.run(first_unused_record(driver, workload(), 100)) == 399
+    driver = with_records(*range(100, 110), *range(110 + MIN_UNUSED_RECORDS - 1, 300))
+    assert asyncio.run(first_unused_record(driver, workload(), 100)) == 300
 
 
 def test_numbers_that_a_slow_shard_left_free_are_looked_over() -> None:
     """One of two shards ended early. The other one has inserted blocks of 256 records."""
     blocks = [number for number in range(1000, 50_000) if number % 512 < 256]
-    free = asyncio.run(first_free(with_records(*range(100, 1000), *blocks), workload(), 100))
+    free = asyncio.run(first_unused_record(with_records(*range(100, 1000), *blocks), workload(), 100))
     assert free > blocks[-1]
 
 
@@ -68,7 +68,7 @@ def test_a_database_that_has_everything_is_not_searched() -> None:
             return Result(Outcome.OK, row={"field0": b"abc"})
 
     driver = Endless()
-    assert asyncio.run(first_free(driver, workload(), 100)) == 100
+    assert asyncio.run(first_unused_record(driver, workload(), 100)) == 100
     assert driver.reads == 1
 
 
@@ -78,7 +78,7 @@ def test_reads_that_fail_are_told() -> None:
             return Result(Outcome.FAILED, error="server_is_busy", detail="later")
 
     with pytest.raises(ClusterError, match="cannot find the existing records: server_is_busy: later"):
-        asyncio.run(first_free(Failing(), workload(), 0))
+        asyncio.run(first_unused_record(Failing(), workload(), 0))
 
 
 def test_a_second_run_inserts_behind_the_first() -> None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.jobs.database import Database, make_database
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.tables.deletion import Deletion, Dropped
+from ycsbpy.tables.deletion import Dropped, TableDropper
 from ycsbpy.tables.which_life import lifecycle_for, open_table
 from ycsbpy.workload.registry import ConfigWithWorkload
 
@@ -58,7 +58,7 @@ async def _check_can_drop(database: Database, notify: Notify) -> None:
 async def _confirmation_prompt(database: Database, notify: Notify, *, all_keys: bool) -> str:
     """Build the confirmation prompt for a drop. For a scenario, query the database for the tables that it owns."""
     lifecycle = lifecycle_for(database.config)
-    if lifecycle.needs_proof and database.capabilities.scenario_tables is not None:
+    if lifecycle.needs_completeness_proof and database.capabilities.scenario_tables is not None:
         async with database.open_for_drop(notify) as (driver, config):
             if (table := lifecycle.open_table(driver, config)) is not None:
                 return await lifecycle.drop_prompt(table)
@@ -70,7 +70,7 @@ async def _drop(database: Database, notify: Notify, *, all_keys: bool) -> Droppe
         if (table := open_table(driver, config)) is None:
             raise _drop_unsupported_error(database)
         await table.refresh()
-        return await Deletion(table, config, notify, all_keys=all_keys).run()
+        return await TableDropper(table, config, notify, all_keys=all_keys).run()
 
 
 def _drop_unsupported_error(database: Database) -> NotSupportedError:

@@ -43,8 +43,8 @@ from ycsbpy.runner.run_problems import (
 )
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
-from ycsbpy.tables.extent import after_deletes
-from ycsbpy.tables.insert_position import first_free
+from ycsbpy.tables.extent import workload_after_deletes
+from ycsbpy.tables.insert_position import first_unused_record
 from ycsbpy.wording import counted, duration
 from ycsbpy.workload.given_table import keep_given_table
 
@@ -380,9 +380,9 @@ class _StepRunner:
         if workload.seed is not None:
             fresh = keep_given_table(workload, workload.with_seed(workload.seed + self._steps_started))
         if self._driver is not None:
-            fresh = await after_deletes(self._driver, fresh, self._previous_workload)
+            fresh = await workload_after_deletes(self._driver, fresh, self._previous_workload)
             if fresh.appends_from:
-                free = await first_free(self._driver, fresh, fresh.appends_from)
+                free = await first_unused_record(self._driver, fresh, fresh.appends_from)
                 fresh = keep_given_table(workload, fresh.with_inserts_from(free))
         self._previous_workload = fresh
         return fresh

@@ -16,8 +16,8 @@ from ycsbpy.jobs.job import Job, Notify
 from ycsbpy.jobs.strict_checks import RecordMismatch, strict_result, workload_from_write_logs
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.distinct_files import files_with_role
-from ycsbpy.tables.extent import Undeleted
-from ycsbpy.tables.loaded_records import check_finished
+from ycsbpy.tables.extent import ExpectedRecords
+from ycsbpy.tables.loaded_records import check_load_complete
 from ycsbpy.wording import counted
 from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload, make_workload
@@ -90,11 +90,11 @@ def verify_data(
             return Verification(check_table(database, config, notify, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
-    remaining = Undeleted([config])
+    remaining = ExpectedRecords([config])
     with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
         remaining = fetch_expected_records(database, config, notify, driver=driver)
     if logs:  # the logs determine which records must exist
-        remaining = Undeleted([config], gaps=remaining.gaps)
+        remaining = ExpectedRecords([config], gaps=remaining.gaps)
     for warning in remaining.parts[0].warnings:
         notify(f"warning: {warning}")
     results = []
@@ -105,18 +105,18 @@ def verify_data(
     return _merge_results(results, remaining)
 
 
-def _merge_results(results: Sequence[Verification], remaining: Undeleted) -> Verification:
+def _merge_results(results: Sequence[Verification], remaining: ExpectedRecords) -> Verification:
     """Merge the verification results of all record ranges. The text begins with any warning about absent records."""
     texts, error = [result.text for result in results], results[-1].error
     if len(remaining.parts) > 1:
         starts = (part.integer("insertstart") for part in remaining.parts)
         texts = [f"from record {start:,} on, {text}" for start, text in zip(starts, texts, strict=False) if text]
-    if error is None and remaining.is_suspect:
+    if error is None and remaining.suggests_data_loss:
         advice = f"-p insertstart={remaining.parts[-1].integer('insertstart')} verifies only the later ones"
         error = RunError(
-            f"{remaining.doubt}; that is more than the table's metadata explains, so they may be lost ({advice})"
+            f"{remaining.in_doubt_message}; that is more than the table's metadata explains, so they may be lost ({advice})"
         )
-    text = "; ".join(filter(None, (remaining.doubt, *texts)))
+    text = "; ".join(filter(None, (remaining.in_doubt_message, *texts)))
     return replace(results[-1], text=text, records=sum(result.records for result in results), error=error)
 
 
@@ -164,7 +164,7 @@ def check_table(
             if driver is None and not opened.keeps_data:
                 raise ClusterError(f"{opened.name} keeps no data between commands, so there is nothing to verify")
             if workload.describes_table:
-                await check_finished(opened, config)
+                await check_load_complete(opened, config)
             return await workload.check_table(opened, notify)
 
     with force_leader_reads():

@@ -10,7 +10,7 @@ from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, UsageError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.ops import Outcome
-from ycsbpy.tables.loaded_records import check_finished
+from ycsbpy.tables.loaded_records import check_load_complete
 from ycsbpy.workload.closed_economy import BALANCE, balance_of
 from ycsbpy.workload.registry import CLOSED_ECONOMY
 
@@ -38,7 +38,7 @@ async def verify_total_balance(database: str, config: Config, notify: Callable[[
             raise NotSupportedError(f"{driver.name} cannot change two records together")
         if not driver.keeps_data:
             raise ClusterError(f"{driver.name} keeps no data between commands, so there is nothing to verify")
-        await check_finished(driver, config)
+        await check_load_complete(driver, config)
         try:
             with force_leader_reads():
                 balances = await _read_balances(driver, config.text("table"))

@@ -54,7 +54,8 @@ class DataPlan:
         self.table_key = {case: checksum(records[case], _table_location(case)) for case in plan.cases}
         """Each variant's table key. Variants with the same key share a table that the sweep loads."""
         self.group = {
-            case: checksum(records[case], records[case][0].given, case.config.text("table")) for case in records
+            case: checksum(records[case], records[case][0].explicit_properties, case.config.text("table"))
+            for case in records
         }
         first: dict[object, SweepCase] = {}
         self._server = {

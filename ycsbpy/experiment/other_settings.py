@@ -82,7 +82,7 @@ def _may_be_set_by_sweep(name: str, document: Document, case: SweepCase) -> bool
     if name == "tikv.pd":
         return not case.config.items(name)
     manifest = Manifest.from_config(case.config)
-    return name in {*manifest.properties, *manifest.of_load} and not is_explicit(case.config, name)
+    return name in {*manifest.properties, *manifest.load_properties} and not is_explicit(case.config, name)
 
 
 def _format_change(name: str, before: str, now: str) -> str:

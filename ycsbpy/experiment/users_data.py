@@ -10,7 +10,7 @@ from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.existing_table import fetch_manifest, fetch_table_config, is_empty, query_table
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.created_note import CreatedObjects
-from ycsbpy.tables.description import CREATED, Manifest, is_explicit
+from ycsbpy.tables.description import CREATED_OBJECTS_ENTRY, Manifest, is_explicit
 from ycsbpy.tables.which_life import lifecycle_for
 
 if TYPE_CHECKING:
@@ -70,12 +70,17 @@ def check_table_names_unused(case: SweepCase, config: Config) -> None:
 def _complete_by_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
     """Fill in unset properties from a manifest. Return the configuration, and whether the table matches it."""
     given = {name: text for name, text in config.everything().items() if is_explicit(config, name)}
-    config = stored.taken(config, {**stored.properties, **stored.of_load, **given}, "")
+    config = stored.apply_values(config, {**stored.properties, **stored.load_properties, **given}, "")
     wanted = Manifest.from_config(config)
     unknown = [name for name in stored.unknown_parameters(config) if not is_explicit(config, name)]
     known = {name: text for name, text in wanted.properties.items() if name not in unknown}
-    has_records = known == {**stored.properties, **stored.subset_for(config)}
-    return config, has_records and stored.of_load.items() <= wanted.of_load.items() and not config.was_set("presplit")
+    has_records = known == {**stored.properties, **stored.subset_parameters(config)}
+    return (
+        config,
+        has_records
+        and stored.load_properties.items() <= wanted.load_properties.items()
+        and not config.was_set("presplit"),
+    )
 
 
 def _needs_no_manifest(case: SweepCase, config: Config, state: SweepState) -> bool:
@@ -91,7 +96,7 @@ def _needs_no_manifest(case: SweepCase, config: Config, state: SweepState) -> bo
             return False
         metadata = {}
         with suppress(ClusterError):  # a backup may lack the metadata table
-            metadata = await own_tables(driver).metadata_of_other_tables(table.name, CREATED)
+            metadata = await own_tables(driver).metadata_of_other_tables(table.name, CREATED_OBJECTS_ENTRY)
         parsed = (CreatedObjects.parse(text, name) for name, text in metadata.items())
         return not any(entry and case.table_names & entry.tables.keys() for entry in parsed)
 
@@ -108,7 +113,7 @@ def _has_loaded_undeclared_tables(case: SweepCase, config: Config) -> bool:
     if not case.has_undeclared_tables:
         return False
     return query_table(
-        case.database, config, None, lambda _, table: lifecycle_for(config).has_loaded_unnamed(table), False
+        case.database, config, None, lambda _, table: lifecycle_for(config).has_undeclared_tables(table), False
     )
 
 

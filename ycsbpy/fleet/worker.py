@@ -26,7 +26,7 @@ from ycsbpy.processes.shared_limits import WORKERS, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import CommonStart
 from ycsbpy.runner.phase_runner import run_in_process
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
-from ycsbpy.tables.insert_position import first_free
+from ycsbpy.tables.insert_position import first_unused_record
 from ycsbpy.workload.core import CoreWorkload, insert_results
 from ycsbpy.workload.given_table import keep_given_table
 
@@ -147,7 +147,7 @@ class Worker:
         workload, free = request.workload, 0
         if workload.appends_from:
             assert request.driver is not None
-            local_free = await first_free(request.driver, last, workload.appends_from)
+            local_free = await first_unused_record(request.driver, last, workload.appends_from)
             free = max(filter(None, await self._start.all_gather(local_free)))
             if isinstance(last, CoreWorkload):
                 insert_results(last).give_up_before(free)

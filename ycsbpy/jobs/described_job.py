@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
 from ycsbpy.jobs.existing_table import query_table, reads_table_properties, uses_metadata
 from ycsbpy.jobs.job import DeferredConfig, Job
-from ycsbpy.tables.as_loaded import as_loaded, as_planned
-from ycsbpy.tables.description import may_be_cured
-from ycsbpy.tables.resume import rest_of_load
+from ycsbpy.tables.as_loaded import with_planned_properties, with_table_properties
+from ycsbpy.tables.description import manifest_may_resolve
+from ycsbpy.tables.resume import resume_config
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:
@@ -55,7 +55,9 @@ def build_run_job(make: Callable[[Config], Job], database: str, config: Config, 
     """Build a run job with ``make``. Properties that the user did not set are read from the table's manifest."""
     if not reads_table_properties(database, config, driver):
         return make(config)
-    return _build_provisional_job(DeferredConfig(config, as_loaded, make), _RUN_PLACEHOLDERS, database, driver)
+    return _build_provisional_job(
+        DeferredConfig(config, with_table_properties, make), _RUN_PLACEHOLDERS, database, driver
+    )
 
 
 def build_resume_job(database: str, config: Config, *, driver: DriverBase | None = None) -> Job:
@@ -82,8 +84,8 @@ def build_resume_job(database: str, config: Config, *, driver: DriverBase | None
 
 async def _read_resume_config(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     if table.manifest is None:
-        config = as_planned(table, config)
-    if (rest := await rest_of_load(driver, table, config)) is None:
+        config = with_planned_properties(table, config)
+    if (rest := await resume_config(driver, table, config)) is None:
         raise LoadComplete
     return rest
 
@@ -99,7 +101,7 @@ def _build_provisional_job(
     try:
         return replace(deferred.build_job(config), deferred_config=deferred)
     except UsageError as error:
-        if not may_be_cured(config, error, *placeholders):
+        if not manifest_may_resolve(config, error, *placeholders):
             raise
         original_error = error
     filled = config

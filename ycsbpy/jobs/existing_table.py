@@ -11,8 +11,8 @@ from ycsbpy.errors import ClusterError, DriverError, NoClusterError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.scenario.load_config import LoadConfig
-from ycsbpy.tables.as_loaded import as_loaded
-from ycsbpy.tables.extent import Undeleted, undeleted_records
+from ycsbpy.tables.as_loaded import with_table_properties
+from ycsbpy.tables.extent import ExpectedRecords, find_expected_records
 from ycsbpy.tables.which_life import open_table
 
 if TYPE_CHECKING:
@@ -50,7 +50,9 @@ def fetch_table_config(
     if not reads_table_properties(database, config, driver):
         return config
     try:
-        return query_table(database, config, driver, lambda opened, table: as_loaded(opened, table, config), config)
+        return query_table(
+            database, config, driver, lambda opened, table: with_table_properties(opened, table, config), config
+        )
     except (ClusterError, DriverError) as error:
         if not on_workers:
             raise
@@ -65,16 +67,16 @@ def with_manifest_warning(config: Config, error: Exception) -> Config:
 
 def fetch_expected_records(
     database: str, config: Config, notify: Notify, *, driver: DriverBase | None = None
-) -> Undeleted:
+) -> ExpectedRecords:
     """Return the records that must still exist, excluding those that runs have deleted or left in doubt.
 
     ``config`` must come from ``fetch_table_config``, whose errors also apply here. Raises ``RunError`` if no record is left.
     """
-    everything = Undeleted([config])
+    everything = ExpectedRecords([config])
     if not uses_metadata(database, config, driver):
         return everything
     return query_table(
-        database, config, driver, lambda opened, table: undeleted_records(opened, table, config, notify), everything
+        database, config, driver, lambda opened, table: find_expected_records(opened, table, config, notify), everything
     )
 
 

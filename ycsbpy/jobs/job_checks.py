@@ -74,7 +74,7 @@ def check_driver(job: Job, driver: DriverBase, intent: JobIntent) -> None:
     capabilities, workload = capabilities_of(driver), job.workload
     _check_limits(job, capabilities.data_limits)
     workload._ycsbpy_check_driver(driver)  # noqa: SLF001  ours
-    lifecycle_for(workload).check_calls(capabilities, intent)
+    lifecycle_for(workload).check_supported_calls(capabilities, intent)
     if job.outputs.history:
         check_recordable(driver)
     plan = phase_plans(job, load_first=False)[-1]

@@ -28,8 +28,8 @@ from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
-from ycsbpy.tables.load_proof import IdempotencyGuard, why_log_proves_nothing
-from ycsbpy.tables.refill import can_find_holes, plan_refill
+from ycsbpy.tables.load_proof import IdempotencyGuard, why_batch_log_is_unreliable
+from ycsbpy.tables.refill import can_detect_lost_records, plan_repair
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted
 
@@ -78,7 +78,7 @@ async def run_phases(
             if plan.phase != Phase.LOAD and not stop.reason:
                 await _run_unmeasured(running, plan, workload, driver, clock)
         checkpointer = None if stop.reason else await _start_checkpointing(running, workload, table)
-        if checkpointer is not None and table is not None and checkpointer.earlier:
+        if checkpointer is not None and table is not None and checkpointer.previously_loaded:
             await _rewrite_lost_records(running, checkpointer, table, driver, clock)
         if not stop.reason:
             client = driver if files.history is None else files.history.wrap_driver(driver)
@@ -160,12 +160,14 @@ async def _start_checkpointing(running: RunningJob, workload: Workload, table: T
     if job.command != "load" or not job.config_describes_records or table is None:
         return None
     checkpointer = running.checkpointer = lifecycle_for(workload).make_checkpointer(job, table)
-    connection_log().listeners.append(checkpointer.failover_watch.server_lost)
-    if lifecycle_for(workload).needs_proof and not table.is_cached:
-        checkpointer.has_log = await table.load_log() is not None and not await why_log_proves_nothing(table)
-        checkpointer.needs_quiet = not checkpointer.has_log
-    if can_find_holes(job.config, workload) or checkpointer.has_log or checkpointer.needs_quiet:
-        table.load = checkpointer.failover_watch
+    connection_log().listeners.append(checkpointer.failover_watch.on_server_lost)
+    if lifecycle_for(workload).needs_completeness_proof and not table.is_evictable:
+        checkpointer.has_batch_log = await table.read_batch_log() is not None and not await why_batch_log_is_unreliable(
+            table
+        )
+        checkpointer.is_unverifiable = not checkpointer.has_batch_log
+    if can_detect_lost_records(job.config, workload) or checkpointer.has_batch_log or checkpointer.is_unverifiable:
+        table.failover_watch = checkpointer.failover_watch
     if table.uses_metadata:
         await running.stop.unless_requested(checkpointer.begin(job.seed, running.notify, running.warn))
     return checkpointer
@@ -176,12 +178,10 @@ async def _rewrite_lost_records(
 ) -> None:
     """Rewrite previously loaded records that the database has lost, before a load resumes."""
     job = running.job
-    repair = await running.stop.unless_requested(plan_refill(job, driver, table, checkpointer, running.notify))
+    repair = await running.stop.unless_requested(plan_repair(job, driver, table, checkpointer, running.notify))
     if repair is None:
         return
-    running.warn(
-        f"--resume: {repair.holes}; the load writes {'it' if repair.holes.missing == 1 else 'them'} again first"
-    )
+    running.warn(f"--resume: {repair.lost}; the load writes {'it' if repair.lost.missing == 1 else 'them'} again first")
     for config in repair.loads:
         if not running.stop.reason:
             load = Job.from_config("load", job.database, config.with_value("seed", str(job.seed), RESUME_ORIGIN))

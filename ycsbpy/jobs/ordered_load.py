@@ -96,7 +96,7 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
 async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
     """Verify the batch log and call ``after_load``. Return a problem if the load is incomplete."""
     checkpointer, lifecycle = running.checkpointer, lifecycle_for(running.job.workload)
-    has_log = checkpointer is not None and checkpointer.has_log
+    has_log = checkpointer is not None and checkpointer.has_batch_log
 
     def failure(error: YcsbpyError) -> Problem:
         return make_problem(ProblemKind.LOAD_INCOMPLETE, f"{error}; {_RESUME_ADVICE}", error.exit_code)
@@ -117,7 +117,7 @@ async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table 
             return None
         if has_log and lifecycle.can_retry_finish() and load_backoff(running.job.config):
             raise ClusterError(_CONNECTION_LOSS_MESSAGE)  # a failover may have lost batches or indexes
-        await checkpointer.take_back(checkpointer.part.end - 1)
+        await checkpointer.rewind_to(checkpointer.part.end - 1)
         return _incomplete_load_problem(running, f"{_CONNECTION_LOSS_MESSAGE}; load --resume continues it")
 
     try:

@@ -9,13 +9,13 @@ from ycsbpy.jobs.checks_after import run_workload_checks
 from ycsbpy.jobs.ordered_load import finish_load
 from ycsbpy.jobs.server_checks import writer_info
 from ycsbpy.tables.analysis import analyze
-from ycsbpy.tables.deleted_records import noting_deletes
-from ycsbpy.tables.deletion import Deletion
-from ycsbpy.tables.inserted_records import noting_inserts
+from ycsbpy.tables.deleted_records import track_deletes
+from ycsbpy.tables.deletion import TableDropper
+from ycsbpy.tables.inserted_records import track_inserts
 from ycsbpy.tables.load_check import LoadCheck
-from ycsbpy.tables.losses import loss_after
+from ycsbpy.tables.losses import detect_data_loss
 from ycsbpy.tables.table import Table
-from ycsbpy.tables.users import Heartbeat, using
+from ycsbpy.tables.users import Heartbeat, keep_heartbeat
 from ycsbpy.tables.which_life import lifecycle_for
 
 if TYPE_CHECKING:
@@ -53,11 +53,11 @@ async def _prepare(
     if table is not None and job.may_write:
         stack.push_async_callback(lifecycle.end_writes, table)
         heartbeat = await stack.enter_async_context(
-            using(table, writer_info(job), running.report_problem, running.stop)
+            keep_heartbeat(table, writer_info(job), running.report_problem, running.stop)
         )
         await lifecycle.create_table(table)
-        await stack.enter_async_context(noting_deletes(job, driver, table, resources.workload))
-        await stack.enter_async_context(noting_inserts(job, driver, table, resources.workload))
+        await stack.enter_async_context(track_deletes(job, driver, table, resources.workload))
+        await stack.enter_async_context(track_inserts(job, driver, table, resources.workload))
     if job.command == "load" or resources.is_new:
         await lifecycle.begin_load(job, driver, table, running.notify)
     await database.prepare(running, driver)
@@ -69,7 +69,7 @@ async def drop_data(job: Job, table: Table, notify: Notify) -> None:
     with_metadata = Table(table.driver, table.catalog, table.name)  # delete the metadata even with --ignore-manifest
     with_metadata.stale_heartbeats = table.stale_heartbeats
     await with_metadata.refresh()
-    for line in f"dropdata: {await Deletion(with_metadata, job.config, notify).run()}".splitlines():
+    for line in f"dropdata: {await TableDropper(with_metadata, job.config, notify).run()}".splitlines():
         notify(line)
     await table.refresh()
 
@@ -77,7 +77,7 @@ async def drop_data(job: Job, table: Table, notify: Notify) -> None:
 async def _check_and_finish(running: RunningJob, resources: JobResources, heartbeat: Heartbeat | None) -> None:
     """After the last phase, check for lost records. After a load, also finish it and update the table statistics."""
     job, table, summary, stop = running.job, resources.table, running.phases[-1], running.stop
-    problem = await stop.unless_requested(loss_after(job, resources.driver, table, resources.workload, summary))
+    problem = await stop.unless_requested(detect_data_loss(job, resources.driver, table, resources.workload, summary))
     if problem is None and table is not None and heartbeat is not None and running.checkpointer is not None:
         check = LoadCheck(job, resources.driver, table, running.checkpointer, summary)
         await stop.unless_requested(check.run(heartbeat, running.notify))

@@ -19,13 +19,13 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.calls import get_custom_calls
 from ycsbpy.runner.phases import check_clients_connect
-from ycsbpy.tables.deleted_records import deletes
+from ycsbpy.tables.deleted_records import has_deletes
 from ycsbpy.tables.description import Manifest
-from ycsbpy.tables.extent import on_remaining
-from ycsbpy.tables.insert_position import first_free
-from ycsbpy.tables.load_parts import Part
+from ycsbpy.tables.extent import adapt_to_remaining_records
+from ycsbpy.tables.insert_position import first_unused_record
+from ycsbpy.tables.load_parts import LoadPart
 from ycsbpy.tables.loaded_records import check_records, lacks_all_records
-from ycsbpy.tables.users import User, check_not_dropped, check_not_used
+from ycsbpy.tables.users import TableWriter, check_no_conflicting_writer, check_not_dropped
 from ycsbpy.tables.which_life import lifecycle_for, open_table
 from ycsbpy.workload.core import CoreWorkload, on_records, records_of
 from ycsbpy.workload.given_table import keep_given_table
@@ -140,7 +140,7 @@ async def check_server(
         workload = await _adapt_to_existing_records(running, driver, table)
         workload = await _insert_after_existing(running, driver, workload)
     if table is not None and job.may_write:
-        await check_not_used(table, User("drop") if job.drops_table else writer_info(job))
+        await check_no_conflicting_writer(table, TableWriter("drop") if job.drops_table else writer_info(job))
     if table is not None and job.command == "load" and database.capabilities.has_server:
         await _check_clients_can_connect(running, driver)
     return resources._replace(workload=workload)
@@ -174,14 +174,14 @@ async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncD
     if table is not None:
         await check_not_dropped(table)
     if not job.needs_existing_data:  # a verification has chosen its records
-        workload, line = await on_remaining(job, running.report_problem, driver, table)
+        workload, line = await adapt_to_remaining_records(job, running.report_problem, driver, table)
         if line:
             running.warnings.append(line)
             running.notify(line)
     elif job.skipped_records and isinstance(workload, CoreWorkload):
         workload = on_records(workload, records_of(workload), job.skipped_records)
     if job.config_describes_records and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
-        wanted = Part.from_config(job.config)
+        wanted = LoadPart.from_config(job.config)
         records = records_of(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
         await check_records(job, running.report_problem, driver, table, records)
         if table is not None and table.manifest is None:
@@ -194,7 +194,7 @@ async def _insert_after_existing(running: RunningJob, driver: Driver | SyncDrive
     job = running.job
     if not workload.appends_from or not job.settings.insert_from_found:
         return workload
-    free = await first_free(driver, workload, workload.appends_from)
+    free = await first_unused_record(driver, workload, workload.appends_from)
     start_ns = job.settings.start_at_ns
     if not job.settings.shard.is_unsharded and start_ns is not None and SystemClock().wall_ns() >= start_ns:
         raise ClusterError(
@@ -212,16 +212,16 @@ async def _insert_after_existing(running: RunningJob, driver: Driver | SyncDrive
     return keep_given_table(workload, workload.with_inserts_from(free))
 
 
-def writer_info(job: Job) -> User:
+def writer_info(job: Job) -> TableWriter:
     """Describe a writing job for its heartbeat, so that other commands can detect conflicts."""
     records = {}
     if job.config_describes_records:
         manifest = Manifest.from_config(job.config)
-        records = {**manifest.shape, "workload": manifest.workload}
+        records = {**manifest.record_format, "workload": manifest.workload}
         if job.command == "run" and not manifest.is_scenario:  # the built-in workloads can run on each other's records
             del records["workload"]
         if job.command == "run" and not job.workload.checks:  # it may write other sizes than the load
             records = {name: text for name, text in records.items() if not name.startswith("fieldlength")}
-    numbers = job.command == "run" and (bool(job.workload.appends_from) or deletes(job.workload))
+    numbers = job.command == "run" and (bool(job.workload.appends_from) or has_deletes(job.workload))
     shard = job.settings.shard
-    return User(job.command, records, numbers, shard.index, f"{shard.count} shards, seed {job.seed}")
+    return TableWriter(job.command, records, numbers, shard.index, f"{shard.count} shards, seed {job.seed}")

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.long_work import report_elapsed_time
-from ycsbpy.tables.load_parts import Part, first_missing
-from ycsbpy.tables.load_progress import stored_parts
+from ycsbpy.tables.load_parts import LoadPart, first_unwritten_record
+from ycsbpy.tables.load_progress import read_checkpoints
 from ycsbpy.tables.outage import retry_after_outage
 from ycsbpy.tables.which_life import lifecycle_for
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["analyze"]
 
-_FIRST_S = 2.0
+_PROGRESS_DELAY_S = 2.0
 """The delay before the first progress message while waiting for the statistics."""
 
 
@@ -32,7 +32,7 @@ async def analyze(table: Table, config: Config, notify: Callable[[str], None], w
     try:
         if table.is_lost or await _others_are_loading(table, config):
             return
-        with report_elapsed_time(notify, "updating the statistics, which may wait for a lock:", _FIRST_S):
+        with report_elapsed_time(notify, "updating the statistics, which may wait for a lock:", _PROGRESS_DELAY_S):
             await retry_after_outage(partial(lifecycle_for(config).analyze, table, notify), table, config, notify)
     except ClusterError as error:
         warn(f"the statistics of {table} were not updated: {error}")
@@ -40,10 +40,10 @@ async def analyze(table: Table, config: Config, notify: Callable[[str], None], w
 
 async def _others_are_loading(table: Table, config: Config) -> bool:
     """Return whether another part of this load is unfinished. Without checkpoints, assume that none is."""
-    own = Part.from_config(config)
+    own = LoadPart.from_config(config)
     if own.shards == 1 and (own.first, own.end) == (0, own.recordcount):
         return False
     await table.refresh()
-    stored = stored_parts(table, config).values()
+    stored = read_checkpoints(table, config).values()
     parts = [part for part in stored if part is not None and part.recordcount == own.recordcount]
-    return any(first_missing(parts, part.first) < part.end for part in parts)
+    return any(first_unwritten_record(parts, part.first) < part.end for part in parts)

@@ -8,9 +8,16 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import PropertyError
 from ycsbpy.tables.created_note import CreatedObjects
-from ycsbpy.tables.description import CREATED, DELETES, MANIFEST_ENTRY, Manifest, completed, is_explicit
+from ycsbpy.tables.description import (
+    CREATED_OBJECTS_ENTRY,
+    DELETES_ENTRY,
+    MANIFEST_ENTRY,
+    Manifest,
+    apply_manifest,
+    is_explicit,
+)
 from ycsbpy.tables.extent import end_of_records
-from ycsbpy.tables.insert_position import exist
+from ycsbpy.tables.insert_position import records_exist
 from ycsbpy.tables.inserted_records import end_of_inserts
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.workload.registry import CORE_NAMES, ConfigWithWorkload, make_workload
@@ -21,35 +28,35 @@ if TYPE_CHECKING:
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 
-__all__ = ["as_loaded", "as_planned"]
+__all__ = ["with_planned_properties", "with_table_properties"]
 
-_SAMPLE = 16
+_SAMPLE_SIZE = 16
 
 
-async def as_loaded(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+async def with_table_properties(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     """Return the configuration with the properties that the table was loaded with.
 
     Raises ``PropertyError`` if a user's value contradicts the manifest. If go-ycsb drops and reloads a table, a stale
     manifest remains. It is ignored if sample reads find the user's keys, but not the manifest's keys.
     """
     if table.manifest is None:
-        config = await lifecycle_for(config).complete_without_manifest(table, config)
+        config = await lifecycle_for(config).detect_properties(table, config)
     try:
-        return await _complete_by_table(driver, table, config)
+        return await _apply_table_metadata(driver, table, config)
     except PropertyError:
-        if (stored := table.manifest) is None or stored.is_scenario or not capabilities_of(driver).has_server:
+        if (manifest := table.manifest) is None or manifest.is_scenario or not capabilities_of(driver).has_server:
             raise
-        first = range(min(_SAMPLE, stored.all_records, config.integer("recordcount") or _SAMPLE))
-        wanted = await exist(driver, _workload_for_keys(Manifest.from_config(config), table.name), first)
-        if not all(wanted) or all(await exist(driver, _workload_for_keys(stored, table.name), first)):
+        first = range(min(_SAMPLE_SIZE, manifest.total_records, config.integer("recordcount") or _SAMPLE_SIZE))
+        wanted = await records_exist(driver, _workload_for_keys(Manifest.from_config(config), table.name), first)
+        if not all(wanted) or all(await records_exist(driver, _workload_for_keys(manifest, table.name), first)):
             raise
     config = config.with_warning(f"another tool has reloaded {table}, so its manifest is not used")
     return config.with_value("ignoremanifest", "true", f"the records of {table}")
 
 
-def as_planned(table: Table, config: Config) -> Config:
+def with_planned_properties(table: Table, config: Config) -> Config:
     """Restore the properties of a load that was interrupted before it stored its manifest, for ``--resume``."""
-    created = CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
+    created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
     if created is None or not isinstance(config, ConfigWithWorkload):
         return config
     known = {"recordcount", *config.table_properties()}  # a database must not set other properties
@@ -59,25 +66,25 @@ def as_planned(table: Table, config: Config) -> Config:
     return config
 
 
-async def _complete_by_table(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+async def _apply_table_metadata(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
     """Apply the manifest to the configuration. An explicit ``recordcount`` may include records added after the load."""
-    text, stored = table.metadata.get(MANIFEST_ENTRY, ""), table.manifest
-    if stored is None or not stored.applies_to(config) or config.text("workload") not in CORE_NAMES:
-        return completed(config, text)
+    text, manifest = table.metadata.get(MANIFEST_ENTRY, ""), table.manifest
+    if manifest is None or not manifest.applies_to(config) or config.text("workload") not in CORE_NAMES:
+        return apply_manifest(config, text)
     has_count = is_explicit(config, "recordcount")
-    if has_count and config.integer("recordcount") <= stored.all_records:
-        return completed(config, text)
-    keys = _workload_for_keys(stored, table.name)
-    known = max(stored.all_records, await end_of_inserts(driver, table, keys, stored.all_records))
+    if has_count and config.integer("recordcount") <= manifest.total_records:
+        return apply_manifest(config, text)
+    keys = _workload_for_keys(manifest, table.name)
+    known = max(manifest.total_records, await end_of_inserts(driver, table, keys, manifest.total_records))
     records = await end_of_records(driver, keys, known)
-    config = completed(config, text, records)
-    if records > stored.all_records and not has_count and DELETES not in table.metadata:
+    config = apply_manifest(config, text, records)
+    if records > manifest.total_records and not has_count and DELETES_ENTRY not in table.metadata:
         used = f"the first {config.integer('recordcount'):,} are used, and all with -p recordcount={records}"
         return config.with_warning(f"{table} has grown to {records:,} records since its load; {used}")
     return config
 
 
-def _workload_for_keys(stored: Manifest, table: str) -> Workload:
+def _workload_for_keys(manifest: Manifest, table: str) -> Workload:
     """Return a workload that generates the keys described by the manifest, regardless of the command's settings."""
     names = (
         "profile",
@@ -88,5 +95,5 @@ def _workload_for_keys(stored: Manifest, table: str) -> Workload:
         "maxkeylength",
         "keylengthdistribution",
     )
-    values = {name: stored.properties[name] for name in names if name in stored.properties}
+    values = {name: manifest.properties[name] for name in names if name in manifest.properties}
     return make_workload(make_config({**values, "table": table, "recordcount": 1}), 0)

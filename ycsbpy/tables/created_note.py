@@ -14,12 +14,12 @@ from ycsbpy.formats import Format
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-__all__ = ["CreatedObjects", "Stage", "parse_object"]
+__all__ = ["CreatedObjects", "SchemaStage", "parse_object"]
 
 FORMAT = Format("note of a scenario's tables", key="format")
 
 
-class Stage(Enum):
+class SchemaStage(Enum):
     """The progress of creating a scenario's schema."""
 
     NONE = auto()
@@ -37,12 +37,12 @@ class CreatedObjects:
     """Maps each table in ``tables=`` to its identity, which distinguishes it from a later table of the same name."""
     objects: Sequence[DatabaseObject] = ()
     """The other objects, such as indexes and views, that the schema and ``after_load`` have created."""
-    stage: Stage = Stage.NONE
-    lacks_objects: bool = False
+    stage: SchemaStage = SchemaStage.NONE
+    lacks_object_list: bool = False
     """Whether ``objects`` is unknown, because releases before 0.6.0 recorded only ``tables``."""
     was_left_empty: bool = False
     """Whether the last load wrote no rows, so that empty tables do not indicate data loss."""
-    sent: frozenset[str] | None = frozenset()
+    sent_ddl: frozenset[str] | None = frozenset()
     """Checksums of the DDL statements that ``after_load`` has already sent; ``None`` if they were not recorded."""
     colliding_tables: frozenset[str] = frozenset()
     """The user's existing tables that the scenario's schema tried to create."""
@@ -58,7 +58,7 @@ class CreatedObjects:
 
     @property
     def is_ready(self) -> bool:
-        return self.stage is Stage.READY
+        return self.stage is SchemaStage.READY
 
     @classmethod
     def parse(cls, text: str, table: str) -> CreatedObjects | None:
@@ -69,32 +69,32 @@ class CreatedObjects:
             return cls(
                 tables={name: str(identity) for name, identity in stored["tables"].items()},
                 objects=tuple(map(parse_object, stored.get("objects", ()))),
-                stage=_stage_of(stored),
+                stage=_parse_stage(stored),
                 # With "replace", 0.6.0 has cleared "whole" even if nothing had been loaded.
-                lacks_objects=not (stored.get("whole") or stored.get("replace")),
+                lacks_object_list=not (stored.get("whole") or stored.get("replace")),
                 was_left_empty=bool(stored.get("empty")),
                 colliding_tables=frozenset(map(str, stored.get("mistaken", ()))),
                 checksums=None if stored.get("checksums") is None else dict(stored["checksums"]),
-                sent=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
+                sent_ddl=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
                 planned_tables=tuple(map(str, stored.get("planned_tables", ()))),
                 planned_properties={name: str(text) for name, text in stored.get("planned_properties", {}).items()},
             )
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return None
 
-    def text(self) -> str:
+    def serialize(self) -> str:
         """Serialise the entry as JSON."""
         members = {
             "tables": self.tables,
             "objects": [each._asdict() for each in self.objects],
             "ready": self.is_ready,
-            "unfinished": self.stage is Stage.BEGUN,
-            "whole": not self.lacks_objects,
+            "unfinished": self.stage is SchemaStage.BEGUN,
+            "whole": not self.lacks_object_list,
             "empty": self.was_left_empty,
-            "sent": None if self.sent is None else sorted(self.sent),
+            "sent": None if self.sent_ddl is None else sorted(self.sent_ddl),
             "mistaken": sorted(self.colliding_tables),
             "checksums": self.checksums,
-            "planned_tables": self.planned_tables if self.stage is Stage.BEGUN else (),
+            "planned_tables": self.planned_tables if self.stage is SchemaStage.BEGUN else (),
             "planned_properties": self.planned_properties,
         }
         return json.dumps(FORMAT.marker | members)
@@ -104,7 +104,7 @@ def parse_object(stored: Mapping[str, object]) -> DatabaseObject:
     return DatabaseObject(*(str(stored[member]) for member in DatabaseObject._fields))
 
 
-def _stage_of(stored: Mapping[str, object]) -> Stage:
+def _parse_stage(stored: Mapping[str, object]) -> SchemaStage:
     if stored.get("ready"):
-        return Stage.READY
-    return Stage.BEGUN if stored.get("unfinished") else Stage.NONE
+        return SchemaStage.READY
+    return SchemaStage.BEGUN if stored.get("unfinished") else SchemaStage.NONE

@@ -16,9 +16,9 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
 from ycsbpy.formats import Format
 from ycsbpy.tables.created_note import CreatedObjects
-from ycsbpy.tables.description import CREATED, DROPPING, Manifest
+from ycsbpy.tables.description import CREATED_OBJECTS_ENTRY, DROP_MARKER, Manifest
 from ycsbpy.tables.own_records import RecordRecognizer
-from ycsbpy.tables.users import Heartbeat, User, using
+from ycsbpy.tables.users import Heartbeat, TableWriter, keep_heartbeat
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import counted
 
@@ -29,12 +29,12 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Row
     from ycsbpy.tables.table import Table
 
-__all__ = ["Deletion", "Dropped"]
+__all__ = ["Dropped", "TableDropper"]
 
 FORMAT = Format("note of a drop", key="format")
 
-_ROWS_AT_ONCE = 256
-_PROGRESS_S = 2.0
+_READ_BATCH_SIZE = 256
+_PROGRESS_INTERVAL_S = 2.0
 _CHECK_TIMEOUT_S = 5.0
 
 
@@ -77,14 +77,14 @@ class Dropped:
         return "\n".join([line, *self.remarks])
 
 
-class _FirstKeysCounted(Exception):  # noqa: N818  not an error
+class _FirstBatchCounted(Exception):  # noqa: N818  not an error
     """Aborts the read-only scan after a failed drop. ``count`` keys of the first delete batch still exist."""
 
     def __init__(self, count: int) -> None:
         self.count = count
 
 
-class Deletion:
+class TableDropper:
     """Drops one table, keeping unrelated keys that share its prefix. The table's metadata must have been read."""
 
     def __init__(self, table: Table, config: Config, notify: Callable[[str], None], *, all_keys: bool = False) -> None:
@@ -96,27 +96,27 @@ class Deletion:
         self.all_keys = all_keys
         self.start = _encode(inner)
         has_scenario_tables = self._lifecycle.drops_recorded_objects(table)
-        created = CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
+        created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
         if created is not None and (created.tables or created.objects) and not has_scenario_tables:
             raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
         name = f"{table.name}:{inner}"[:-1]
         self.result = Dropped(name, was_described=stored is not None, _is_of_scenario=has_scenario_tables)
         named = Manifest.from_config(config)
-        self._records = RecordRecognizer(named, stored)
+        self._recognizer = RecordRecognizer(named, stored)
         self._checked_records = 0
         self._has_rows = not (stored or named).is_scenario
-        self._pattern = None if all_keys or has_scenario_tables else self._lifecycle.key_pattern(of_load=True)
-        self._knows_operations = False
-        self._learning = asyncio.Lock()
-        self._takes_any = False
+        self._pattern = None if all_keys or has_scenario_tables else self._lifecycle.key_pattern(load_only=True)
+        self._has_operation_keys = False
+        self._dry_run_lock = asyncio.Lock()
+        self._deletes_any_key = False
         # Without a pattern, a scenario's keys are known only if its load found the table empty.
-        self._may_take_any = stored is not None and stored.is_scenario and not stored.is_shared
+        self._may_delete_any_key = stored is not None and stored.is_scenario and not stored.has_unrelated_keys
         if named.is_scenario and stored is not None and stored.workload != named.workload:
-            self._may_take_any = False
+            self._may_delete_any_key = False
         self._table = table
         self._heartbeat: Heartbeat | None = None
-        self._is_untouched = DROPPING not in table.metadata
-        self._first_chosen: list[bytes] = []
+        self._is_untouched = DROP_MARKER not in table.metadata
+        self._first_batch: list[bytes] = []
         self._is_counting_only = False
         self.say = notify
         self._last_progress_s = time.monotonic()
@@ -131,7 +131,7 @@ class Deletion:
             if not table.metadata and await self._skips_drop_marker():
                 await self._delete_without_marker()
             else:
-                async with using(table, User("drop")) as self._heartbeat:
+                async with keep_heartbeat(table, TableWriter("drop")) as self._heartbeat:
                     await self._delete_keys()
                     await self._heartbeat.check()
             self._is_untouched = False
@@ -163,15 +163,15 @@ class Deletion:
 
         After an interruption, the marker explains the missing records, and the manifest still identifies the keys.
         """
-        table, was_interrupted = self._table, DROPPING in self._table.metadata
-        await table.write(DROPPING, json.dumps(FORMAT.marker))
+        table, was_interrupted = self._table, DROP_MARKER in self._table.metadata
+        await table.write(DROP_MARKER, json.dumps(FORMAT.marker))
         self._is_untouched = False
         try:
             self.result.remarks = await self._lifecycle.drop(table, self)
         except BaseException as error:
             if not was_interrupted and not table.is_lost and await self._has_deleted_nothing(error):
                 self._is_untouched = True
-                await table.delete(DROPPING)
+                await table.delete(DROP_MARKER)
             raise
 
     async def _has_deleted_nothing(self, error: BaseException) -> bool:
@@ -179,7 +179,7 @@ class Deletion:
 
         The database may have refused to list the keys, to delete the first batch, or to drop the table.
         """
-        table, first = self._table, self._first_chosen
+        table, first = self._table, self._first_batch
         if not first and isinstance(error, UsageError):
             return True
         try:
@@ -189,7 +189,7 @@ class Deletion:
                 if isinstance(error, YcsbpyError):
                     self._is_counting_only = True
                     await table.catalog.drop(table.name, self)
-        except _FirstKeysCounted as found:
+        except _FirstBatchCounted as found:
             return found.count == len(first)
         except (YcsbpyError, TimeoutError):
             return not first
@@ -203,7 +203,7 @@ class Deletion:
 
     def check_fields(self, names: Iterable[str]) -> None:
         for name in names:
-            if not self.all_keys and not self._records.is_field(name):
+            if not self.all_keys and not self._recognizer.is_field(name):
                 self.refuse(f'it has the field "{printable(name)}", which is not fieldnameprefix and a number')
 
     async def check_records(
@@ -211,10 +211,10 @@ class Deletion:
     ) -> None:
         if self._checked_records:
             self._report_progress(f"checked {counted(self._checked_records, 'record')} (--all-keys skips this) …")
-        others = [key for key in keys if not self._owns_by_name(key)]
-        for at in range(0, len(others), _ROWS_AT_ONCE):
-            for key, row in (await rows(others[at : at + _ROWS_AT_ONCE])).items():
-                if not self._records.is_record(key, row):
+        others = [key for key in keys if not self._owns_key(key)]
+        for at in range(0, len(others), _READ_BATCH_SIZE):
+            for key, row in (await rows(others[at : at + _READ_BATCH_SIZE])).items():
+                if not self._recognizer.is_record(key, row):
                     self.refuse(f"its record {repr(key[:60])[1:]} has other fields")
         self._checked_records += len(keys)
 
@@ -225,7 +225,7 @@ class Deletion:
             )
 
     def _report_progress(self, progress: str) -> None:
-        if time.monotonic() > self._last_progress_s + _PROGRESS_S:
+        if time.monotonic() > self._last_progress_s + _PROGRESS_INTERVAL_S:
             self._last_progress_s = time.monotonic()
             self.say(progress)
 
@@ -233,21 +233,23 @@ class Deletion:
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> list[bytes]:
         if self._is_counting_only:
-            first = self._first_chosen
-            found = [len(await rows(first[at : at + _ROWS_AT_ONCE])) for at in range(0, len(first), _ROWS_AT_ONCE)]
-            raise _FirstKeysCounted(sum(found))
+            first = self._first_batch
+            found = [
+                len(await rows(first[at : at + _READ_BATCH_SIZE])) for at in range(0, len(first), _READ_BATCH_SIZE)
+            ]
+            raise _FirstBatchCounted(sum(found))
         result = self.result
         if result.deleted:
             self._report_progress(f"deleted {counted(result.deleted, 'key')} …")
         chosen, others = list(keys), list[bytes]()
-        if not self.all_keys and not all(map(self._owns_by_name, keys)):
-            await self._learn_operations()
+        if not self.all_keys and not all(map(self._owns_key, keys)):
+            await self._discover_operation_keys()
             chosen = []
             for key in keys:
-                (chosen if self._owns_by_name(key) else others).append(key)
-        for at in range(0, len(others), _ROWS_AT_ONCE):
-            for key, row in (await rows(others[at : at + _ROWS_AT_ONCE])).items():
-                if self._owns(key, row):
+                (chosen if self._owns_key(key) else others).append(key)
+        for at in range(0, len(others), _READ_BATCH_SIZE):
+            for key, row in (await rows(others[at : at + _READ_BATCH_SIZE])).items():
+                if self._owns_record(key, row):
                     chosen.append(key)
                 else:
                     result.kept += 1
@@ -256,35 +258,35 @@ class Deletion:
         if self._heartbeat is not None:
             await self._heartbeat.check()
         result.deleted += len(chosen)
-        self._first_chosen = self._first_chosen or chosen
+        self._first_batch = self._first_batch or chosen
         return chosen
 
-    async def _learn_operations(self) -> None:
+    async def _discover_operation_keys(self) -> None:
         """Dry-run the scenario's operations to learn which keys they write.
 
         Operations may have side effects, so this happens only when an unrecognised key is found.
         """
-        async with self._learning:
-            if not self._knows_operations:
-                self._pattern = await asyncio.to_thread(self._lifecycle.key_pattern, of_load=False)
-                self._takes_any = self._may_take_any and self._pattern is None
-                self._knows_operations = True
+        async with self._dry_run_lock:
+            if not self._has_operation_keys:
+                self._pattern = await asyncio.to_thread(self._lifecycle.key_pattern, load_only=False)
+                self._deletes_any_key = self._may_delete_any_key and self._pattern is None
+                self._has_operation_keys = True
 
-    def _owns_by_name(self, key: bytes) -> bool:
-        if self.all_keys or self._records.was_loaded(key):
+    def _owns_key(self, key: bytes) -> bool:
+        if self.all_keys or self._recognizer.was_loaded(key):
             return True
         if self._pattern is not None:
             return self._pattern(key)
-        return self._takes_any and b":" not in key[len(self.start) :]
+        return self._deletes_any_key and b":" not in key[len(self.start) :]
 
-    def _owns(self, key: bytes, row: Row | None) -> bool:
+    def _owns_record(self, key: bytes, row: Row | None) -> bool:
         """Return whether a key and its value belong to the table being dropped.
 
         A benchmark row does, unless its key contains a further colon. Only scenarios write values that are not rows.
         """
-        if not self._records.is_record(key, row):
-            return self._takes_any
-        return self._has_rows and (b":" not in key[len(self.start) :] or self._records.is_numbered(key))
+        if not self._recognizer.is_record(key, row):
+            return self._deletes_any_key
+        return self._has_rows and (b":" not in key[len(self.start) :] or self._recognizer.is_numbered(key))
 
 
 def _encode(text: str) -> bytes:

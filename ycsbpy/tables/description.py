@@ -1,6 +1,6 @@
 """The manifest: the properties that determine a table's keys and rows.
 
-A load stores the manifest in the database, outside the loaded table. Later commands read it (``as_loaded``), so that
+A load stores the manifest in the database, outside the loaded table. Later commands read it (``with_table_properties``), so that
 the user need not repeat the properties.
 """
 
@@ -26,32 +26,32 @@ if TYPE_CHECKING:
     from ycsbpy.errors import UsageError
 
 __all__ = [
-    "CREATED",
-    "DELETES",
-    "DROPPING",
-    "EMPTIED",
-    "INSERTS",
+    "CREATED_OBJECTS_ENTRY",
+    "DELETES_ENTRY",
+    "DROP_MARKER",
+    "EMPTIED_MARKER",
+    "INSERTS_ENTRY",
     "MANIFEST_ENTRY",
     "Manifest",
-    "as_in_releases",
-    "completed",
+    "apply_manifest",
     "is_explicit",
+    "manifest_may_resolve",
     "manifest_properties",
-    "may_be_cured",
+    "with_legacy_masking",
 ]
 
-MANIFEST_ENTRY, DROPPING, DELETES = "", "drop", "deletes"
+MANIFEST_ENTRY, DROP_MARKER, DELETES_ENTRY = "", "drop", "deletes"
 """The names of the metadata entries for the manifest, the drop marker, and the deleted ranges."""
-CREATED = "created"
+CREATED_OBJECTS_ENTRY = "created"
 """The name of the metadata entry that lists the tables created by a scenario's load."""
-EMPTIED = "emptied"
+EMPTIED_MARKER = "emptied"
 """The name of the metadata entry which records that a scenario's run may have emptied its tables."""
-INSERTS = "inserts"
+INSERTS_ENTRY = "inserts"
 """The name of the metadata entry for unacknowledged inserts. Shards other than the first append their number."""
 
 FORMAT = Format("table description", key="format")
 
-_PROPERTIES = (
+_RECORD_PROPERTIES = (
     "profile",
     "recordcount",
     "fieldcount",
@@ -65,34 +65,37 @@ _PROPERTIES = (
 )
 """The properties that determine which records a table has, and what they contain."""
 
-_OF_LOAD = ("minfieldlength", "fieldlengthhistogram", "value.compressibility", "tikv.ttl")
+_LOAD_ONLY_PROPERTIES = ("minfieldlength", "fieldlengthhistogram", "value.compressibility", "tikv.ttl")
 """The properties that a run may change, but a resumed load may not."""
 
-_KEY_LENGTHS = {"minkeylength": "0", "maxkeylength": "0", "keylengthdistribution": "uniform"}
+_KEY_LENGTH_DEFAULTS = {"minkeylength": "0", "maxkeylength": "0", "keylengthdistribution": "uniform"}
 """The key length properties and their defaults. The manifest stores only non-default values."""
 
-_BUILT_IN = ("", "core", CLOSED_ECONOMY)
+_BUILT_IN_WORKLOADS = ("", "core", CLOSED_ECONOMY)
 
 
 def manifest_properties(config: Config) -> dict[str, str]:
     """Return the properties that determine which records a table has, and what they contain."""
     everything = config.everything()
-    names, usual = (*_PROPERTIES, *_KEY_LENGTHS, *_parameters(config)), _usual_values(config)
+    names, usual = (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_load_parameters(config)), _implied_values(config)
     return {name: everything[name] for name in names if everything[name] != usual.get(name)}
 
 
-def _usual_values(config: Config) -> dict[str, str]:
+def _implied_values(config: Config) -> dict[str, str]:
     """Return the value implied for each property that a manifest may omit, because earlier releases lacked it."""
-    return {**_KEY_LENGTHS, **(config.added_table_properties() if isinstance(config, ConfigWithWorkload) else {})}
+    return {
+        **_KEY_LENGTH_DEFAULTS,
+        **(config.added_table_properties() if isinstance(config, ConfigWithWorkload) else {}),
+    }
 
 
-def as_in_releases(manifest: Mapping[str, str]) -> dict[str, str]:
+def with_legacy_masking(manifest: Mapping[str, str]) -> dict[str, str]:
     """Return manifest properties as earlier releases stored them. They masked more secrets, such as ``tokens=500``."""
     shown = {name: legacy_masked(name, text) for name, text in manifest.items()}
-    return {name: text for name, text in shown.items() if name in _PROPERTIES or MASK not in text}
+    return {name: text for name, text in shown.items() if name in _RECORD_PROPERTIES or MASK not in text}
 
 
-def _parameters(config: Config) -> list[str]:
+def _load_parameters(config: Config) -> list[str]:
     """Return the names of the scenario parameters that affect the load, excluding secrets."""
     names = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
     everything = config.everything() if names else {}
@@ -102,17 +105,21 @@ def _parameters(config: Config) -> list[str]:
 def _schema_parameters(config: Config) -> list[str]:
     """Return the names of the scenario parameters that only the schema function uses."""
     names = config.schema_properties() if isinstance(config, ConfigWithWorkload) else ()
-    return [name for name in _parameters(config) if name in names]
+    return [name for name in _load_parameters(config) if name in names]
 
 
-def _secret_traces(config: Config) -> dict[str, str]:
+def _secret_fingerprints(config: Config) -> dict[str, str]:
     """Return a fingerprint of each secret property that affects the records. The values must not be stored."""
     parameters = config.table_properties() if isinstance(config, ConfigWithWorkload) else ()
     everything = config.everything()
-    return {name: _trace(config, name) for name in (*_PROPERTIES, *_OF_LOAD, *parameters) if MASK in everything[name]}
+    return {
+        name: _fingerprint(config, name)
+        for name in (*_RECORD_PROPERTIES, *_LOAD_ONLY_PROPERTIES, *parameters)
+        if MASK in everything[name]
+    }
 
 
-def _trace(config: Config, name: str) -> str:
+def _fingerprint(config: Config, name: str) -> str:
     return secret_fingerprint(str(config.value(name)))
 
 
@@ -120,42 +127,42 @@ def _trace(config: Config, name: str) -> str:
 class Manifest:
     """The record count and record format that a load stores in the database.
 
-    ``all_records`` includes records left by earlier, larger loads. ``of_load`` holds the properties that a resumed load
+    ``total_records`` includes records left by earlier, larger loads. ``load_properties`` holds the properties that a resumed load
     must keep. Manifests of early releases lack ``workload`` and all later fields.
     """
 
     properties: Mapping[str, str]
-    all_records: int
+    total_records: int
     seed: int | None
     workload: str
-    of_load: Mapping[str, str]
-    given: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
+    load_properties: Mapping[str, str]
+    explicit_properties: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
     """The names of the properties that the user set explicitly for the load."""
-    is_shared: bool = field(default=False, compare=False, repr=False)
+    has_unrelated_keys: bool = field(default=False, compare=False, repr=False)
     """Whether the table already held someone else's keys when the scenario was loaded."""
     secrets: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
     """Fingerprints of the load's secret property values, by name."""
-    of_schema: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
+    schema_parameters: tuple[str, ...] | None = field(default=None, compare=False, repr=False)
     """The names of the properties that only a scenario's schema uses. ``None`` in manifests of version 0.4.0."""
 
     @classmethod
     def from_config(cls, config: Config, seed: int | None = None) -> Manifest:
         """Build the manifest for a load with this configuration."""
         everything, workload = config.everything(), config.text("workload")
-        of_load = {name: everything[name] for name in _OF_LOAD}
+        load_properties = {name: everything[name] for name in _LOAD_ONLY_PROPERTIES}
         workload = "core" if workload in CORE_NAMES else workload
         properties = manifest_properties(config)
-        secrets = _secret_traces(config)
+        secrets = _secret_fingerprints(config)
         given = tuple(name for name in properties | secrets if is_explicit(config, name))
         return cls(
             properties=properties,
-            all_records=config.integer("recordcount"),
+            total_records=config.integer("recordcount"),
             seed=seed,
             workload=workload,
-            of_load=of_load,
-            given=given,
+            load_properties=load_properties,
+            explicit_properties=given,
             secrets=secrets,
-            of_schema=tuple(_schema_parameters(config)),
+            schema_parameters=tuple(_schema_parameters(config)),
         )
 
     @classmethod
@@ -164,30 +171,34 @@ class Manifest:
         try:
             stored = json.loads(text)
             FORMAT.version_of(stored, f"table {printable(table)}")
-            usual = {name: str(stored[name]) for name in _PROPERTIES}
+            usual = {name: str(stored[name]) for name in _RECORD_PROPERTIES}
             more = {name: str(value) for name, value in stored.get("more", {}).items()}
             return cls(
                 properties=usual | more,
-                all_records=max(int(stored.get("allrecords", 0)), int(str(stored["recordcount"]))),
+                total_records=max(int(stored.get("allrecords", 0)), int(str(stored["recordcount"]))),
                 seed=int(stored["seed"]) if "seed" in stored else None,
                 workload=str(stored.get("workload", "")),
-                of_load={name: str(stored[name]) for name in _OF_LOAD if name in stored},
-                given=tuple(map(str, stored["given"])) if "given" in stored else None,
-                is_shared=bool(stored.get("shared")),
+                load_properties={name: str(stored[name]) for name in _LOAD_ONLY_PROPERTIES if name in stored},
+                explicit_properties=tuple(map(str, stored["given"])) if "given" in stored else None,
+                has_unrelated_keys=bool(stored.get("shared")),
                 secrets={name: str(trace) for name, trace in stored.get("secrets", {}).items()},
-                of_schema=None if stored.get("schema") is None else tuple(map(str, stored["schema"])),
+                schema_parameters=None if stored.get("schema") is None else tuple(map(str, stored["schema"])),
             )
         except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
             return None
 
-    def text(self) -> str:
+    def serialize(self) -> str:
         """Serialise the manifest as JSON."""
-        info = {"allrecords": self.all_records, "seed": self.seed, "workload": self.workload, "version": __version__}
-        signs = {"given": self.given or (), "shared": self.is_shared, "secrets": dict(self.secrets)}
+        info = {"allrecords": self.total_records, "seed": self.seed, "workload": self.workload, "version": __version__}
+        signs = {
+            "given": self.explicit_properties or (),
+            "shared": self.has_unrelated_keys,
+            "secrets": dict(self.secrets),
+        }
         more = dict(self.properties)
-        usual = {name: more.pop(name) for name in _PROPERTIES}
-        parameters = {"more": more, "schema": self.of_schema}
-        return json.dumps({**FORMAT.marker, **usual, **parameters, **self.of_load, **info, **signs})
+        usual = {name: more.pop(name) for name in _RECORD_PROPERTIES}
+        parameters = {"more": more, "schema": self.schema_parameters}
+        return json.dumps({**FORMAT.marker, **usual, **parameters, **self.load_properties, **info, **signs})
 
     @property
     def is_scenario(self) -> bool:
@@ -195,24 +206,24 @@ class Manifest:
         return self.workload.startswith("scenario ")
 
     @property
-    def shape(self) -> dict[str, str]:
+    def record_format(self) -> dict[str, str]:
         """The properties that define the record format, ignoring the record count."""
         return {**self.properties, "recordcount": ""}
 
     @property
-    def of_records(self) -> dict[str, str]:
+    def record_properties(self) -> dict[str, str]:
         """The manifest's properties without the schema-only parameters. Checkpoint names are derived from these."""
-        return {name: text for name, text in self.properties.items() if name not in (self.of_schema or ())}
+        return {name: text for name, text in self.properties.items() if name not in (self.schema_parameters or ())}
 
     def unknown_parameters(self, config: Config) -> list[str]:
         """Return the schema parameters whose values are unknown, because an earlier release wrote the manifest."""
-        return _schema_parameters(config) if self.of_schema is None else []
+        return _schema_parameters(config) if self.schema_parameters is None else []
 
     def check_same_schema(self, config: Config, except_for: Collection[str] = ()) -> None:
         """Raise ``PropertyError`` if a load that adds records uses different schema parameters from the manifest."""
-        usual = {name: text for name, text in _usual_values(config).items() if name in _schema_parameters(config)}
+        usual = {name: text for name, text in _implied_values(config).items() if name in _schema_parameters(config)}
         wanted, loaded = usual | manifest_properties(config), {**usual, **self.properties}
-        for name in (*(self.of_schema or ()), *usual):
+        for name in (*(self.schema_parameters or ()), *usual):
             if wanted.get(name, stored := loaded.get(name, "")) != stored and name not in except_for:
                 _raise_contradiction(
                     config, name, f"was created with {printable(stored)}; use the same setting, or drop the table"
@@ -221,13 +232,13 @@ class Manifest:
     def applies_to(self, config: Config) -> bool:
         """Return whether the configured workload can use the records that this manifest describes."""
         workload = Manifest.from_config(config).workload
-        return workload == self.workload or (workload in _BUILT_IN and self.workload in _BUILT_IN)
+        return workload == self.workload or (workload in _BUILT_IN_WORKLOADS and self.workload in _BUILT_IN_WORKLOADS)
 
     def changed_parameters(self, config: Config) -> str:
         """Describe the load parameters that the scenario has gained or lost since the load; empty if there are none."""
-        then, now = self.properties.keys() - {*_PROPERTIES, *_KEY_LENGTHS}, set(_parameters(config))
-        implied = {*self.unknown_parameters(config), *_usual_values(config)}
-        gained = (now - then - implied) & as_in_releases(manifest_properties(config)).keys()
+        then, now = self.properties.keys() - {*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS}, set(_load_parameters(config))
+        implied = {*self.unknown_parameters(config), *_implied_values(config)}
+        gained = (now - then - implied) & with_legacy_masking(manifest_properties(config)).keys()
         changes = [f"without the parameter {name}" for name in sorted(gained)]
         changes += [
             f"with {name}={self.properties[name]}, which the load step no longer has" for name in sorted(then - now)
@@ -236,9 +247,9 @@ class Manifest:
 
     def changed_defaults(self, config: Config) -> list[str]:
         """Return the unset properties whose default in the scenario differs from the value used for the load."""
-        names = _parameters(config)
-        if self.is_scenario and self.given is not None:
-            names = [name for name in ("recordcount", *names) if name not in self.given]
+        names = _load_parameters(config)
+        if self.is_scenario and self.explicit_properties is not None:
+            names = [name for name in ("recordcount", *names) if name not in self.explicit_properties]
         now = config.everything()
         return [
             name
@@ -246,32 +257,39 @@ class Manifest:
             if not is_explicit(config, name) and self.properties.get(name, now[name]) != now[name]
         ]
 
-    def subset_for(self, config: Config) -> dict[str, str]:
+    def subset_parameters(self, config: Config) -> dict[str, str]:
         """Return the parameters that the user has lowered to use only part of the data, such as ``warehouses``."""
         names = config.subset_properties() if isinstance(config, ConfigWithWorkload) else ()
         loaded = {name: int(text) for name, text in self.properties.items() if name in names and text.isdecimal()}
         lower = (name for name in loaded if is_explicit(config, name) and config.integer(name) < loaded[name])
         return {name: str(config.integer(name)) for name in lower}
 
-    def other_secrets(self, config: Config) -> list[str]:
+    def changed_secrets(self, config: Config) -> list[str]:
         """Return the names of the secret properties that are known to differ from their values during the load."""
         names = [name for name in self.secrets if name in config.properties]
-        left_out = [name for name in self.given or () if name in names and not is_explicit(config, name)]
-        return [name for name in names if name in left_out or self.secrets[name] != _trace(config, name)]
+        omitted = [name for name in self.explicit_properties or () if name in names and not is_explicit(config, name)]
+        return [name for name in names if name in omitted or self.secrets[name] != _fingerprint(config, name)]
 
     def missing_secrets(self, config: Config) -> list[str]:
         """Return the names of the secret properties that the user must supply again to resume the load.
 
         Earlier releases did not record whether a secret had its default, so all of their secrets count.
         """
-        unknown = [name for name in _secret_traces(config) if name not in self.secrets and name not in self.properties]
-        return [name for name in (*self.other_secrets(config), *unknown) if not is_explicit(config, name)]
+        unknown = [
+            name for name in _secret_fingerprints(config) if name not in self.secrets and name not in self.properties
+        ]
+        return [name for name in (*self.changed_secrets(config), *unknown) if not is_explicit(config, name)]
 
-    def taken(self, config: Config, values: Mapping[str, str], advice: str) -> Config:
+    def apply_values(self, config: Config, values: Mapping[str, str], advice: str) -> Config:
         """Return ``config`` with the stored ``values``. Raises ``PropertyError`` if the user has set different ones."""
         table, wanted = printable(config.text("table")), config.everything()
-        known = {*_PROPERTIES, *_KEY_LENGTHS, *_OF_LOAD, *_parameters(config)}  # a cluster must not set other ones
-        usual = {name: value for name, value in _usual_values(config).items() if name not in self.properties}
+        known = {
+            *_RECORD_PROPERTIES,
+            *_KEY_LENGTH_DEFAULTS,
+            *_LOAD_ONLY_PROPERTIES,
+            *_load_parameters(config),
+        }  # a cluster must not set other ones
+        usual = {name: value for name, value in _implied_values(config).items() if name not in self.properties}
         for name, stored in {**usual, **values}.items():
             if name not in known:
                 continue
@@ -290,15 +308,22 @@ def is_explicit(config: Config, name: str) -> bool:
     return config.was_set(name) and not config.is_example(name)
 
 
-def may_be_cured(config: Config, error: UsageError, *more: str) -> bool:
-    """Return whether the error concerns an unset property that the manifest may supply, or that is in ``more``."""
-    names = (*_PROPERTIES, *_KEY_LENGTHS, *_OF_LOAD, *_parameters(config), "insertcount", *more)
+def manifest_may_resolve(config: Config, error: UsageError, *extra_names: str) -> bool:
+    """Return whether the error concerns an unset property that the manifest may supply, or that is in ``extra_names``."""
+    names = (
+        *_RECORD_PROPERTIES,
+        *_KEY_LENGTH_DEFAULTS,
+        *_LOAD_ONLY_PROPERTIES,
+        *_load_parameters(config),
+        "insertcount",
+        *extra_names,
+    )
     # Errors from a custom workload class name their properties only in the message.
     about = error._properties if isinstance(error, PropertyError) else str(error)  # noqa: SLF001  ours
     return any(name in about and not is_explicit(config, name) for name in names)
 
 
-def completed(config: Config, text: str, records: int = 0) -> Config:
+def apply_manifest(config: Config, text: str, records: int = 0) -> Config:
     """Fill in the configuration from a serialised manifest.
 
     Raises ``PropertyError`` if a user's value contradicts the manifest. Only ``recordcount`` may differ, up to the
@@ -311,14 +336,14 @@ def completed(config: Config, text: str, records: int = 0) -> Config:
         return config.with_warning(f"{reason}, so set recordcount as for the load")
     if manifest is None or not manifest.applies_to(config):
         return config
-    values = {**manifest.properties, **manifest.subset_for(config)}
-    advice = _advice_to_insist(manifest, config)
+    values = {**manifest.properties, **manifest.subset_parameters(config)}
+    advice = _override_advice(manifest, config)
     for warning in _parameter_warnings(manifest, config, table):
         config = config.with_warning(warning)
     if is_explicit(config, "recordcount"):
         wanted, stored = config.integer("recordcount"), int(values.pop("recordcount"))
-        if wanted > (records := max(records, manifest.all_records)):
-            config = _with_misses(config, records, advice)
+        if wanted > (records := max(records, manifest.total_records)):
+            config = _with_absent_reads(config, records, advice)
         if wanted < stored and config.rank("recordcount") < Rank.OPTION:
             part = f"only the first {wanted:,} of {stored:,} records of the table {table} are used"
             config = config.with_warning(f"{part} ({config.origin('recordcount')}: recordcount)")
@@ -326,13 +351,17 @@ def completed(config: Config, text: str, records: int = 0) -> Config:
         for name in ("fieldlength", "fieldlengthdistribution"):
             if is_explicit(config, name) and (loaded := values.pop(name)) != config.everything()[name]:
                 config = config.with_warning(f"the table {table} was loaded with {name}={printable(loaded)}")
-    return manifest.taken(config, values, advice)
+    return manifest.apply_values(config, values, advice)
 
 
-def _advice_to_insist(manifest: Manifest, config: Config) -> str:
+def _override_advice(manifest: Manifest, config: Config) -> str:
     """Return advice on how to override the manifest while keeping the load's other properties."""
-    loaded, wanted = {**_usual_values(config), **manifest.properties}, config.everything()
-    names = (name for name in (*_PROPERTIES, *_KEY_LENGTHS, *_parameters(config)) if not is_explicit(config, name))
+    loaded, wanted = {**_implied_values(config), **manifest.properties}, config.everything()
+    names = (
+        name
+        for name in (*_RECORD_PROPERTIES, *_KEY_LENGTH_DEFAULTS, *_load_parameters(config))
+        if not is_explicit(config, name)
+    )
     flags = [f"-p {name}={loaded[name]}" for name in names if loaded.get(name, wanted[name]) != wanted[name]]
     advice = "--ignore-manifest keeps your value"
     if flags:
@@ -348,14 +377,14 @@ def _parameter_warnings(manifest: Manifest, config: Config, table: str) -> Itera
         if is_explicit(config, name):
             unknown = f"{name} shapes the schema, but the table {table} was loaded by a version that did not store it"
             yield f"{unknown}; load it again if it had another value"
-    for name in manifest.other_secrets(config):
+    for name in manifest.changed_secrets(config):
         yield f"the table {table} was loaded with another value of {name}, which is not stored"
     for name in manifest.changed_defaults(config):
         used = f"{name}={printable(manifest.properties[name])} is used, not the default {config.everything()[name]}"
         yield f"{used}, because the table {table} was loaded with it"
 
 
-def _with_misses(config: Config, records: int, advice: str) -> Config:
+def _with_absent_reads(config: Config, records: int, advice: str) -> Config:
     """Convert a ``recordcount`` above the loaded count into reads of absent records, as go-ycsb scripts intend.
 
     Raises ``PropertyError`` unless this is a plain read-only run in go-ycsb mode.

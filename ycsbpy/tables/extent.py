@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.errors import RunError
 from ycsbpy.measure.problems import ProblemKind, make_problem
-from ycsbpy.tables.deleted_records import Deleted, deleted_records, deletes
-from ycsbpy.tables.description import DROPPING, is_explicit
-from ycsbpy.tables.insert_position import exist, first_existing, first_free
-from ycsbpy.tables.inserted_records import narrow_gaps, read_gaps
-from ycsbpy.tables.loaded_records import may_miss
+from ycsbpy.tables.deleted_records import DeletedRanges, has_deletes, read_deleted_ranges
+from ycsbpy.tables.description import DROP_MARKER, is_explicit
+from ycsbpy.tables.insert_position import first_existing_record, first_unused_record, records_exist
+from ycsbpy.tables.inserted_records import narrow_insert_gaps, read_insert_gaps
+from ycsbpy.tables.loaded_records import are_misses_allowed
 from ycsbpy.wording import counted
 from ycsbpy.workload.core import CoreWorkload, known_gaps, on_records, records_of
 from ycsbpy.workload.gaps import Gaps
@@ -28,40 +28,48 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.table import Table
-    from ycsbpy.tables.work import Report, Work
+    from ycsbpy.tables.work import JobView, ReportProblem
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Undeleted", "after_deletes", "end_of_records", "on_remaining", "undeleted_records"]
+__all__ = [
+    "ExpectedRecords",
+    "adapt_to_remaining_records",
+    "end_of_records",
+    "find_expected_records",
+    "workload_after_deletes",
+]
 
-_NEXT = 8
+_GROWTH_PROBES = 8
 _MAX_GAP_READS = 20_000
 """The maximum reads that a run spends on resolving unacknowledged inserts. Any further gaps are skipped entirely."""
 
 
-async def end_of_records(driver: Driver | SyncDriver, workload: Workload, known: int) -> int:
-    """Return the number after the last record, at least ``known``. This is cheap if the table has not grown."""
-    if known + _NEXT > MAX_COUNT or not any(await exist(driver, workload, range(known, known + _NEXT))):
-        return known
-    return await first_free(driver, workload, known)
+async def end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:
+    """Return the number after the last record, at least ``known_count``. This is cheap if the table has not grown."""
+    if known_count + _GROWTH_PROBES > MAX_COUNT or not any(
+        await records_exist(driver, workload, range(known_count, known_count + _GROWTH_PROBES))
+    ):
+        return known_count
+    return await first_unused_record(driver, workload, known_count)
 
 
-def _has_range(config: Config) -> bool:
+def _has_explicit_range(config: Config) -> bool:
     return is_explicit(config, "insertstart") or is_explicit(config, "insertcount")
 
 
-def _no_records_error(table: Table | None, deleted: Deleted, wanted: range, gaps: Gaps) -> RunError:
+def _no_records_error(table: Table | None, deleted: DeletedRanges, wanted: range, gaps: Gaps) -> RunError:
     if gaps:
-        reason = _gaps_line(gaps)
+        reason = _format_gaps(gaps)
     elif not deleted:
         reason = "it was not loaded, or with other keys"
-    elif deleted.kept(wanted):
+    elif deleted.remaining(wanted):
         reason = "more are missing than runs have deleted"
     else:
-        reason = deleted.doubt() or "runs have deleted them"
+        reason = deleted.in_doubt_message() or "runs have deleted them"
     return RunError(f"{table or 'the table'} has none of the records to work on: {reason}; load it first")
 
 
-def _gaps_line(gaps: Gaps) -> str:
+def _format_gaps(gaps: Gaps) -> str:
     """Return a message about the records skipped because of unacknowledged inserts; empty if there are none."""
     if not gaps:
         return ""
@@ -71,34 +79,34 @@ def _gaps_line(gaps: Gaps) -> str:
     return f"{gaps.size:,} records are left out: inserts among them were not acknowledged"
 
 
-async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: Deleted) -> range:
+async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges) -> range:
     """Shift the workload's record range to start at the first undeleted record, even if that record was lost."""
     wanted = records_of(workload)
-    start = deleted.first_kept(wanted.start)
+    start = deleted.first_remaining(wanted.start)
     last = known_gaps(workload).only_exact().record_after(start, len(wanted) - 1)
-    return range(start, min(last + 1, await first_free(driver, workload, max(start, wanted.stop))))
+    return range(start, min(last + 1, await first_unused_record(driver, workload, max(start, wanted.stop))))
 
 
 async def _records_to_delete(
-    driver: Driver | SyncDriver, workload: CoreWorkload, deleted: Deleted, config: Config
+    driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges, config: Config
 ) -> range:
     """Return the record range for a run that deletes, starting at the oldest existing record.
 
     If only unacknowledged inserts precede that record, the range includes them, so that they count as deleted too.
     """
-    wanted, has_range = records_of(workload), _has_range(config)
-    start = deleted.first_kept(wanted.start)
-    oldest = await first_existing(driver, workload, start, len(wanted), is_far=not has_range)
+    wanted, has_range = records_of(workload), _has_explicit_range(config)
+    start = deleted.first_remaining(wanted.start)
+    oldest = await first_existing_record(driver, workload, start, len(wanted), search_beyond=not has_range)
     if oldest is None:
         return range(0)
-    end = wanted.stop if has_range else await first_free(driver, workload, max(oldest, wanted.stop))
+    end = wanted.stop if has_range else await first_unused_record(driver, workload, max(oldest, wanted.stop))
     if sum(gap.max_missing for gap in known_gaps(workload).within(range(start, oldest))) >= oldest - start:
         return range(start, end)
     return range(oldest, end)
 
 
-async def on_remaining(
-    job: Work, report: Report, driver: Driver | SyncDriver, table: Table | None
+async def adapt_to_remaining_records(
+    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table | None
 ) -> tuple[Workload, str]:
     """Adjust a run's workload to skip the records that earlier runs have deleted or left in doubt.
 
@@ -107,24 +115,24 @@ async def on_remaining(
     workload = job.workload
     if not isinstance(workload, CoreWorkload):
         return workload, ""
-    await read_gaps(driver, table, workload)
+    await read_insert_gaps(driver, table, workload)
     records = wanted = records_of(workload)
-    deleted = Deleted()
+    deleted = DeletedRanges()
     if wanted and workload.native_source is not None:
-        recorded = await deleted_records(driver, table, workload)
-        if deletes(workload):
+        recorded = await read_deleted_ranges(driver, table, workload)
+        if has_deletes(workload):
             records, deleted = await _records_to_delete(driver, workload, recorded, job.config), recorded
-        elif recorded and not _has_range(job.config):
+        elif recorded and not _has_explicit_range(job.config):
             records, deleted = await _records_after_deletes(driver, workload, recorded), recorded
-    gaps = await narrow_gaps(driver, workload, records, _MAX_GAP_READS)
+    gaps = await narrow_insert_gaps(driver, workload, records, _MAX_GAP_READS)
     if wanted and not gaps.count_outside(records):
         raise _no_records_error(table, deleted, wanted, gaps)
-    if doubt := "; ".join(filter(None, (deleted.doubt(), _gaps_line(gaps)))):
+    if doubt := "; ".join(filter(None, (deleted.in_doubt_message(), _format_gaps(gaps)))):
         report(make_problem(ProblemKind.RECORDS_IN_DOUBT, doubt))
-    lost = sum(map(known_gaps(workload).count_outside, deleted.kept(range(wanted.start, records.start))))
+    lost = sum(map(known_gaps(workload).count_outside, deleted.remaining(range(wanted.start, records.start))))
     if lost and table is not None and table.uses_metadata:
         text = f"the oldest {counted(lost, 'record')} of {table} cannot be found, and no run has recorded such deletes"
-        is_allowed = may_miss(job, lost, lost + len(records))
+        is_allowed = are_misses_allowed(job, lost, lost + len(records))
         report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
     if records == wanted:
         remaining = on_records(workload, records, gaps) if gaps else workload
@@ -134,47 +142,53 @@ async def on_remaining(
 
 
 @dataclass(frozen=True, slots=True)
-class Undeleted:
+class ExpectedRecords:
     """The records that a verification must find: one configuration for each record range, minus ``gaps``.
 
-    ``doubt`` is a message about skipped records that may be lost. ``is_suspect`` means that more records are missing
+    ``in_doubt_message`` is a message about skipped records that may be lost. ``suggests_data_loss`` means that more records are missing
     than a killed run can explain.
     """
 
     parts: Sequence[Config]
-    doubt: str = ""
-    is_suspect: bool = False
+    in_doubt_message: str = ""
+    suggests_data_loss: bool = False
     gaps: Gaps = field(default_factory=Gaps)
 
 
-async def undeleted_records(
+async def find_expected_records(
     driver: Driver | SyncDriver, table: Table, config: Config, notify: Callable[[str], None]
-) -> Undeleted:
+) -> ExpectedRecords:
     """Return the records that must still exist, excluding those that runs have deleted or left in doubt.
 
     Raises ``RunError`` if none is left.
     """
     workload = make_workload(config, 0)
-    if DROPPING in table.metadata or not isinstance(workload, CoreWorkload) or not records_of(workload):
-        return Undeleted([config])
-    await read_gaps(driver, table, workload)
-    wanted, deleted = records_of(workload), await deleted_records(driver, table, workload)
-    if _has_range(config) or not deleted:
-        parts, doubt = deleted.kept(wanted), deleted.doubt(wanted)
+    if DROP_MARKER in table.metadata or not isinstance(workload, CoreWorkload) or not records_of(workload):
+        return ExpectedRecords([config])
+    await read_insert_gaps(driver, table, workload)
+    wanted, deleted = records_of(workload), await read_deleted_ranges(driver, table, workload)
+    if _has_explicit_range(config) or not deleted:
+        parts, doubt = deleted.remaining(wanted), deleted.in_doubt_message(wanted)
     else:
-        parts, doubt = deleted.kept(await _records_after_deletes(driver, workload, deleted)), deleted.doubt()
+        parts, doubt = (
+            deleted.remaining(await _records_after_deletes(driver, workload, deleted)),
+            deleted.in_doubt_message(),
+        )
     gaps = Gaps()
     for part in parts:
-        gaps |= await narrow_gaps(driver, workload, part, notify=notify)
+        gaps |= await narrow_insert_gaps(driver, workload, part, notify=notify)
     if not (parts := [part for part in parts if gaps.count_outside(part)]):
         raise _no_records_error(table, deleted, wanted, gaps)
     if not deleted:
-        return Undeleted([config], _gaps_line(gaps), gaps=gaps)
+        return ExpectedRecords([config], _format_gaps(gaps), gaps=gaps)
     if wanted.start < parts[0].start and not doubt:
         config = config.with_warning(f"runs have deleted the records before {parts[0].start:,}")
-    line = "; ".join(filter(None, (doubt, _gaps_line(gaps))))
-    return Undeleted(
-        [_config_for_records(config, part, table) for part in parts], line, deleted.is_suspect and bool(doubt), gaps
+    line = "; ".join(filter(None, (doubt, _format_gaps(gaps))))
+    return ExpectedRecords(
+        [_config_for_records(config, part, table) for part in parts],
+        line,
+        deleted.suggests_data_loss and bool(doubt),
+        gaps,
     )
 
 
@@ -185,14 +199,14 @@ def _config_for_records(config: Config, records: range, table: Table) -> Config:
     return config
 
 
-async def after_deletes(driver: Driver | SyncDriver, workload: Workload, previous: Workload) -> Workload:
+async def workload_after_deletes(driver: Driver | SyncDriver, workload: Workload, previous: Workload) -> Workload:
     """Restrict the workload to the records that the previous phase did not delete. Raises ``RunError`` if none is
     left."""
-    if not (isinstance(workload, CoreWorkload) and isinstance(previous, CoreWorkload) and deletes(workload)):
+    if not (isinstance(workload, CoreWorkload) and isinstance(previous, CoreWorkload) and has_deletes(workload)):
         return workload
     oldest = previous.source.oldest
-    records = range(oldest, await first_free(driver, workload, max(oldest, records_of(previous).stop)))
-    gaps = await narrow_gaps(driver, workload, records, _MAX_GAP_READS)
+    records = range(oldest, await first_unused_record(driver, workload, max(oldest, records_of(previous).stop)))
+    gaps = await narrow_insert_gaps(driver, workload, records, _MAX_GAP_READS)
     if gaps.count_outside(records):
         return on_records(workload, records, gaps)
     raise RunError("the deletes have emptied the table; load more records, or insert as many as are deleted")

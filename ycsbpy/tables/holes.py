@@ -16,8 +16,8 @@ from time import monotonic
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError, NotSupportedError
-from ycsbpy.tables.insert_position import SAMPLE, exist
-from ycsbpy.tables.suspects import joined
+from ycsbpy.tables.insert_position import SAMPLE_SIZE, records_exist
+from ycsbpy.tables.suspects import merge_ranges
 from ycsbpy.wording import counted
 
 if TYPE_CHECKING:
@@ -25,25 +25,25 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.settings import RunSettings
     from ycsbpy.drivers.base import Driver, SyncDriver
-    from ycsbpy.tables.load_parts import Part
-    from ycsbpy.tables.suspects import Suspects
+    from ycsbpy.tables.load_parts import LoadPart
+    from ycsbpy.tables.suspects import SuspectRanges
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Acknowledged", "HoleSearch", "Holes", "numbers_its_records", "stretch_of"]
+__all__ = ["AcknowledgedRecords", "LostRecordSearch", "LostRecords", "has_numbered_records", "search_margin"]
 
 _MIN_SEARCH_MARGIN = 4096
-_AT_ONCE = 256
+_READ_BATCH_SIZE = 256
 _MAX_EXHAUSTIVE_READS = 1_000_000
 """The size up to which a range of lost records is read in full. Beyond it, the search skips ahead to find the end."""
-_BEFORE_A_SIGN, _PROBES_PER_STALL, _MAX_PROBED_GAPS = 64, 192, 64
+_PROBES_BEFORE_FAILURE, _PROBES_PER_STALL, _MAX_PROBED_GAPS = 64, 192, 64
 """The sample sizes before a stall or failed insert and within a stall, and the maximum failed ranges to sample."""
-_FURTHER_BACK = [round(2 ** (step / 4)) for step in range(4, 64)]
-"""How far before a suspected failover single records are probed, in multiples of ``stretch_of``."""
+_LOOKBACK_DISTANCES = [round(2 ** (step / 4)) for step in range(4, 64)]
+"""How far before a suspected failover single records are probed, in multiples of ``search_margin``."""
 _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 
 
-def stretch_of(settings: RunSettings) -> int:
+def search_margin(settings: RunSettings) -> int:
     """Return how many consecutive records must exist before the search for lost records stops.
 
     The number grows with the concurrency, because records in flight are written in any order.
@@ -51,7 +51,7 @@ def stretch_of(settings: RunSettings) -> int:
     return max(_MIN_SEARCH_MARGIN, 8 * settings.threadcount * settings.batch)
 
 
-def numbers_its_records(workload: Workload) -> bool:
+def has_numbered_records(workload: Workload) -> bool:
     """Return whether the workload can compute a key from a record number. A scenario cannot."""
     try:
         workload.key(0)
@@ -60,18 +60,18 @@ def numbers_its_records(workload: Workload) -> bool:
     return True
 
 
-class Acknowledged:
+class AcknowledgedRecords:
     """The records of one shard whose inserts were acknowledged, and which must therefore exist.
 
     A record's *rank* is its index in this set. Searching by rank skips other shards' records and failed inserts.
     """
 
-    def __init__(self, part: Part, runs: Iterable[range]) -> None:
+    def __init__(self, part: LoadPart, ranges: Iterable[range]) -> None:
         self._part = part
-        offsets = (range(part.offset_of(run.start), part.offset_of(run.stop)) for run in runs)
-        self._runs = joined(filter(None, offsets))
-        self._starts = [run.start for run in self._runs]
-        self.first_ranks = [0, *accumulate(map(len, self._runs))]
+        offsets = (range(part.offset_of(run.start), part.offset_of(run.stop)) for run in ranges)
+        self._ranges = merge_ranges(filter(None, offsets))
+        self._starts = [run.start for run in self._ranges]
+        self.first_ranks = [0, *accumulate(map(len, self._ranges))]
         """The rank of the first record in each range, followed by the total number of records."""
 
     def __len__(self) -> int:
@@ -79,7 +79,7 @@ class Acknowledged:
 
     def record(self, rank: int) -> int:
         index = bisect_right(self.first_ranks, rank) - 1
-        return self._part.record_at(self._runs[index][rank - self.first_ranks[index]])
+        return self._part.record_at(self._ranges[index][rank - self.first_ranks[index]])
 
     def ranks(self, records: range) -> range:
         return range(self._count_before(records.start), self._count_before(records.stop))
@@ -89,11 +89,11 @@ class Acknowledged:
         index = bisect_right(self._starts, offset) - 1
         if index < 0:
             return 0
-        return self.first_ranks[index] + min(offset - self._starts[index], len(self._runs[index]))
+        return self.first_ranks[index] + min(offset - self._starts[index], len(self._ranges[index]))
 
 
 @dataclass(slots=True)
-class Holes:
+class LostRecords:
     """The lost records found so far. Each of ``ranges`` contains missing records, but may also contain existing
     ones."""
 
@@ -113,116 +113,118 @@ class Holes:
         return f"{text} ({span})" if self.is_exact else f"at least {text} ({span})"
 
 
-class HoleSearch:
+class LostRecordSearch:
     """Searches the acknowledged records for lost ones. Its methods raise ``ClusterError`` if reads keep failing."""
 
     def __init__(
         self,
         driver: Driver | SyncDriver,
         workload: Workload,
-        records: Acknowledged,
-        stretch: int,
+        records: AcknowledgedRecords,
+        margin: int,
         notify: Callable[[str], None] = lambda _: None,
     ) -> None:
-        self._driver, self._workload, self._records, self._stretch, self._notify = (
+        self._driver, self._workload, self._records, self._margin, self._notify = (
             driver,
             workload,
             records,
-            stretch,
+            margin,
             notify,
         )
-        self.holes = Holes()
+        self.lost = LostRecords()
         self._reads = 0
         self._last_progress_s = monotonic()
 
-    async def find_all(self, suspects: Suspects) -> Holes:
+    async def find_all(self, suspects: SuspectRanges) -> LostRecords:
         """Find and count the missing records around each suspect range, and around each probe that finds no record."""
         spans = [self._records.ranks(span) for span in suspects.interruptions]
         spans += [range(rank, rank + 1) for rank in await self._missing_ranks(self._probes(suspects))]
         read_until = 0
-        for span in joined(spans):
-            await self._read_from(span.start, -1, limit=read_until, at_least=0)
-            if span.stop + self._stretch > read_until:
+        for span in merge_ranges(spans):
+            await self._scan_from(span.start, -1, limit=read_until, at_least=0)
+            if span.stop + self._margin > read_until:
                 start = max(span.start, read_until)
-                read_until = await self._read_from(start, 1, limit=len(self._records), at_least=span.stop - start)
-        return self.holes
+                read_until = await self._scan_from(start, 1, limit=len(self._records), at_least=span.stop - start)
+        return self.lost
 
-    async def finds_any(self, suspects: Suspects) -> bool:
+    async def finds_any(self, suspects: SuspectRanges) -> bool:
         """Return whether any record is found missing. Unlike ``find_all``, stop at the first one."""
         if await self._missing_ranks(self._probes(suspects)):
             return True
         spans = map(self._records.ranks, suspects.interruptions)
-        for around in joined(range(one.start - self._stretch, one.stop + self._stretch) for one in spans):
-            for start in range(around.start, around.stop, _AT_ONCE):
-                if await self._missing_ranks(range(start, min(around.stop, start + _AT_ONCE))):
+        for around in merge_ranges(range(one.start - self._margin, one.stop + self._margin) for one in spans):
+            for start in range(around.start, around.stop, _READ_BATCH_SIZE):
+                if await self._missing_ranks(range(start, min(around.stop, start + _READ_BATCH_SIZE))):
                     return True
         return False
 
-    def _probes(self, suspects: Suspects) -> list[int]:
+    def _probes(self, suspects: SuspectRanges) -> list[int]:
         """Return the ranks of the records to spot-check, where a loss is possible but unlikely."""
         records = self._records
-        ranks = _spread(range(len(records)), SAMPLE)
+        ranks = _evenly_spaced(range(len(records)), SAMPLE_SIZE)
         for span in map(records.ranks, suspects.interruptions):
-            ranks.update(span.start - distance * self._stretch for distance in _FURTHER_BACK)
+            ranks.update(span.start - distance * self._margin for distance in _LOOKBACK_DISTANCES)
         for stall in map(records.ranks, suspects.stalls):
-            ranks.update(range(stall.start - _BEFORE_A_SIGN, stall.start), _spread(stall, _PROBES_PER_STALL))
+            ranks.update(
+                range(stall.start - _PROBES_BEFORE_FAILURE, stall.start), _evenly_spaced(stall, _PROBES_PER_STALL)
+            )
         for after_gap in records.first_ranks[1:-1][:_MAX_PROBED_GAPS]:
-            ranks.update(range(after_gap - _BEFORE_A_SIGN, after_gap))
+            ranks.update(range(after_gap - _PROBES_BEFORE_FAILURE, after_gap))
         return sorted(ranks)
 
-    async def _read_from(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
+    async def _scan_from(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
         """Scan for missing records upward (1) or downward (-1) from ``start``, and return where the scan stopped.
 
         Read ``at_least`` records, and continue until enough consecutive records exist.
         """
         max_distance = (limit - start) * direction
-        distance, wanted = 0, at_least + self._stretch
+        distance, wanted = 0, at_least + self._margin
 
         def next_ranks(count: int) -> range:
             ends = (start + direction * distance, start + direction * min(max_distance, distance + count))
             return range(min(ends), max(ends))
 
         while distance < min(max_distance, wanted):
-            ranks = next_ranks(_AT_ONCE)
+            ranks = next_ranks(_READ_BATCH_SIZE)
             distance += len(ranks)
             if missing := await self._missing_ranks(ranks):
-                self._add_hole(missing[0], missing[-1], len(missing))
+                self._add_lost_range(missing[0], missing[-1], len(missing))
                 if distance >= _MAX_EXHAUSTIVE_READS and (skipped := next_ranks(distance // 8)):
-                    self._add_hole(skipped[0], skipped[-1], 0)
-                    self.holes.is_exact = False
+                    self._add_lost_range(skipped[0], skipped[-1], 0)
+                    self.lost.is_exact = False
                     distance += len(skipped)
-                wanted = max(wanted, distance + self._stretch)
+                wanted = max(wanted, distance + self._margin)
         return start + direction * distance
 
-    def _add_hole(self, first_rank: int, last_rank: int, missing: int) -> None:
+    def _add_lost_range(self, first_rank: int, last_rank: int, missing: int) -> None:
         hole = range(self._records.record(first_rank), self._records.record(last_rank) + 1)
-        self.holes.ranges = joined([*self.holes.ranges, hole], gap=self._stretch)
-        self.holes.missing += missing
+        self.lost.ranges = merge_ranges([*self.lost.ranges, hole], gap=self._margin)
+        self.lost.missing += missing
 
     async def _missing_ranks(self, ranks: Sequence[int]) -> list[int]:
         """Read the records with these ranks, and return the ranks of the missing ones. Invalid ranks are ignored."""
         ranks, missing = [rank for rank in ranks if 0 <= rank < len(self._records)], []
-        for at in range(0, len(ranks), _AT_ONCE):
-            some = ranks[at : at + _AT_ONCE]
-            existing = await self._exist([self._records.record(rank) for rank in some])
+        for at in range(0, len(ranks), _READ_BATCH_SIZE):
+            some = ranks[at : at + _READ_BATCH_SIZE]
+            existing = await self._exist_with_retries([self._records.record(rank) for rank in some])
             missing += [rank for rank, is_there in zip(some, existing, strict=True) if not is_there]
             self._reads += len(some)
             if monotonic() > self._last_progress_s + _PROGRESS_INTERVAL_S:
                 self._last_progress_s = monotonic()
-                self._notify(f"looking for lost records: {self._reads:,} read, {self.holes.missing:,} missing so far …")
+                self._notify(f"looking for lost records: {self._reads:,} read, {self.lost.missing:,} missing so far …")
         return missing
 
-    async def _exist(self, numbers: list[int]) -> list[bool]:
+    async def _exist_with_retries(self, numbers: list[int]) -> list[bool]:
         """Return whether each record exists. Retry, as reads after a restart may hit a dead connection or old
         leader."""
         for pause_s in _RETRY_PAUSES_S:
             try:
-                return await exist(self._driver, self._workload, numbers)
+                return await records_exist(self._driver, self._workload, numbers)
             except ClusterError:
                 await asyncio.sleep(pause_s)
-        return await exist(self._driver, self._workload, numbers)
+        return await records_exist(self._driver, self._workload, numbers)
 
 
-def _spread(ranks: range, count: int) -> set[int]:
+def _evenly_spaced(ranks: range, count: int) -> set[int]:
     """Return up to ``count`` evenly spaced values from the range, including the first and the last."""
     return {ranks[(len(ranks) - 1) * step // (count - 1)] for step in range(count) if ranks}

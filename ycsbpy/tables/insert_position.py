@@ -31,21 +31,30 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Result
     from ycsbpy.workload.base import Workload
 
-__all__ = ["GAP", "SAMPLE", "exist", "first_existing", "first_free", "sample_missing_fraction"]
+__all__ = [
+    "MIN_UNUSED_RECORDS",
+    "SAMPLE_SIZE",
+    "first_existing_record",
+    "first_unused_record",
+    "records_exist",
+    "sample_missing_fraction",
+]
 
-GAP = 64
+MIN_UNUSED_RECORDS = 64
 """The number of consecutive unused record numbers that marks the end of a table."""
 
-SAMPLE = 32
-_PROBES = 64
-_FAR_ROUNDS = 4
-_FAR = [round((GAP << step) * (1 + place * 0.618034 % 1)) for step in range(20) for place in range(8)]
+SAMPLE_SIZE = 32
+_PROBES_PER_ROUND = 64
+_LOOKAHEAD_ROUNDS = 4
+_DISTANT_OFFSETS = [
+    round((MIN_UNUSED_RECORDS << step) * (1 + place * 0.618034 % 1)) for step in range(20) for place in range(8)
+]
 
-AHEAD = [*range(GAP), *_FAR]
+LOOKAHEAD_OFFSETS = [*range(MIN_UNUSED_RECORDS), *_DISTANT_OFFSETS]
 """The offsets that are probed to confirm the end of a table. The largest are 60 million records ahead."""
 
 
-async def first_free(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
+async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
     """Return the first free record number from ``start`` on. Raises ``ClusterError`` if a read fails.
 
     A null store returns a record for every key; the result is then ``start``.
@@ -59,10 +68,10 @@ async def first_free(driver: Driver | SyncDriver, workload: Workload, start: int
         free = max(start, results.end)
     while True:
         free = await _end_of_records(driver, workload, free)
-        existing = await exist(driver, workload, [free + ahead for ahead in AHEAD])
+        existing = await records_exist(driver, workload, [free + ahead for ahead in LOOKAHEAD_OFFSETS])
         if not any(existing):
             return free
-        free += max(ahead for ahead, exists in zip(AHEAD, existing, strict=True) if exists) + 1
+        free += max(ahead for ahead, exists in zip(LOOKAHEAD_OFFSETS, existing, strict=True) if exists) + 1
 
 
 async def _end_of_records(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
@@ -80,34 +89,36 @@ async def _end_of_records(driver: Driver | SyncDriver, workload: Workload, start
     return low
 
 
-async def first_existing(
-    driver: Driver | SyncDriver, workload: Workload, start: int, size: int, *, is_far: bool
+async def first_existing_record(
+    driver: Driver | SyncDriver, workload: Workload, start: int, size: int, *, search_beyond: bool
 ) -> int | None:
     """Return the number of the first existing record from ``start`` on, or ``None``.
 
-    The next ``size`` numbers are probed densely. With ``is_far``, the search continues beyond them, because a killed
+    The next ``size`` numbers are probed densely. With ``search_beyond``, the search continues beyond them, because a killed
     run may have deleted more.
     """
     gaps = known_gaps(workload).only_exact()
 
     async def exist_at(offsets: Iterable[int]) -> list[bool]:
-        return await exist(driver, workload, [gaps.record_after(start, offset) for offset in offsets])
+        return await records_exist(driver, workload, [gaps.record_after(start, offset) for offset in offsets])
 
     if await _exists(driver, workload, first := gaps.record_after(start, 0)):
         return first
-    rounds = _FAR_ROUNDS if is_far else 0
-    near = sorted({(size - 1) * step // _PROBES for step in range(_PROBES + 1)} | {size})
-    far = range(size, min(MAX_COUNT - start, size * (1 + rounds * _PROBES // 2)), max(1, size // 2))
+    rounds = _LOOKAHEAD_ROUNDS if search_beyond else 0
+    near = sorted({(size - 1) * step // _PROBES_PER_ROUND for step in range(_PROBES_PER_ROUND + 1)} | {size})
+    far = range(size, min(MAX_COUNT - start, size * (1 + rounds * _PROBES_PER_ROUND // 2)), max(1, size // 2))
     low = 0
-    for offsets in (near, *(far[at : at + _PROBES] for at in range(0, len(far), _PROBES))):
+    for offsets in (near, *(far[at : at + _PROBES_PER_ROUND] for at in range(0, len(far), _PROBES_PER_ROUND))):
         for offset, is_there in zip(offsets, await exist_at(offsets), strict=True):
             if is_there:
-                return gaps.record_after(start, await _first_between(exist_at, low, offset))
+                return gaps.record_after(start, await _bisect_first_existing(exist_at, low, offset))
             low = offset
     return None
 
 
-async def _first_between(exist_at: Callable[[list[int]], Awaitable[list[bool]]], missing: int, existing: int) -> int:
+async def _bisect_first_existing(
+    exist_at: Callable[[list[int]], Awaitable[list[bool]]], missing: int, existing: int
+) -> int:
     """Binary-search for the first existing record between the offsets of a missing and an existing one."""
     while existing - missing > 1:
         middle = (missing + existing) // 2
@@ -120,24 +131,29 @@ async def _first_between(exist_at: Callable[[list[int]], Awaitable[list[bool]]],
 
 
 async def sample_missing_fraction(
-    driver: Driver | SyncDriver, workload: Workload, numbers: range, size: int = SAMPLE, *, reads_gaps: bool = False
+    driver: Driver | SyncDriver,
+    workload: Workload,
+    numbers: range,
+    size: int = SAMPLE_SIZE,
+    *,
+    include_gaps: bool = False,
 ) -> float | None:
     """Read an evenly spaced sample of the records, including both ends, and return the fraction that is missing.
 
-    Return ``None`` if the workload has no numbered records. Unacknowledged inserts are skipped unless ``reads_gaps`` is
+    Return ``None`` if the workload has no numbered records. Unacknowledged inserts are skipped unless ``include_gaps`` is
     set. Raises ``ClusterError`` if a read fails.
     """
-    gaps = Gaps() if reads_gaps or numbers.step != 1 else known_gaps(workload).within(numbers)
+    gaps = Gaps() if include_gaps or numbers.step != 1 else known_gaps(workload).within(numbers)
     count = gaps.count_outside(numbers)
     offsets = {(count - 1) * step // (size - 1) for step in range(size) if count}
     sample = [gaps.record_after(numbers.start, offset * numbers.step) for offset in offsets]
     try:
-        return (await exist(driver, workload, sample)).count(False) / max(1, len(sample))
+        return (await records_exist(driver, workload, sample)).count(False) / max(1, len(sample))
     except NotSupportedError:
         return None
 
 
-async def exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterable[int]) -> list[bool]:
+async def records_exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterable[int]) -> list[bool]:
     """Return whether each of the numbered records exists. Raises ``ClusterError`` if a read fails."""
     keys = [workload.key(number) for number in numbers]
     if isinstance(driver, Driver):
@@ -155,7 +171,7 @@ async def exist(driver: Driver | SyncDriver, workload: Workload, numbers: Iterab
 
 
 async def _exists(driver: Driver | SyncDriver, workload: Workload, number: int) -> bool:
-    (is_there,) = await exist(driver, workload, [number])
+    (is_there,) = await records_exist(driver, workload, [number])
     return is_there
 
 

@@ -18,9 +18,9 @@ from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.errors import ClusterError
 from ycsbpy.formats import Format
 from ycsbpy.ops import OpKind
-from ycsbpy.tables.description import INSERTS
-from ycsbpy.tables.insert_position import exist, first_free, sample_missing_fraction
-from ycsbpy.tables.users import each_second
+from ycsbpy.tables.description import INSERTS_ENTRY
+from ycsbpy.tables.insert_position import first_unused_record, records_exist, sample_missing_fraction
+from ycsbpy.tables.users import call_every_second
 from ycsbpy.workload.core import CoreWorkload, begin_with_gaps, insert_results, records_of
 from ycsbpy.workload.gaps import Gap, Gaps
 from ycsbpy.workload.insert_results import MAX_GAPS, Numbering
@@ -30,19 +30,19 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.tables.table import Table
-    from ycsbpy.tables.work import Work
+    from ycsbpy.tables.work import JobView
     from ycsbpy.workload.base import Workload
 
-__all__ = ["end_of_inserts", "narrow_gaps", "noting_inserts", "read_gaps"]
+__all__ = ["end_of_inserts", "narrow_insert_gaps", "read_insert_gaps", "track_inserts"]
 
 FORMAT = Format("note of inserts", key="format")
 
-_NAME = re.compile(rf"{INSERTS}(?:-(?P<shard>[0-9]{{1,4}}))?")
-_READS_AT_ONCE = 256
-_PROGRESS_S = 5.0
+_ENTRY_NAME_PATTERN = re.compile(rf"{INSERTS_ENTRY}(?:-(?P<shard>[0-9]{{1,4}}))?")
+_READ_BATCH_SIZE = 256
+_PROGRESS_INTERVAL_S = 5.0
 
 
-class _Rest(NamedTuple):
+class _PendingInserts(NamedTuple):
     """The tail of a shard's inserts, whose results are unknown.
 
     The first has the sequence number ``insert``, and writes ``record``. ``may_be_sent`` is false if the shard ended
@@ -61,14 +61,14 @@ class _InsertsEntry(NamedTuple):
     shard: int
     gaps: Gaps
     end: int
-    rest: _Rest | None
+    pending: _PendingInserts | None
 
 
-def _name_of(shard: int) -> str:
-    return f"{INSERTS}-{shard}" if shard else INSERTS
+def _entry_name(shard: int) -> str:
+    return f"{INSERTS_ENTRY}-{shard}" if shard else INSERTS_ENTRY
 
 
-def _text_of(entry: _InsertsEntry) -> str:
+def _serialize(entry: _InsertsEntry) -> str:
     """Serialise a shard's entry as compact JSON.
 
     Each gap is a list: its distance from the previous gap, its length, and, if inexact, its maximum missing records.
@@ -79,8 +79,8 @@ def _text_of(entry: _InsertsEntry) -> str:
         gaps.append(numbers if gap.is_exact else [*numbers, gap.max_missing])
         previous_stop = gap.stop
     stored: dict[str, Any] = {**FORMAT.marker, "end": entry.end, "gaps": gaps, "rest": None}
-    if entry.rest is not None:
-        stored["rest"] = {**entry.rest._asdict(), "numbering": entry.rest.numbering._asdict()}
+    if entry.pending is not None:
+        stored["rest"] = {**entry.pending._asdict(), "numbering": entry.pending.numbering._asdict()}
     return json.dumps(stored, separators=(",", ":"))
 
 
@@ -93,13 +93,13 @@ def _parse(shard: int, stored: dict[str, Any]) -> _InsertsEntry:
             gaps.append(Gap(start, stop, _parse_number(max_missing[0]), is_exact=False))
         else:
             gaps.append(Gap.of(range(start, stop)))
-    rest = None
+    pending = None
     if (members := stored["rest"]) is not None:
         numbering = Numbering(*(members["numbering"][name] for name in Numbering._fields))
-        rest = _Rest(
+        pending = _PendingInserts(
             _parse_number(members["insert"]), _parse_number(members["record"]), bool(members["may_be_sent"]), numbering
         )
-    return _InsertsEntry(shard, Gaps.of(gaps), _parse_number(stored["end"]), rest)
+    return _InsertsEntry(shard, Gaps.of(gaps), _parse_number(stored["end"]), pending)
 
 
 def _parse_number(value: object) -> int:
@@ -111,33 +111,33 @@ def _parse_number(value: object) -> int:
 def _read_entries(table: Table) -> list[_InsertsEntry]:
     entries = []
     for name in table.metadata:
-        if (found := _NAME.fullmatch(name)) and (stored := table.parse_entry(name, FORMAT)) is not None:
+        if (found := _ENTRY_NAME_PATTERN.fullmatch(name)) and (stored := table.parse_entry(name, FORMAT)) is not None:
             with suppress(KeyError, TypeError, ValueError):
                 entries.append(_parse(int(found["shard"] or 0), stored))
     return entries
 
 
-def _gaps_of(entries: Iterable[_InsertsEntry], workload: CoreWorkload, end: int) -> Gaps:
+def _collect_gaps(entries: Iterable[_InsertsEntry], workload: CoreWorkload, end: int) -> Gaps:
     """Return the records below ``end`` whose inserts the metadata entries do not show as acknowledged."""
     gaps: list[Gap] = []
     for entry in entries:
         gaps += entry.gaps
-        if entry.rest is not None and entry.rest.record < end:
-            is_exact = not entry.rest.may_be_sent
-            gaps += (Gap.of(records, is_exact=is_exact) for records in _records_of_rest(entry.rest, workload, end))
+        if entry.pending is not None and entry.pending.record < end:
+            is_exact = not entry.pending.may_be_sent
+            gaps += (Gap.of(records, is_exact=is_exact) for records in _pending_records(entry.pending, workload, end))
     return Gaps.of(gaps).within(range(end))
 
 
-def _records_of_rest(rest: _Rest, workload: CoreWorkload, end: int) -> list[range]:
+def _pending_records(pending: _PendingInserts, workload: CoreWorkload, end: int) -> list[range]:
     """Return the records that a shard's pending inserts would have written, computed from the shard's seed."""
-    if rest.numbering.shards == 1:
-        return [range(rest.record, end)]
+    if pending.numbering.shards == 1:
+        return [range(pending.record, end)]
     no_records: dict[str, Any] = {"recordcount": 0, "insertstart": 0, "insertcount": 0}
     try:
-        source = OperationSource(**(workload.settings.source_arguments() | no_records | rest.numbering._asdict()))
+        source = OperationSource(**(workload.settings.source_arguments() | no_records | pending.numbering._asdict()))
     except (OverflowError, TypeError, ValueError):  # the entry is corrupt
         return []
-    return source.records_of_inserts(min(rest.insert, end), min(rest.insert, end) + end - rest.record)
+    return source.records_of_inserts(min(pending.insert, end), min(pending.insert, end) + end - pending.record)
 
 
 async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Workload, loaded: int) -> int:
@@ -152,20 +152,22 @@ async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Wo
     return 0
 
 
-async def read_gaps(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> None:
+async def read_insert_gaps(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> None:
     """Load the ranges of unacknowledged inserts from the metadata into the workload, so that lookups skip them."""
     begin_with_gaps(workload, Gaps(), 0)
     if table is None or not (entries := _read_entries(table)):
         return
-    loaded = 0 if table.manifest is None else table.manifest.all_records  # a load has filled the gaps below
+    loaded = 0 if table.manifest is None else table.manifest.total_records  # a load has filled the gaps below
     acknowledged_end = await end_of_inserts(driver, table, workload, loaded or records_of(workload).stop)
     end = MAX_COUNT
-    if rests := [entry.rest.record for entry in entries if entry.rest is not None and entry.rest.numbering.shards > 1]:
-        end = await first_free(driver, workload, max(acknowledged_end, min(rests)))
-    begin_with_gaps(workload, _gaps_of(entries, workload, end).without(range(loaded)), acknowledged_end)
+    if rests := [
+        entry.pending.record for entry in entries if entry.pending is not None and entry.pending.numbering.shards > 1
+    ]:
+        end = await first_unused_record(driver, workload, max(acknowledged_end, min(rests)))
+    begin_with_gaps(workload, _collect_gaps(entries, workload, end).without(range(loaded)), acknowledged_end)
 
 
-async def narrow_gaps(
+async def narrow_insert_gaps(
     driver: Driver | SyncDriver,
     workload: CoreWorkload,
     records: range,
@@ -186,14 +188,14 @@ async def narrow_gaps(
             gaps.append(gap)
             continue
         to_read, excused = gap.records[: max_reads - reads], 0
-        for offset in range(0, len(to_read), _READS_AT_ONCE):
-            numbers = to_read[offset : offset + _READS_AT_ONCE]
-            for number, is_there in zip(numbers, await exist(driver, workload, numbers), strict=True):
+        for offset in range(0, len(to_read), _READ_BATCH_SIZE):
+            numbers = to_read[offset : offset + _READ_BATCH_SIZE]
+            for number, is_there in zip(numbers, await records_exist(driver, workload, numbers), strict=True):
                 if not is_there and excused < gap.max_missing:
                     _append_record(gaps, number)
                     excused += 1
             reads += len(numbers)
-            if time.monotonic() > last_progress_s + _PROGRESS_S:
+            if time.monotonic() > last_progress_s + _PROGRESS_INTERVAL_S:
                 notify(f"looking for the records in doubt: {reads:,} of {all_reads:,} read")
                 last_progress_s = time.monotonic()
         gaps.append(Gap.of(range(gap.start + len(to_read), gap.stop), is_exact=False))
@@ -210,31 +212,36 @@ def _append_record(gaps: list[Gap], number: int) -> None:
 class _InsertTracker:
     """Stores one shard's unacknowledged inserts in the metadata, together with those inherited from earlier runs."""
 
-    def __init__(self, table: Table, workload: CoreWorkload, taken: Gaps, end: int) -> None:
+    def __init__(self, table: Table, workload: CoreWorkload, inherited: Gaps, end: int) -> None:
         self._table, self._results = table, insert_results(workload)
-        self._taken, self._end = taken, end
-        self._name = _name_of(workload.settings.shard)
+        self._inherited_gaps, self._end = inherited, end
+        self._name = _entry_name(workload.settings.shard)
 
     def _build_entry(self, *, has_ended: bool) -> _InsertsEntry:
         results = self._results
         results.update()
-        self._taken = results.without_rewritten(self._taken)
+        self._inherited_gaps = results.without_rewritten(self._inherited_gaps)
         may_be_sent = not has_ended or results.settled < results.source.inserted
-        rest = None
+        pending = None
         if may_be_sent or results.numbering.shards > 1:
-            rest = _Rest(results.settled, results.record_of(results.settled), may_be_sent, results.numbering)
+            pending = _PendingInserts(
+                results.settled, results.record_of(results.settled), may_be_sent, results.numbering
+            )
         return _InsertsEntry(
-            results.numbering.shard, self._taken | results.current_job_gaps(), max(self._end, results.end), rest
+            results.numbering.shard,
+            self._inherited_gaps | results.current_job_gaps(),
+            max(self._end, results.end),
+            pending,
         )
 
     async def renew(self) -> bool:
         """Update the metadata entry, and return whether the write succeeded."""
-        return not await self._table.write(self._name, _text_of(self._build_entry(has_ended=False)))
+        return not await self._table.write(self._name, _serialize(self._build_entry(has_ended=False)))
 
     async def end(self) -> None:
         entry = self._build_entry(has_ended=True)
-        if entry.gaps or entry.rest is not None:
-            await self._table.write(self._name, _text_of(entry))
+        if entry.gaps or entry.pending is not None:
+            await self._table.write(self._name, _serialize(entry))
         else:
             await self._table.delete(self._name)
 
@@ -244,8 +251,8 @@ def _has_inserts(workload: CoreWorkload) -> bool:
 
 
 @asynccontextmanager
-async def noting_inserts(
-    job: Work, driver: Driver | SyncDriver, table: Table, workload: Workload
+async def track_inserts(
+    job: JobView, driver: Driver | SyncDriver, table: Table, workload: Workload
 ) -> AsyncIterator[None]:
     """Record the run's unacknowledged inserts in the metadata once a second, for the duration of the context."""
     if (
@@ -257,16 +264,16 @@ async def noting_inserts(
         yield
         return
     numbering = insert_results(workload).numbering
-    taken = [entry for entry in _read_entries(table) if entry.shard % numbering.shards == numbering.shard]
+    inherited = [entry for entry in _read_entries(table) if entry.shard % numbering.shards == numbering.shard]
     end = numbering.firstinsert
-    if taken and not job.settings.insert_from_found:
+    if inherited and not job.settings.insert_from_found:
         with suppress(ClusterError):  # the run itself reports what is wrong with the database
-            end = await first_free(driver, workload, end)
-    writer = _InsertTracker(table, workload, _gaps_of(taken, workload, end), end)
+            end = await first_unused_record(driver, workload, end)
+    writer = _InsertTracker(table, workload, _collect_gaps(inherited, workload, end), end)
     if await writer.renew():
-        await table.delete(*(_name_of(entry.shard) for entry in taken if entry.shard != numbering.shard))
+        await table.delete(*(_entry_name(entry.shard) for entry in inherited if entry.shard != numbering.shard))
     try:
-        async with each_second(writer.renew):
+        async with call_every_second(writer.renew):
             yield
     finally:
         await writer.end()

@@ -19,13 +19,13 @@ from ycsbpy.tables.created_note import parse_object
 if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Catalog
 
-__all__ = ["Kept", "KeptObjectStore", "Reason"]
+__all__ = ["KeepReason", "KeptObjectStore", "KeptObjects"]
 
 FORMAT = Format("note of kept objects", key="format")
-_NAME = "kept"
+_ENTRY_NAME = "kept"
 
 
-class Reason(Enum):
+class KeepReason(Enum):
     """The reason why a drop keeps an object. The member names are stored, and the values appear in messages."""
 
     BEFORE_RUN = "which before_run has created"
@@ -34,14 +34,14 @@ class Reason(Enum):
     REPLACED = "which somebody has rebuilt or replaced since the load"
     INTERRUPTED = "which an interrupted load may have created"
 
-    def allows(self, purpose: SchemaHook) -> bool:
+    def allows_replacement(self, purpose: SchemaHook) -> bool:
         """Return whether a scenario function of this kind may drop, truncate or replace the kept object."""
-        if self is Reason.DOUBTFUL:
+        if self is KeepReason.DOUBTFUL:
             return purpose is SchemaHook.BEFORE_RUN
-        return self in (Reason.BEFORE_RUN, Reason.UNLISTED)
+        return self in (KeepReason.BEFORE_RUN, KeepReason.UNLISTED)
 
 
-Kept = dict[DatabaseObject, Reason]
+KeptObjects = dict[DatabaseObject, KeepReason]
 
 
 class KeptObjectStore:
@@ -51,28 +51,28 @@ class KeptObjectStore:
         schema, dot, _ = table.rpartition(".")  # metadata is stored in the table's schema
         self._metadata_table = f"{schema}{dot}ycsbpy_kept_{hashlib.sha256(ascii(scenario).encode()).hexdigest()[:16]}"
         self._catalog, self._scenario, self._may_write = catalog, scenario, may_write
-        self._entries: Kept | None = None
+        self._entries: KeptObjects | None = None
 
-    async def read(self) -> Kept:
+    async def read(self) -> KeptObjects:
         """Read the kept objects and their reasons. Raises ``NotSupportedError`` for a newer version."""
         if self._entries is None:
-            self._entries = self._parse((await self._catalog.notes(self._metadata_table)).get(_NAME, ""))
+            self._entries = self._parse((await self._catalog.notes(self._metadata_table)).get(_ENTRY_NAME, ""))
         return dict(self._entries)
 
-    def _parse(self, text: str) -> Kept:
+    def _parse(self, text: str) -> KeptObjects:
         try:
             stored = json.loads(text)
             FORMAT.version_of(stored, f"scenario {printable(self._scenario)}")
-            return {parse_object(each): Reason[each["reason"]] for each in stored["objects"]}
+            return {parse_object(each): KeepReason[each["reason"]] for each in stored["objects"]}
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return {}
 
-    async def write(self, entries: Kept) -> None:
+    async def write(self, entries: KeptObjects) -> None:
         if self._may_write and entries != await self.read():
             if objects := [{**each._asdict(), "reason": reason.name} for each, reason in entries.items()]:
                 await self._catalog.write_note(
-                    self._metadata_table, _NAME, json.dumps({**FORMAT.marker, "objects": objects})
+                    self._metadata_table, _ENTRY_NAME, json.dumps({**FORMAT.marker, "objects": objects})
                 )
             else:
-                await self._catalog.delete_note(self._metadata_table, _NAME)
+                await self._catalog.delete_note(self._metadata_table, _ENTRY_NAME)
         self._entries = dict(entries)

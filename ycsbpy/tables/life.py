@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import is_cache
 from ycsbpy.drivers.capabilities import catalog_of
-from ycsbpy.tables.description import DELETES, DROPPING
-from ycsbpy.tables.load_parts import Part
+from ycsbpy.tables.description import DELETES_ENTRY, DROP_MARKER
+from ycsbpy.tables.load_parts import LoadPart
 from ycsbpy.tables.load_progress import Checkpointer
 from ycsbpy.tables.table import Table
 
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.capabilities import Capabilities, JobIntent
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.scenario.load import ScenarioLoad
-    from ycsbpy.tables.load_proof import Rest
-    from ycsbpy.tables.work import Broadcast, Work
+    from ycsbpy.tables.load_proof import ResumePoint
+    from ycsbpy.tables.work import Broadcast, JobView
 
 __all__ = ["DataLifecycle"]
 
@@ -39,7 +39,7 @@ class DataLifecycle:
     """The tables that the workload declares itself, independently of the ``table`` property."""
     has_schema = False
     """Whether the load may create objects whose names do not depend on the ``table`` property."""
-    needs_proof = False
+    needs_completeness_proof = False
     """Whether records cannot be looked up by number, so that a load needs other proof of completeness."""
     ordered_load: ScenarioLoad | None = None
     """The scenario's load, if it has steps that all workers must complete in order."""
@@ -50,7 +50,7 @@ class DataLifecycle:
         """Add workload-specific details to the job summary that the database's checks receive."""
         return intent
 
-    def check_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
+    def check_supported_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
         """Raise ``NotSupportedError`` if the load would make a call that the database does not support."""
 
     def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
@@ -73,13 +73,13 @@ class DataLifecycle:
             return None
         uses_metadata = not config.boolean("ignoremanifest")
         name = name or config.text("table")
-        return Table(driver, catalog, name, uses_metadata=uses_metadata, is_cached=is_cache(config))
+        return Table(driver, catalog, name, uses_metadata=uses_metadata, is_evictable=is_cache(config))
 
-    async def complete_without_manifest(self, table: Table, config: Config) -> Config:
+    async def detect_properties(self, table: Table, config: Config) -> Config:
         """Fill in the properties that can be detected from a table without a manifest, such as its size."""
         return config
 
-    async def check_load(self, job: Work, table: Table) -> None:
+    async def check_load(self, job: JobView, table: Table) -> None:
         """Raise ``UsageError`` if the existing data make it unsafe to load."""
 
     async def create_table(self, table: Table) -> None:
@@ -89,11 +89,11 @@ class DataLifecycle:
     # -- load, resume and run
 
     async def begin_load(
-        self, job: Work, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
+        self, job: JobView, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
     ) -> None:
         """Create anything else that the load needs, such as a scenario's schema."""
 
-    def make_checkpointer(self, job: Work, table: Table) -> Checkpointer:
+    def make_checkpointer(self, job: JobView, table: Table) -> Checkpointer:
         """Create the checkpointer for a load."""
         return Checkpointer(table, job.config, job.workload)
 
@@ -112,7 +112,7 @@ class DataLifecycle:
     async def check_resume(self, table: Table, config: Config) -> None:
         """Raise ``UsageError`` if the checkpoint belongs to a load with different steps or tables."""
 
-    async def proven_rest(self, table: Table, part: Part, start: int) -> Rest | None:
+    async def safe_resume_point(self, table: Table, part: LoadPart, start: int) -> ResumePoint | None:
         """Return where a load can safely resume, given a checkpoint at ``start``.
 
         ``None`` means that the caller can find out by looking up the records.
@@ -121,7 +121,7 @@ class DataLifecycle:
 
     async def begin_run(
         self,
-        job: Work,
+        job: JobView,
         driver: DriverBase,
         table: Table | None,
         notify: Callable[[str], None],
@@ -146,13 +146,13 @@ class DataLifecycle:
         """Return a warning if the workload's schema is known to have changed since the load, or an empty string."""
         return ""
 
-    async def has_loaded_unnamed(self, table: Table) -> bool:
+    async def has_undeclared_tables(self, table: Table) -> bool:
         """Return whether a load has created tables that are declared by neither ``table`` nor ``tables``."""
         return False
 
     # -- drop
 
-    def key_pattern(self, *, of_load: bool) -> Callable[[bytes], bool] | None:
+    def key_pattern(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
         """Return a predicate that matches the workload's keys, or ``None`` if it writes ordinary numbered records."""
         return None
 
@@ -171,7 +171,7 @@ class DataLifecycle:
 
 def _known_entry_names(config: Config) -> list[str]:
     """Return the predictable names of metadata entries, for drivers that cannot list them."""
-    names = [DROPPING, DELETES]
+    names = [DROP_MARKER, DELETES_ENTRY]
     if config.integer("recordcount"):
-        names.append(Part.from_config(config).name(config))
+        names.append(LoadPart.from_config(config).checkpoint_name(config))
     return names

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.tables.load_parts import PREFIX, first_missing
-from ycsbpy.tables.load_progress import FORMAT, Checkpointer, stored_parts
+from ycsbpy.tables.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
+from ycsbpy.tables.load_progress import FORMAT, Checkpointer, read_checkpoints
 from ycsbpy.tables.load_proof import reload_advice
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.scenario.load import ScenarioLoad
     from ycsbpy.scenario.load_config import LoadConfig
-    from ycsbpy.tables.load_parts import Part
+    from ycsbpy.tables.load_parts import LoadPart
     from ycsbpy.tables.table import Table
 
 __all__ = ["StepCheckpointer", "added_steps_text", "check_same_steps", "unfinished_steps_text"]
@@ -29,7 +29,7 @@ __all__ = ["StepCheckpointer", "added_steps_text", "check_same_steps", "unfinish
 class StepCheckpointer(Checkpointer):
     """The checkpointer for a multi-step load. The load stays incomplete until ``finish`` confirms ``after_load``."""
 
-    has_order = True
+    has_ordered_steps = True
 
     def __init__(self, table: Table, load: ScenarioLoad) -> None:
         super().__init__(table, load.config, load)
@@ -39,37 +39,37 @@ class StepCheckpointer(Checkpointer):
     async def begin(self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
         """Start checkpointing, and delete checkpoints with other record counts, which could be confused with this
         load."""
-        others = stored_parts(self._table, self._config)
+        others = read_checkpoints(self._table, self._config)
         await super().begin(seed, notify, warn)
         await self._table.delete(*(name for name, part in others.items() if part and part.end != self.part.end))
 
     async def finish(self) -> None:
         """Store the checkpoint that marks the load as complete."""
         self._next = self.part.end
-        await self._write_soon()
+        await self._write_with_timeout()
 
     async def rewind_to_lost_batches(self) -> int:
         """Rewind the checkpoint to the first batch missing from the batch log, and return the number of lost records.
 
         Call this after all records were acknowledged.
         """
-        log = await self._table.load_log() if self.has_log else None
+        log = await self._table.read_batch_log() if self.has_batch_log else None
         missing = [] if log is None else log.missing(range(self._end_of_records))
         if missing:
-            await self.take_back(missing[0].start)
+            await self.rewind_to(missing[0].start)
         return sum(map(len, missing))
 
     def _advance(self) -> None:
         self._next = self._load.loaded_until()
 
-    def _checkpoint_start(self, parts: dict[str, Part | None]) -> int:
+    def _checkpoint_start(self, parts: dict[str, LoadPart | None]) -> int:
         return 0
 
     def _extra_fields(self) -> dict[str, Any]:
-        return {"steps": _counts(self._load.config), "after": self._load.config.after_load_names}
+        return {"steps": _step_counts(self._load.config), "after": self._load.config.after_load_names}
 
 
-def _counts(config: LoadConfig) -> list[list[str | int]]:
+def _step_counts(config: LoadConfig) -> list[list[str | int]]:
     return [[numbered.step.name, len(numbered.numbers)] for numbered in config.numbered_steps()]
 
 
@@ -78,8 +78,8 @@ def check_same_steps(table: Table, config: LoadConfig) -> None:
 
     A single-step load can be resumed as the first of several steps, if the record counts match.
     """
-    counts = _counts(config)
-    parts = {name: part for name, part in stored_parts(table, config).items() if part is not None}
+    counts = _step_counts(config)
+    parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
     was_extended = not config.has_sequential_steps and any(part.recordcount == counts[0][1] for part in parts.values())
     for name, part in parts.items():
         if was_extended and part.next == part.end:  # a later load has added records to this complete one
@@ -94,14 +94,14 @@ def check_same_steps(table: Table, config: LoadConfig) -> None:
             )
 
 
-def added_steps_text(table: Table, config: LoadConfig, parts: list[Part]) -> str:
+def added_steps_text(table: Table, config: LoadConfig, parts: list[LoadPart]) -> str:
     """Describe load work that was added to the scenario after the table was loaded; empty if there is none.
 
     Renamed and removed steps are tolerated.
     """
     assert table.manifest is not None
     as_loaded = config.with_value("recordcount", table.manifest.properties["recordcount"], "")
-    now = _counts(cast("LoadConfig", as_loaded))
+    now = _step_counts(cast("LoadConfig", as_loaded))
     end = max(part.recordcount for part in parts)
     stored = _stored_steps(table)
     if not stored or (
@@ -126,14 +126,16 @@ def added_steps_text(table: Table, config: LoadConfig, parts: list[Part]) -> str
 
 def _stored_steps(table: Table) -> list[Any] | None:
     """Return the step names and counts from the checkpoint, or ``None`` if it lists no steps."""
-    checkpoints = (table.parse_entry(name, FORMAT) or {} for name in table.metadata if name.startswith(PREFIX))
+    checkpoints = (
+        table.parse_entry(name, FORMAT) or {} for name in table.metadata if name.startswith(CHECKPOINT_PREFIX)
+    )
     return next((checkpoint["steps"] for checkpoint in checkpoints if "steps" in checkpoint), None)
 
 
-def unfinished_steps_text(table: Table, parts: list[Part]) -> str:
+def unfinished_steps_text(table: Table, parts: list[LoadPart]) -> str:
     """Describe where an unfinished multi-step load stopped, or return an empty string. Its partial data are
     unusable."""
-    steps, number = _stored_steps(table), first_missing(parts, 0)
+    steps, number = _stored_steps(table), first_unwritten_record(parts, 0)
     if steps is None or number >= max(part.end for part in parts):
         return ""
     location = "before the end of after_load"

@@ -8,20 +8,20 @@ from hashlib import blake2b
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.settings import RunSettings
-from ycsbpy.tables.description import Manifest, as_in_releases
+from ycsbpy.tables.description import Manifest, with_legacy_masking
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ycsbpy.config import Config
 
-__all__ = ["PREFIX", "Part", "first_missing"]
+__all__ = ["CHECKPOINT_PREFIX", "LoadPart", "first_unwritten_record"]
 
-PREFIX = "load-"
+CHECKPOINT_PREFIX = "load-"
 """The name prefix of the metadata entries that hold load checkpoints."""
 
 
-class Part(NamedTuple):
+class LoadPart(NamedTuple):
     """One shard's part of the records from ``first`` to ``end``. Its records before ``next`` have been written.
 
     The field names are the JSON keys of a checkpoint.
@@ -36,7 +36,7 @@ class Part(NamedTuple):
     recordcount: int
 
     @classmethod
-    def from_config(cls, config: Config) -> Part:
+    def from_config(cls, config: Config) -> LoadPart:
         """Return the part of the load that this configuration selects, with no progress yet."""
         settings = RunSettings.from_config(config, "load")
         first, shard = config.integer("insertstart"), settings.shard
@@ -61,18 +61,18 @@ class Part(NamedTuple):
         turn, index = divmod(record - self.record_at(0), self.shards * self.batch)
         return turn * self.batch + min(index, self.batch)
 
-    def name(self, config: Config, loaded_with: Mapping[str, str] | None = None) -> str:
+    def checkpoint_name(self, config: Config, loaded_with: Mapping[str, str] | None = None) -> str:
         """Return the name of this part's checkpoint entry: a hash of its range, shard and record format.
 
         The record format comes from ``loaded_with``, or else from ``config``.
         """
-        records = as_in_releases(loaded_with or Manifest.from_config(config).of_records)
+        records = with_legacy_masking(loaded_with or Manifest.from_config(config).record_properties)
         manifest = {**records, "recordcount": str(self.recordcount)}
         text = json.dumps([[self.end, self.shard, self.shards, self.batch], manifest])
-        return PREFIX + blake2b(text.encode(), digest_size=8).hexdigest()
+        return CHECKPOINT_PREFIX + blake2b(text.encode(), digest_size=8).hexdigest()
 
 
-def first_missing(parts: Iterable[Part], start: int) -> int:
+def first_unwritten_record(parts: Iterable[LoadPart], start: int) -> int:
     """Return the first record from ``start`` on that the checkpoints do not show as written."""
     loads = defaultdict(list)
     for part in parts:

@@ -17,8 +17,8 @@ from ycsbpy.config.resumed import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.runner.stop import REFUSED_CALL
-from ycsbpy.tables.load_progress import FORMAT, stored_parts, stored_suspects
-from ycsbpy.tables.scenario_tables import ScenarioTables
+from ycsbpy.tables.load_progress import FORMAT, read_checkpoints, read_suspect_ranges
+from ycsbpy.tables.scenario_tables import ScenarioCatalog
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -29,20 +29,20 @@ if TYPE_CHECKING:
     from ycsbpy.runner.stop import StopSignal
     from ycsbpy.scenario.config import ScenarioConfig
     from ycsbpy.scenario.load_steps import NumberedStep
-    from ycsbpy.tables.load_parts import Part
+    from ycsbpy.tables.load_parts import LoadPart
     from ycsbpy.tables.table import Table
 
 __all__ = [
     "IdempotencyGuard",
-    "Rest",
-    "check_log_has_tables",
+    "ResumePoint",
+    "check_tables_not_emptied",
     "reload_advice",
-    "rest_of_scenario",
-    "why_log_proves_nothing",
+    "scenario_resume_point",
+    "why_batch_log_is_unreliable",
 ]
 
 
-class Rest(NamedTuple):
+class ResumePoint(NamedTuple):
     """The record at which a load resumes, and whether it may rewrite existing records."""
 
     start: int
@@ -53,40 +53,40 @@ def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
     """Return advice on restarting a load from scratch. ycsbpy can delete only declared tables and key-value data."""
     if has_only_keys:
         return "to start over, delete its keys with ycsbpy drop, and load without --resume"
-    if table is not None and isinstance(table.catalog, ScenarioTables) and table.catalog.names:
+    if table is not None and isinstance(table.catalog, ScenarioCatalog) and table.catalog.names:
         return "start over with load -p dropdata=true, without --resume"
     return "to start over, remove what the load has written, and load without --resume"
 
 
-async def why_log_proves_nothing(table: Table) -> str:
+async def why_batch_log_is_unreliable(table: Table) -> str:
     """Return why the batch log may disagree with the tables after a crash, or an empty string if it is reliable."""
-    assert isinstance(table.catalog, ScenarioTables)
+    assert isinstance(table.catalog, ScenarioCatalog)
     return await table.catalog.table_manager.why_not_durable(table.catalog.names)
 
 
-async def rest_of_scenario(table: Table, config: ScenarioConfig, this_part: Part, start: int) -> Rest:
+async def scenario_resume_point(table: Table, config: ScenarioConfig, this_part: LoadPart, start: int) -> ResumePoint:
     """Return where a scenario's load resumes, given a checkpoint at ``start``. Raises ``UsageError`` if it cannot."""
-    parts = {name: part for name, part in stored_parts(table, config).items() if part is not None}
-    log = await table.load_log()
-    was_disturbed = any(span.stop > this_part.first + 1 for span in stored_suspects(table, parts).interruptions)
-    if was_disturbed and (log is None or await why_log_proves_nothing(table)):
+    parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
+    log = await table.read_batch_log()
+    was_disturbed = any(span.stop > this_part.first + 1 for span in read_suspect_ranges(table, parts).interruptions)
+    if was_disturbed and (log is None or await why_batch_log_is_unreliable(table)):
         start = this_part.first  # version 0.4.0 kept the progress of such a load
     if log is not None:
-        return Rest(await _start_by_log(table, config, log, this_part, start))
+        return ResumePoint(await _resume_from_batch_log(table, config, log, this_part, start))
     if await table.is_empty():
-        return Rest(this_part.first)
+        return ResumePoint(this_part.first)
     if start == this_part.end:
-        return Rest(start)
-    if isinstance(table.catalog, ScenarioTables) and await table.catalog.table_manager.is_sharded():
-        return Rest(
+        return ResumePoint(start)
+    if isinstance(table.catalog, ScenarioCatalog) and await table.catalog.table_manager.is_sharded():
+        return ResumePoint(
             this_part.first, may_rewrite=True
         )  # one server can lose writes while the metadata's server does not
-    return Rest(start, may_rewrite=not _has_ended_exactly(table, parts, this_part, start))
+    return ResumePoint(start, may_rewrite=not _has_ended_cleanly(table, parts, this_part, start))
 
 
-async def check_log_has_tables(table: Table, config: ScenarioConfig) -> None:
+async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None:
     """Raise ``UsageError`` if the tables were emptied since their load. A new load would skip the logged batches."""
-    log = await table.load_log()
+    log = await table.read_batch_log()
     if log is None or not log.loaded or not config.scenario._loads_records:  # noqa: SLF001  hidden from users
         return
     if await table.is_empty() and await _has_tables(table):
@@ -94,16 +94,18 @@ async def check_log_has_tables(table: Table, config: ScenarioConfig) -> None:
 
 
 async def _has_tables(table: Table) -> bool:
-    assert isinstance(table.catalog, ScenarioTables)
+    assert isinstance(table.catalog, ScenarioCatalog)
     return bool(await table.catalog.table_manager.identities(table.catalog.names))
 
 
-async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, this_part: Part, start: int) -> int:
+async def _resume_from_batch_log(
+    table: Table, config: ScenarioConfig, log: LoadLog, this_part: LoadPart, start: int
+) -> int:
     if not await _has_tables(table):
         return this_part.first  # the load creates the tables again, and empties the log
     with suppress(ClusterError):  # before each worker reads it; the log of an earlier release has a row for each batch
         await log.compact()
-    await check_log_has_tables(table, config)
+    await check_tables_not_emptied(table, config)
     steps = config.numbered_steps()
     if missing := log.missing(range(this_part.first, min(start, steps[-1].numbers.stop))):
         start = missing[0].start
@@ -113,7 +115,7 @@ async def _start_by_log(table: Table, config: ScenarioConfig, log: LoadLog, this
     elif _has_skipped_records(log, steps):
         reason = "the database has lost records of a step, and a later step has run without them"
     elif start < this_part.end and not await table.is_empty():
-        reason = await why_log_proves_nothing(table)
+        reason = await why_batch_log_is_unreliable(table)
     if reason:
         raise UsageError(f"--resume cannot tell which records are there: {reason}; {reload_advice(table)}")
     return start
@@ -125,7 +127,7 @@ def _has_skipped_records(log: LoadLog, steps: Sequence[NumberedStep]) -> bool:
     return bool(begun and log.missing(range(begun[-1])))
 
 
-def _has_ended_exactly(table: Table, parts: dict[str, Part], this_part: Part, start: int) -> bool:
+def _has_ended_cleanly(table: Table, parts: dict[str, LoadPart], this_part: LoadPart, start: int) -> bool:
     """Return whether earlier loads are known to have written no record from ``start`` on, as after Ctrl-C."""
     if this_part.shards > 1:
         parts = {

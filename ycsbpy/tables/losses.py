@@ -10,28 +10,28 @@ from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.ops import OpKind
 from ycsbpy.runner.run_problems import non_insert_counts
-from ycsbpy.tables.deleted_records import deletes
-from ycsbpy.tables.insert_position import first_free, sample_missing_fraction
-from ycsbpy.tables.loaded_records import may_miss
+from ycsbpy.tables.deleted_records import has_deletes
+from ycsbpy.tables.insert_position import first_unused_record, sample_missing_fraction
+from ycsbpy.tables.loaded_records import are_misses_allowed
 from ycsbpy.workload.core import CoreWorkload, insert_results, next_to_delete, records_of
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.measure.summary import Summary
     from ycsbpy.tables.table import Table
-    from ycsbpy.tables.work import Work
+    from ycsbpy.tables.work import JobView
     from ycsbpy.workload.base import Workload
 
-__all__ = ["loss_after"]
+__all__ = ["detect_data_loss"]
 
 _CHECK_TIMEOUT_S = 10.0
-_LARGE_SAMPLE = 1000
-_WITHOUT_TABLE = ("no_such_table", "wrong_data")
+_LARGE_SAMPLE_SIZE = 1000
+_DROPPED_TABLE_ERRORS = ("no_such_table", "wrong_data")
 """The errors that a dropped table causes."""
 
 
-async def loss_after(
-    job: Work, driver: Driver | SyncDriver, table: Table | None, workload: Workload, summary: Summary
+async def detect_data_loss(
+    job: JobView, driver: Driver | SyncDriver, table: Table | None, workload: Workload, summary: Summary
 ) -> Problem | None:
     """Return a problem if records are missing that no run has deleted, or if deletes ran out of records."""
     with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
@@ -39,29 +39,36 @@ async def loss_after(
             if table is not None and await _was_emptied(job, table, workload, summary):
                 text = f"{table} was dropped or emptied during this {job.command}; load it again"
                 return make_problem(ProblemKind.TABLE_LOST, text, RunError.exit_code)
-            if job.command == "run" and isinstance(workload, CoreWorkload) and deletes(workload):
-                return _vain_deletes(workload, summary) or await _unexplained_misses(job, driver, workload, summary)
+            if job.command == "run" and isinstance(workload, CoreWorkload) and has_deletes(workload):
+                return _excess_deletes_problem(workload, summary) or await _unexplained_misses(
+                    job, driver, workload, summary
+                )
     return None
 
 
-async def _was_emptied(job: Work, table: Table, workload: Workload, summary: Summary) -> bool:
+async def _was_emptied(job: JobView, table: Table, workload: Workload, summary: Summary) -> bool:
     """Return whether another program emptied the table during the phase.
 
     Other programs leave the metadata intact, so the heartbeat does not detect this.
     """
-    if table.is_lost or not isinstance(workload, CoreWorkload) or deletes(workload) or may_miss(job, 1, 1):
+    if (
+        table.is_lost
+        or not isinstance(workload, CoreWorkload)
+        or has_deletes(workload)
+        or are_misses_allowed(job, 1, 1)
+    ):
         return False
-    has_signs = summary.accounting.not_found or any(one.error in _WITHOUT_TABLE for one in summary.errors)
+    has_signs = summary.accounting.not_found or any(one.error in _DROPPED_TABLE_ERRORS for one in summary.errors)
     return bool(has_signs and summary.accounting.ok and table.manifest) and await table.is_empty()
 
 
-def _vain_deletes(workload: CoreWorkload, summary: Summary) -> Problem | None:
+def _excess_deletes_problem(workload: CoreWorkload, summary: Summary) -> Problem | None:
     """Return a problem if the run kept deleting after no record was left. Many databases report that as a success."""
     inserted = max(workload.source.inserted, _records_in_operations(summary, OpKind.INSERT))
-    vain = _records_in_operations(summary, OpKind.DELETE) - summary.short_batch - len(records_of(workload)) - inserted
-    if vain <= 0:
+    excess = _records_in_operations(summary, OpKind.DELETE) - summary.short_batch - len(records_of(workload)) - inserted
+    if excess <= 0:
         return None
-    text = f"at least {vain:,} deletes had no record left to delete; load more records, or run fewer operations"
+    text = f"at least {excess:,} deletes had no record left to delete; load more records, or run fewer operations"
     return make_problem(ProblemKind.TABLE_EMPTIED, text, RunError.exit_code)
 
 
@@ -70,7 +77,7 @@ def _records_in_operations(summary: Summary, kind: OpKind) -> int:
     return sum(ended.done for name, ended in summary.by_kind.items() if name in names) * summary.batch
 
 
-def _misses_in_gaps(workload: CoreWorkload) -> int:
+def _misses_from_failed_inserts(workload: CoreWorkload) -> int:
     """Count the operations that targeted a record whose insert failed in this run.
 
     Deletes do not skip such records, and other operations choose them if hardly any other record is left.
@@ -82,7 +89,7 @@ def _misses_in_gaps(workload: CoreWorkload) -> int:
 
 
 async def _unexplained_misses(
-    job: Work, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
+    job: JobView, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
 ) -> Problem | None:
     """Return a problem if the run's deletes do not explain its not-found results.
 
@@ -90,16 +97,16 @@ async def _unexplained_misses(
     enough deletes, and all remaining records exist.
     """
     ended = non_insert_counts(summary.by_kind)
-    misses = ended.not_found - _misses_in_gaps(workload)
-    if may_miss(job, misses, ended.done):
+    misses = ended.not_found - _misses_from_failed_inserts(workload)
+    if are_misses_allowed(job, misses, ended.done):
         return None
     overtaken = _records_in_operations(summary, OpKind.DELETE) * (summary.clients - 1)
-    if may_miss(job, misses - overtaken, ended.done):
+    if are_misses_allowed(job, misses - overtaken, ended.done):
         oldest, end = next_to_delete(workload), records_of(workload).stop
         may_have_unknown_gaps = bool(summary.errors) and job.settings.shard.count > 1  # those of the other shards
         if oldest >= end and not may_have_unknown_gaps:
-            end = await first_free(driver, workload, oldest)
-        if not await sample_missing_fraction(driver, workload, range(oldest, end), _LARGE_SAMPLE):
+            end = await first_unused_record(driver, workload, oldest)
+        if not await sample_missing_fraction(driver, workload, range(oldest, end), _LARGE_SAMPLE_SIZE):
             return None
     text = (
         f"{ended.not_found:,} of {ended.done:,} operations found no record, and the run's deletes do not explain that"

@@ -25,7 +25,7 @@ T = TypeVar("T")
 _UNCLASSIFIED_RETRIES = 2
 """The retry limit for unclassified errors that recur although the database responds."""
 _FIRST_PAUSE_S, _MAX_PAUSE_S = 0.1, 60.0
-_POLL_S, _QUIET_S = 0.5, 5.0
+_POLL_S, _PROGRESS_DELAY_S = 0.5, 5.0
 
 
 async def retry_after_outage(
@@ -49,7 +49,7 @@ async def retry_after_outage(
             notify(f"retrying after an error: {error}")
             await asyncio.sleep(pause_s)
             pause_s, paused_s = min(2 * pause_s, _MAX_PAUSE_S), paused_s + pause_s
-            with report_elapsed_time(notify, "waiting for the database:", _QUIET_S):
+            with report_elapsed_time(notify, "waiting for the database:", _PROGRESS_DELAY_S):
                 if not await _responds_within(table, max_outage_s):
                     raise
 

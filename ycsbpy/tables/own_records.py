@@ -18,8 +18,8 @@ _MIN_HASHED_KEY = 10**12
 class RecordRecognizer:
     """Recognises benchmark keys and fields, using both the command's properties and the stored manifest."""
 
-    def __init__(self, named: Manifest, stored: Manifest | None) -> None:
-        loads = (stored or named, named)
+    def __init__(self, configured: Manifest, stored: Manifest | None) -> None:
+        loads = (stored or configured, configured)
         key_starts = [load.properties["keyprefix"].encode(errors="surrogateescape") for load in loads]
         self._numbered_key = re.compile(b"(?:%s)-?(?P<number>[0-9]+)" % b"|".join(map(re.escape, key_starts)))
         field_starts = [load.properties["fieldnameprefix"].lower() for load in loads]
@@ -29,7 +29,7 @@ class RecordRecognizer:
         if stored is not None and not stored.is_scenario:
             self._loaded = range(_MIN_HASHED_KEY, 2**63 + 1)
             if stored.properties["insertorder"] == "ordered":
-                self._loaded = range(stored.all_records)
+                self._loaded = range(stored.total_records)
 
     def is_numbered(self, key: bytes) -> bool:
         """Return whether a key consists of ``keyprefix`` and a number."""

@@ -12,19 +12,19 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.scenario.source_texts import collect_literals
-from ycsbpy.tables.created_note import CreatedObjects, Stage
-from ycsbpy.tables.kept_note import Reason
+from ycsbpy.tables.created_note import CreatedObjects, SchemaStage
+from ycsbpy.tables.kept_note import KeepReason
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ycsbpy.drivers.own_tables import DatabaseObject, ScenarioTableManager
     from ycsbpy.scenario.definition import Scenario
-    from ycsbpy.tables.kept_note import Kept
+    from ycsbpy.tables.kept_note import KeptObjects
 
-__all__ = ["infer_created_objects", "narrowed", "unlisted_objects"]
+__all__ = ["infer_created_objects", "split_legacy_objects", "unlisted_objects"]
 
-_WITHOUT_LISTS = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
+_VERSIONS_WITHOUT_OBJECT_LIST = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
 
 
 def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
@@ -33,15 +33,15 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
     Before 0.6.0, that was true of every load without ``tables=``.
     """
     stored = json.loads(manifest)
-    is_old = str(stored.get("version")).startswith(_WITHOUT_LISTS)
+    is_old = str(stored.get("version")).startswith(_VERSIONS_WITHOUT_OBJECT_LIST)
     if is_old and stored["workload"] == f"scenario {scenario.name}":
-        return CreatedObjects(stage=Stage.READY, lacks_objects=True, sent=None)
-    return CreatedObjects(stage=Stage.READY)
+        return CreatedObjects(stage=SchemaStage.READY, lacks_object_list=True, sent_ddl=None)
+    return CreatedObjects(stage=SchemaStage.READY)
 
 
-async def narrowed(
+async def split_legacy_objects(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
-) -> tuple[CreatedObjects, Kept]:
+) -> tuple[CreatedObjects, KeptObjects]:
     """Split a pre-0.7.0 list of created objects into those that the scenario owns and those to keep.
 
     Objects that ``before_run`` may have created or renamed are kept. That function may since have been removed, so a
@@ -50,18 +50,18 @@ async def narrowed(
     created_objects = replace(created_objects, checksums={})
     if not (created_objects.objects or scenario._writing_before_run_steps):
         return created_objects, {}
-    load_texts, run_texts = _load_texts(scenario), collect_literals(scenario._writing_before_run_steps)
-    of_load = _references((await manager.find_defined_objects(load_texts)).created)
-    of_run = _references((await manager.find_defined_objects(run_texts)).created)
+    load_texts, run_texts = _load_statements(scenario), collect_literals(scenario._writing_before_run_steps)
+    created_by_load = _references((await manager.find_defined_objects(load_texts)).created)
+    created_by_run = _references((await manager.find_defined_objects(run_texts)).created)
     renamed = (await manager.find_defined_objects([*load_texts, *run_texts])).renamed if run_texts else ()
-    kept: Kept = {}
+    kept: KeptObjects = {}
     for each in created_objects.objects:
         if each.reference in _references(renamed):
-            kept[each] = Reason.DOUBTFUL
-        elif each.reference in of_run:
-            kept[each] = Reason.BEFORE_RUN
-        elif each.reference not in of_load and (each.kind == "table" or scenario._writing_before_run_steps):
-            kept[each] = Reason.DOUBTFUL
+            kept[each] = KeepReason.DOUBTFUL
+        elif each.reference in created_by_run:
+            kept[each] = KeepReason.BEFORE_RUN
+        elif each.reference not in created_by_load and (each.kind == "table" or scenario._writing_before_run_steps):
+            kept[each] = KeepReason.DOUBTFUL
     doubtful = {manager.stable_identity(each.identity) for each in renamed}
     tables = {
         name: identity
@@ -73,15 +73,15 @@ async def narrowed(
     ), kept
 
 
-async def unlisted_objects(manager: ScenarioTableManager, scenario: Scenario) -> Kept:
+async def unlisted_objects(manager: ScenarioTableManager, scenario: Scenario) -> KeptObjects:
     """Return the existing objects that a load before version 0.6.0 probably created without recording them."""
     created, renamed = await manager.find_defined_objects(
-        [*_load_texts(scenario), *collect_literals(scenario._writing_before_run_steps)]
+        [*_load_statements(scenario), *collect_literals(scenario._writing_before_run_steps)]
     )
-    return {each: Reason.UNLISTED for each in created if each not in renamed}
+    return {each: KeepReason.UNLISTED for each in created if each not in renamed}
 
 
-def _load_texts(scenario: Scenario) -> list[str]:
+def _load_statements(scenario: Scenario) -> list[str]:
     return collect_literals([*scenario.schema_steps.values(), *scenario._after_load_steps.values()])
 
 

@@ -20,60 +20,60 @@ if TYPE_CHECKING:
 
 __all__ = ["key_pattern"]
 
-_EXAMPLES = 100
+_SAMPLES_PER_STEP = 100
 _MAX_KEY_GROUPS = 32
 _MAX_TAG_VALUES = 4
 _WORD = re.compile(rb"[A-Za-z_.-]*")
-_WORD_AND_END = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
-_TAGS = re.compile(rb"[ -/:-~]+")  # printable, but no digits
+_WORD_AND_SEPARATOR = re.compile(rb"[A-Za-z_.-]{2,}[/:]")
+_TAG_BYTES = re.compile(rb"[ -/:-~]+")  # printable, but no digits
 
 
-def key_pattern(config: ScenarioConfig, *, of_load: bool = False) -> Callable[[bytes], bool] | None:
+def key_pattern(config: ScenarioConfig, *, load_only: bool = False) -> Callable[[bytes], bool] | None:
     """Return a predicate that matches keys like those that the scenario writes.
 
-    Return ``None`` if the keys have no recognisable prefixes, as with random tokens. With ``of_load``, consider only
+    Return ``None`` if the keys have no recognisable prefixes, as with random tokens. With ``load_only``, consider only
     the keys that the load writes.
     """
     kinds = defaultdict(list)
-    for key in _examples(config, of_load=of_load):
-        kinds[_kind(key)].append(key)
+    for key in _sample_keys(config, load_only=load_only):
+        kinds[_key_group(key)].append(key)
     if not kinds or len(kinds) > _MAX_KEY_GROUPS:
         return None
-    patterns = [_pattern(keys) for keys in kinds.values()]
+    patterns = [_prefix_pattern(keys) for keys in kinds.values()]
     if None in patterns:
         return None
     if isinstance(config.source, Script):  # a rare branch may write keys such as b"refund/%d"
-        literals = re.findall(rb"""\bb["'](%s)""" % _WORD_AND_END.pattern, config.source.source)
+        literals = re.findall(rb"""\bb["'](%s)""" % _WORD_AND_SEPARATOR.pattern, config.source.source)
         patterns += map(re.escape, literals)
     matches = re.compile(b"|".join(filter(None, patterns)), re.DOTALL).match
     return lambda key: matches(key) is not None
 
 
-def _examples(config: ScenarioConfig, *, of_load: bool) -> set[bytes]:
+def _sample_keys(config: ScenarioConfig, *, load_only: bool) -> set[bytes]:
     scenario = config.scenario
     dry_run = DryRun(scenario, config, 0)
     done = [*map(dry_run.simulate_hook, scenario.schema_steps.values())]
     for step, numbers in config.numbered_steps():
-        done += dry_run.simulate(step, Phase.LOAD, range(min(_EXAMPLES, len(numbers))))
+        done += dry_run.simulate(step, Phase.LOAD, range(min(_SAMPLES_PER_STEP, len(numbers))))
     done += map(dry_run.simulate_hook, scenario._after_load_steps.values())  # noqa: SLF001  hidden from users
-    if not of_load:
+    if not load_only:
         done += map(dry_run.simulate_hook, scenario._writing_before_run_steps)  # noqa: SLF001  hidden from users
         for step in scenario.operations.values():
-            done += dry_run.simulate(step, Phase.RUN, range(_EXAMPLES))
+            done += dry_run.simulate(step, Phase.RUN, range(_SAMPLES_PER_STEP))
     return {key for operation in done for key in operation.written}
 
 
-def _kind(key: bytes) -> bytes:
+def _key_group(key: bytes) -> bytes:
     """Return the prefix by which keys are grouped: the first word and its separator, or else the first byte."""
-    word = _WORD_AND_END.match(key)
+    word = _WORD_AND_SEPARATOR.match(key)
     return word[0] if word else key[:1]
 
 
-def _pattern(keys: Collection[bytes]) -> bytes | None:
+def _prefix_pattern(keys: Collection[bytes]) -> bytes | None:
     """Return a regular expression for the common prefix of the keys, or ``None`` if they start with a number."""
-    if word := _WORD_AND_END.match(min(keys)):
+    if word := _WORD_AND_SEPARATOR.match(min(keys)):
         return re.escape(word[0])
-    start = _word(min(keys)) or min(keys)[:1]
+    start = _leading_word(min(keys)) or min(keys)[:1]
     while not max(keys).startswith(start):
         start = start[:-1]
     if not start or start.isdigit():
@@ -82,11 +82,11 @@ def _pattern(keys: Collection[bytes]) -> bytes | None:
         return re.escape(start) + b"[0-9]"
     if not any(key.isascii() and key.decode().isprintable() for key in keys):
         # A binary number can consist of printable bytes. Its layout then distinguishes the key from text.
-        return re.escape(start) + rb"(?:.*[^ -~]|%s)" % _layout([key[len(start) :] for key in keys])
+        return re.escape(start) + rb"(?:.*[^ -~]|%s)" % _binary_layout_pattern([key[len(start) :] for key in keys])
     return re.escape(start)
 
 
-def _layout(keys: Collection[bytes]) -> bytes:
+def _binary_layout_pattern(keys: Collection[bytes]) -> bytes:
     """Return a regular expression for the length and the tags of binary keys.
 
     A tag is a letter or symbol at a fixed offset, such as the ``I`` or ``D`` after an inode number.
@@ -94,12 +94,12 @@ def _layout(keys: Collection[bytes]) -> bytes:
     expression = b""
     for column in zip(*keys, strict=False):  # as far as the shortest key goes
         values = bytes(sorted(set(column)))
-        is_tag = len(values) <= _MAX_TAG_VALUES and _TAGS.fullmatch(values)
+        is_tag = len(values) <= _MAX_TAG_VALUES and _TAG_BYTES.fullmatch(values)
         expression += b"[%s]" % re.escape(values) if is_tag else b"."
     have_one_length = len(set(map(len, keys))) == 1
     return expression + rb"\Z" if have_one_length else expression
 
 
-def _word(key: bytes) -> bytes:
+def _leading_word(key: bytes) -> bytes:
     found = _WORD.match(key)
     return found[0] if found else b""

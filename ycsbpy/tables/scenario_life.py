@@ -21,24 +21,24 @@ from ycsbpy.scenario.table_size import with_detected_size
 from ycsbpy.scenario.traits import advice_on_tables, key_ranges, partial_load_parameters
 from ycsbpy.scenario.unmeasured import call_hook
 from ycsbpy.tables.created_note import CreatedObjects
-from ycsbpy.tables.description import CREATED, DROPPING, MANIFEST_ENTRY
+from ycsbpy.tables.description import CREATED_OBJECTS_ENTRY, DROP_MARKER, MANIFEST_ENTRY
 from ycsbpy.tables.emptied_note import record_load_end, record_run_end, record_run_start
 from ycsbpy.tables.life import DataLifecycle
 from ycsbpy.tables.load_in_steps import StepCheckpointer, check_same_steps
-from ycsbpy.tables.load_proof import Rest, check_log_has_tables, rest_of_scenario
-from ycsbpy.tables.ownership import Inventory
-from ycsbpy.tables.scenario_drop import ScenarioDrop
+from ycsbpy.tables.load_proof import ResumePoint, check_tables_not_emptied, scenario_resume_point
+from ycsbpy.tables.ownership import ObjectInventory
+from ycsbpy.tables.scenario_drop import ScenarioDropper
 from ycsbpy.tables.scenario_keys import key_pattern
 from ycsbpy.tables.scenario_schema import (
-    altering,
     changed_functions,
     check_create_tables,
     check_operations,
     create_tables,
+    guard_schema_changes,
     wait_until_created,
 )
-from ycsbpy.tables.scenario_tables import ScenarioKeys, ScenarioTables
-from ycsbpy.tables.state import Condition, state_of
+from ycsbpy.tables.scenario_tables import KeyValueScenarioCatalog, ScenarioCatalog
+from ycsbpy.tables.state import LoadStatus, read_table_state
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -49,11 +49,11 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.drivers.own_tables import SchemaGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
-    from ycsbpy.tables.load_parts import Part
+    from ycsbpy.tables.load_parts import LoadPart
     from ycsbpy.tables.load_progress import Checkpointer
     from ycsbpy.tables.state import TableState
     from ycsbpy.tables.table import Table
-    from ycsbpy.tables.work import Broadcast, Work
+    from ycsbpy.tables.work import Broadcast, JobView
 
 __all__ = ["ScenarioLifecycle"]
 
@@ -62,7 +62,7 @@ _FINAL_METADATA_TIMEOUT_S = 60.0
 
 
 class ScenarioLifecycle(DataLifecycle):
-    needs_proof = True
+    needs_completeness_proof = True
     _after_load_guard: SchemaGuard | None = None
 
     def __init__(self, workload: ScenarioWorkload) -> None:
@@ -77,7 +77,7 @@ class ScenarioLifecycle(DataLifecycle):
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
         return replace(intent, is_scenario=True, scenario_tables=self.tables, transactions=transactions)
 
-    def check_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
+    def check_supported_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
         may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
         if may_lack_calls and (intent.loads or "keys" not in capabilities.scenario_calls):
             self._workload.check_load_calls()
@@ -101,24 +101,29 @@ class ScenarioLifecycle(DataLifecycle):
         uses_metadata = table.uses_metadata
         table.uses_metadata &= self._workload.needs_load  # without a load, the database may be an application's
         manager = capabilities.scenario_tables(driver)
-        inventory = Inventory(table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata)
+        inventory = ObjectInventory(table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata)
         has_keys = "keys" in capabilities.scenario_calls and not self.tables
-        kind = ScenarioKeys if has_keys else ScenarioTables
-        table.catalog = kind(inventory, ScenarioDrop(inventory, driver, has_keys=has_keys))
+        kind = KeyValueScenarioCatalog if has_keys else ScenarioCatalog
+        table.catalog = kind(inventory, ScenarioDropper(inventory, driver, has_keys=has_keys))
         if self._scenario.loads_in_blocks:
-            table.read_log = manager.load_log
+            table.batch_log_reader = manager.load_log
         return table
 
-    async def complete_without_manifest(self, table: Table, config: Config) -> Config:
+    async def detect_properties(self, table: Table, config: Config) -> Config:
         if (catalog := _scenario_catalog(table)) is None or "sql" not in capabilities_of(table.driver).scenario_calls:
             return config
         await self._check_table_option(catalog, table)
         return await with_detected_size(self._config, table.driver)
 
-    async def _check_table_option(self, catalog: ScenarioTables, table: Table) -> None:
+    async def _check_table_option(self, catalog: ScenarioCatalog, table: Table) -> None:
         """Raise ``UsageError`` if ``--table`` names an SQL table, which the scenario's statements would not use."""
         is_usual = table.name in (self._scenario.properties["table"], *self.tables)
-        if is_usual or not self.tables or not catalog.table_manager.has_objects or CREATED in table.metadata:
+        if (
+            is_usual
+            or not self.tables
+            or not catalog.table_manager.has_objects
+            or CREATED_OBJECTS_ENTRY in table.metadata
+        ):
             return
         if all(map(str.isidentifier, table.name.split(".", 1))) and await catalog.table_manager.identities(
             [table.name]
@@ -126,7 +131,7 @@ class ScenarioLifecycle(DataLifecycle):
             reason = f"names only the scenario's metadata, so {table} would not be used"
             raise UsageError(f"--table {reason}; {advice_on_tables(self._scenario)}")
 
-    async def check_load(self, job: Work, table: Table) -> None:
+    async def check_load(self, job: JobView, table: Table) -> None:
         """Raise ``UsageError`` if the load conflicts with existing tables, rows or schema parameters.
 
         Existing rows are allowed if ``insertstart`` is set, by ``--resume`` or by a user who adds records.
@@ -135,28 +140,32 @@ class ScenarioLifecycle(DataLifecycle):
             return
         await self._check_table_option(catalog, table)
         adds_records = job.config.was_set("insertstart")
-        is_first = _is_first(job) or (self._config.is_resumed_load() and job.config.integer("insertstart") > 0)
+        is_first = _is_first_loader(job) or (self._config.is_resumed_load() and job.config.integer("insertstart") > 0)
         if is_first:  # the other parts may see its schema half done
             found = (await self._state_for_load(table, self._config)).ownership
             is_new_load = not (job.drops_table or adds_records)
             if is_new_load and found and found.created.is_ready and found.owned_tables and not await table.is_empty():
                 raise UsageError(
-                    f"an earlier load has filled {catalog.inventory.names_text(found.owned_tables)}; -p dropdata=true starts "
+                    f"an earlier load has filled {catalog.inventory.format_names(found.owned_tables)}; -p dropdata=true starts "
                     "over, and --resume continues that load"
                 )
-            if _is_first(job) and not job.drops_table and found:
-                await check_create_tables(catalog, found, is_alone=_is_alone(job))
-        if _is_first(job) and not (job.drops_table or _is_alone(job)):  # then the tables and their log stay
-            await check_log_has_tables(table, self._config)
+            if _is_first_loader(job) and not job.drops_table and found:
+                await check_create_tables(catalog, found, is_only_loader=_is_only_loader(job))
+        if _is_first_loader(job) and not (
+            job.drops_table or _is_only_loader(job)
+        ):  # then the tables and their log stay
+            await check_tables_not_emptied(table, self._config)
         if adds_records and not job.drops_table and table.manifest is not None:
-            earlier = await state_of(table, job.config, range(job.config.integer("insertstart")), inspect_tables=False)
-            implied = partial_load_parameters(job.config) if earlier.condition is Condition.COMPLETE else ()
+            earlier = await read_table_state(
+                table, job.config, range(job.config.integer("insertstart")), inspect_tables=False
+            )
+            implied = partial_load_parameters(job.config) if earlier.status is LoadStatus.COMPLETE else ()
             table.manifest.check_same_schema(job.config, except_for=implied)
 
     async def _state_for_load(self, table: Table, config: Config) -> TableState:
         """Return the table's load state. Raises ``UsageError`` if a declared table belongs to someone else."""
-        catalog, state = _scenario_catalog(table), await state_of(table, config)
-        if catalog is not None and state.ownership is not None and state.ownership.foreign:
+        catalog, state = _scenario_catalog(table), await read_table_state(table, config)
+        if catalog is not None and state.ownership is not None and state.ownership.unowned_tables:
             consequence = "so nothing is loaded; use another database, or run without a load"
             raise await catalog.inventory.ownership_error(state.ownership, consequence)
         return state
@@ -167,24 +176,24 @@ class ScenarioLifecycle(DataLifecycle):
             await super().create_table(table)
 
     async def begin_load(
-        self, job: Work, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
+        self, job: JobView, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
     ) -> None:
         """Create the scenario's schema on the first load generator. The others wait for the tables."""
         schema, catalog = partial(self._workload.create_schema, driver, notify), _scenario_catalog(table)
-        if isinstance(catalog, ScenarioKeys) and self._workload.loads_keys:
+        if isinstance(catalog, KeyValueScenarioCatalog) and self._workload.loads_keys:
             await catalog.table_manager.create_key_table(self._workload.table)
         if table is not None and self._scenario.schema_steps:
             table.was_empty = bool(self.tables) or await table.is_empty()
         has_own_objects = self.tables or self.has_schema or self._scenario._writing_before_run_steps  # noqa: SLF001  ours
         if catalog is None or not has_own_objects:
-            if _is_first(job):
+            if _is_first_loader(job):
                 await schema()
-        elif _is_first(job):
-            await create_tables(catalog, schema, notify, is_alone=_is_alone(job))
+        elif _is_first_loader(job):
+            await create_tables(catalog, schema, notify, is_only_loader=_is_only_loader(job))
         else:
             await wait_until_created(catalog.inventory, notify)
 
-    def make_checkpointer(self, job: Work, table: Table) -> Checkpointer:
+    def make_checkpointer(self, job: JobView, table: Table) -> Checkpointer:
         if self.ordered_load is not None:
             return StepCheckpointer(table, self.ordered_load)
         return super().make_checkpointer(job, table)
@@ -196,7 +205,7 @@ class ScenarioLifecycle(DataLifecycle):
             await call_after_load(self._config, driver, notify)
             return
         is_retry = self._after_load_guard is not None
-        async with altering(
+        async with guard_schema_changes(
             catalog.inventory, SchemaHook.AFTER_LOAD, notify, is_retry=is_retry
         ) as self._after_load_guard:
             await call_after_load(self._config, driver, notify)
@@ -214,19 +223,19 @@ class ScenarioLifecycle(DataLifecycle):
         check_same_steps(table, self._config)
         state = await self._state_for_load(table, config)
         if (
-            state.condition is Condition.LOST
+            state.status is LoadStatus.LOST
             and state.ownership
             and state.ownership.owned_tables
             and state.ownership.missing
         ):
             raise UsageError(f"--resume: {state.reason}")
 
-    async def proven_rest(self, table: Table, part: Part, start: int) -> Rest:
-        return await rest_of_scenario(table, self._config, part, start)
+    async def safe_resume_point(self, table: Table, part: LoadPart, start: int) -> ResumePoint:
+        return await scenario_resume_point(table, self._config, part, start)
 
     async def begin_run(
         self,
-        job: Work,
+        job: JobView,
         driver: DriverBase,
         table: Table | None,
         notify: Callable[[str], None],
@@ -236,17 +245,19 @@ class ScenarioLifecycle(DataLifecycle):
         if catalog is not None and shard.index == 0 and not self._workload.needs_load:
             with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
                 await catalog.inventory.watch_absent_tables()
-        created = None if table is None else CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
-        if catalog is not None and created is not None and created.colliding_tables and not created.lacks_objects:
+        created = (
+            None if table is None else CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
+        )
+        if catalog is not None and created is not None and created.colliding_tables and not created.lacks_object_list:
             await check_operations(catalog.inventory, notify)
-        if table is not None and self.tables and created is not None and not (resets or table.is_cached):
+        if table is not None and self.tables and created is not None and not (resets or table.is_evictable):
             await record_run_start(table)
         if resets:
-            await self._reset(job, driver, table, notify, broadcast)
+            await self._run_before_run_writes(job, driver, table, notify, broadcast)
 
-    async def _reset(
+    async def _run_before_run_writes(
         self,
-        job: Work,
+        job: JobView,
         driver: DriverBase,
         table: Table | None,
         notify: Callable[[str], None],
@@ -262,7 +273,11 @@ class ScenarioLifecycle(DataLifecycle):
         if shard.index == 0:
             if table is not None and not job.config.boolean("ignoremanifest"):
                 await self._check_reset(table, resets[0].name)
-            async with nullcontext() if catalog is None else altering(catalog.inventory, SchemaHook.BEFORE_RUN, notify):
+            async with (
+                nullcontext()
+                if catalog is None
+                else guard_schema_changes(catalog.inventory, SchemaHook.BEFORE_RUN, notify)
+            ):
                 for step in resets:
                     notify(f"before the run: {step.name} …")
                     result = await call_hook(step, self._scenario, self._config, driver, only_reads=False)
@@ -273,9 +288,9 @@ class ScenarioLifecycle(DataLifecycle):
 
     async def _check_reset(self, table: Table, name: str) -> None:
         """Raise ``UsageError`` if a writing ``before_run`` function could modify someone else's tables."""
-        catalog, ownership = _scenario_catalog(table), (await state_of(table, self._config)).ownership
-        if catalog is not None and ownership is not None and ownership.foreign:
-            reason = await catalog.inventory.why_foreign(ownership)
+        catalog, ownership = _scenario_catalog(table), (await read_table_state(table, self._config)).ownership
+        if catalog is not None and ownership is not None and ownership.unowned_tables:
+            reason = await catalog.inventory.explain_unowned(ownership)
             raise UsageError(
                 f"{name} is not called, because it writes, and {reason}; --ignore-manifest calls it all the same"
             )
@@ -283,13 +298,13 @@ class ScenarioLifecycle(DataLifecycle):
     async def end_writes(self, table: Table) -> None:
         with suppress(YcsbpyError, TimeoutError):
             async with asyncio.timeout(_FINAL_METADATA_TIMEOUT_S):
-                if (catalog := _scenario_catalog(table)) is not None and CREATED not in table.metadata:
+                if (catalog := _scenario_catalog(table)) is not None and CREATED_OBJECTS_ENTRY not in table.metadata:
                     await catalog.inventory.restore_created_objects()
-                    await catalog.inventory.claim_appeared()
+                    await catalog.inventory.claim_new_tables()
                 if catalog is not None and self.tables and self._config.is_load and not table.is_lost:
                     await record_load_end(table, catalog.inventory)
                 await record_run_end(table)
-                if table.is_lost and MANIFEST_ENTRY in table.known:
+                if table.is_lost and MANIFEST_ENTRY in table.known_entries:
                     await _record_table_loss(table)
                 if isinstance(self._workload, ScenarioLoad):
                     await self._workload.compact_log()
@@ -304,13 +319,13 @@ class ScenarioLifecycle(DataLifecycle):
     async def loaded_tables_text(self, table: Table) -> str:
         catalog, found = _scenario_catalog(table), (await self._state_for_load(table, self._config)).ownership
         return (
-            catalog.inventory.names_text(found.owned_tables)
+            catalog.inventory.format_names(found.owned_tables)
             if catalog is not None and found is not None and found.owned_tables
             else ""
         )
 
     def schema_changes(self, table: Table) -> str:
-        created = CreatedObjects.parse(table.metadata.get(CREATED, ""), table.name)
+        created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
         if created is None or not (changed := changed_functions(created, self._config)):
             return ""
         return (
@@ -318,7 +333,7 @@ class ScenarioLifecycle(DataLifecycle):
             "that change; load -p dropdata=true applies it"
         )
 
-    async def has_loaded_unnamed(self, table: Table) -> bool:
+    async def has_undeclared_tables(self, table: Table) -> bool:
         if (
             (catalog := _scenario_catalog(table)) is None
             or self.tables
@@ -327,15 +342,17 @@ class ScenarioLifecycle(DataLifecycle):
             return False
         created = (await catalog.inventory.ownership()).created
         return (
-            created.is_ready and (bool(created.objects) or created.lacks_objects) and catalog.table_manager.has_objects
+            created.is_ready
+            and (bool(created.objects) or created.lacks_object_list)
+            and catalog.table_manager.has_objects
         )
 
     async def drop_prompt(self, table: Table) -> str:
         catalog = _scenario_catalog(table)
         return "" if catalog is None else await catalog.dropper.confirmation_prompt()
 
-    def key_pattern(self, *, of_load: bool) -> Callable[[bytes], bool] | None:
-        return key_pattern(self._config, of_load=of_load)
+    def key_pattern(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
+        return key_pattern(self._config, load_only=load_only)
 
     def drops_recorded_objects(self, table: Table) -> bool:
         return _scenario_catalog(table) is not None
@@ -367,21 +384,21 @@ class ScenarioLifecycle(DataLifecycle):
 async def _record_table_loss(table: Table) -> None:
     """Rewrite the manifest if records were written after the metadata was lost.
 
-    Later commands treat a manifest without a checkpoint as a lost table (``state_of``).
+    Later commands treat a manifest without a checkpoint as a lost table (``read_table_state``).
     """
     await table.refresh()
-    if not table.metadata.keys() & {MANIFEST_ENTRY, DROPPING} and not await table.is_empty():
-        await table.catalog.write_note(table.name, MANIFEST_ENTRY, table.known[MANIFEST_ENTRY])
+    if not table.metadata.keys() & {MANIFEST_ENTRY, DROP_MARKER} and not await table.is_empty():
+        await table.catalog.write_note(table.name, MANIFEST_ENTRY, table.known_entries[MANIFEST_ENTRY])
 
 
-def _scenario_catalog(table: Table | None) -> ScenarioTables | None:
+def _scenario_catalog(table: Table | None) -> ScenarioCatalog | None:
     """Return the catalog of the scenario's tables, or ``None`` on a pure key-value store such as TiKV."""
-    return table.catalog if table is not None and isinstance(table.catalog, ScenarioTables) else None
+    return table.catalog if table is not None and isinstance(table.catalog, ScenarioCatalog) else None
 
 
-def _is_first(job: Work) -> bool:
+def _is_first_loader(job: JobView) -> bool:
     return job.settings.shard.index == 0 and job.config.integer("insertstart") == 0
 
 
-def _is_alone(job: Work) -> bool:
+def _is_only_loader(job: JobView) -> bool:
     return job.settings.shard.is_unsharded and not job.config.was_set("insertcount")

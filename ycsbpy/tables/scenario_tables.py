@@ -11,18 +11,18 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.drivers.catalog import Selection
-    from ycsbpy.tables.ownership import Inventory
-    from ycsbpy.tables.scenario_drop import ScenarioDrop
+    from ycsbpy.tables.ownership import ObjectInventory
+    from ycsbpy.tables.scenario_drop import ScenarioDropper
 
-__all__ = ["ScenarioKeys", "ScenarioTables"]
+__all__ = ["KeyValueScenarioCatalog", "ScenarioCatalog"]
 
 
-class ScenarioTables(Catalog):
+class ScenarioCatalog(Catalog):
     """A catalog that presents a scenario's tables as one table. Metadata is stored under the ``table`` property."""
 
     _ycsbpy_drops_whole = True
 
-    def __init__(self, inventory: Inventory, dropper: ScenarioDrop) -> None:
+    def __init__(self, inventory: ObjectInventory, dropper: ScenarioDropper) -> None:
         self.inventory, self.dropper = inventory, dropper
         self._catalog, self.table_manager, self.names = inventory.catalog, inventory.table_manager, inventory.names
 
@@ -49,7 +49,7 @@ class ScenarioTables(Catalog):
         return await self.dropper.drop(selection)
 
 
-class ScenarioKeys(ScenarioTables):
+class KeyValueScenarioCatalog(ScenarioCatalog):
     """The catalog for a scenario without ``tables=``, whose key-value table is created on first use."""
 
     async def is_empty(self, table: str) -> bool:

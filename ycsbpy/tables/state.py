@@ -11,22 +11,22 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.scenario.load_config import LoadConfig
-from ycsbpy.tables.description import EMPTIED
+from ycsbpy.tables.description import EMPTIED_MARKER
 from ycsbpy.tables.load_in_steps import added_steps_text, unfinished_steps_text
-from ycsbpy.tables.load_parts import PREFIX, first_missing
-from ycsbpy.tables.load_progress import stored_parts
+from ycsbpy.tables.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
+from ycsbpy.tables.load_progress import read_checkpoints
 from ycsbpy.tables.load_proof import reload_advice
-from ycsbpy.tables.scenario_tables import ScenarioTables
+from ycsbpy.tables.scenario_tables import ScenarioCatalog
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.tables.ownership import Ownership
     from ycsbpy.tables.table import Table
 
-__all__ = ["Condition", "TableState", "state_of"]
+__all__ = ["LoadStatus", "TableState", "read_table_state"]
 
 
-class Condition(Enum):
+class LoadStatus(Enum):
     NOT_LOADED = auto()
     """No load is recorded. The table may still have records, for example from go-ycsb."""
     FOREIGN = auto()
@@ -40,7 +40,7 @@ class Condition(Enum):
 
 
 class TableState(NamedTuple):
-    condition: Condition
+    status: LoadStatus
     reason: str = ""
     """An explanation for the user. Empty if the table is complete or not loaded."""
     unwritten: range = range(0)
@@ -49,103 +49,109 @@ class TableState(NamedTuple):
     """Which of the existing tables the scenario owns. Set only if it declares ``tables=``."""
 
 
-async def state_of(
+async def read_table_state(
     table: Table, config: Config, records: range | None = None, *, inspect_tables: bool = True
 ) -> TableState:
     """Determine the table's load state for a command that needs ``records``, by default all.
 
     The metadata must have been read, and is the only source unless ``inspect_tables`` is set. Raises ``ClusterError``.
     """
-    state = _state_by_progress(table, config, records)
+    state = _state_from_checkpoints(table, config, records)
     catalog = table.catalog
-    if not isinstance(catalog, ScenarioTables) or not catalog.names or not inspect_tables:
+    if not isinstance(catalog, ScenarioCatalog) or not catalog.names or not inspect_tables:
         return state
     assert isinstance(config, LoadConfig)
     ownership = await catalog.inventory.ownership()
-    if ownership.foreign:
-        reason = await catalog.inventory.why_foreign(ownership)
-        if state.condition is not Condition.INCOMPLETE:  # a copy of incomplete tables is incomplete too
-            state = TableState(Condition.FOREIGN, reason)
-    elif ownership.has_metadata and config.scenario.load_step is not None and not table.is_cached:
-        state = await _loss_of_tables(table, config, ownership, state) or state
+    if ownership.unowned_tables:
+        reason = await catalog.inventory.explain_unowned(ownership)
+        if state.status is not LoadStatus.INCOMPLETE:  # a copy of incomplete tables is incomplete too
+            state = TableState(LoadStatus.FOREIGN, reason)
+    elif ownership.has_metadata and config.scenario.load_step is not None and not table.is_evictable:
+        state = await _detect_lost_tables(table, config, ownership, state) or state
     return state._replace(ownership=ownership)
 
 
-def _state_by_progress(table: Table, config: Config, records: range | None) -> TableState:
+def _state_from_checkpoints(table: Table, config: Config, records: range | None) -> TableState:
     stored = table.manifest
     is_of_scenario = stored is not None and stored.is_scenario and stored.applies_to(config)
-    loaded_with = stored.of_records if stored is not None and is_of_scenario else None  # parameters may have changed
-    parts = [part for part in stored_parts(table, config, loaded_with).values() if part is not None]
+    loaded_with = (
+        stored.record_properties if stored is not None and is_of_scenario else None
+    )  # parameters may have changed
+    parts = [part for part in read_checkpoints(table, config, loaded_with).values() if part is not None]
     if not parts:
-        if is_of_scenario and not table.is_cached and not any(name.startswith(PREFIX) for name in table.metadata):
-            return _lost(table, f"a command has lost {table}, or the database has lost its load checkpoint")
-        return TableState(Condition.NOT_LOADED)
+        if (
+            is_of_scenario
+            and not table.is_evictable
+            and not any(name.startswith(CHECKPOINT_PREFIX) for name in table.metadata)
+        ):
+            return _lost_state(table, f"a command has lost {table}, or the database has lost its load checkpoint")
+        return TableState(LoadStatus.NOT_LOADED)
     if text := unfinished_steps_text(table, parts):
-        return TableState(Condition.INCOMPLETE, text)
+        return TableState(LoadStatus.INCOMPLETE, text)
     if records is None:
         records = range(min(part.first for part in parts), max(part.end for part in parts))
     elif isinstance(config, LoadConfig) and config.subset_properties():  # a subset has records all over the load
         records = range(max(part.recordcount for part in parts))
     planned = min(records.stop, max(part.recordcount for part in parts))  # runs have inserted the later records
-    if rest := range(first_missing(parts, records.start), planned):
+    if rest := range(first_unwritten_record(parts, records.start), planned):
         text = (
             f"the load is unfinished: the table {printable(table.name)} is complete only up to record {rest.start:,} "
             f"of {rest.stop:,}; load --resume continues it"
         )
-        return TableState(Condition.INCOMPLETE, text, rest)
+        return TableState(LoadStatus.INCOMPLETE, text, rest)
     if is_of_scenario and isinstance(config, LoadConfig) and (text := added_steps_text(table, config, parts)):
-        return TableState(Condition.INCOMPLETE, text)
-    return TableState(Condition.COMPLETE)
+        return TableState(LoadStatus.INCOMPLETE, text)
+    return TableState(LoadStatus.COMPLETE)
 
 
-async def _loss_of_tables(
+async def _detect_lost_tables(
     table: Table, config: LoadConfig, ownership: Ownership, state: TableState
 ) -> TableState | None:
     """Compare a scenario's tables with its metadata. Return the resulting state if anything is missing."""
-    assert isinstance(table.catalog, ScenarioTables)
+    assert isinstance(table.catalog, ScenarioCatalog)
     if not ownership.created.is_ready:
         return (
-            _lost(table, "the last load has not finished its schema, or has lost its tables")
+            _lost_state(table, "the last load has not finished its schema, or has lost its tables")
             if ownership.owned_tables
             else None
         )
     if ownership.missing:
         are_new = not ownership.created.tables.keys() & ownership.missing
         detail = "the load was made without" if are_new else "the load has created, and somebody has dropped,"
-        return _lost(table, f"{detail} {table.catalog.inventory.names_text(ownership.missing)}")
-    if state.condition is Condition.NOT_LOADED and not ownership.has_manifest:
+        return _lost_state(table, f"{detail} {table.catalog.inventory.format_names(ownership.missing)}")
+    if state.status is LoadStatus.NOT_LOADED and not ownership.has_manifest:
         return TableState(
-            Condition.INCOMPLETE, "the load is unfinished: it has stopped after its schema; load it again"
+            LoadStatus.INCOMPLETE, "the load is unfinished: it has stopped after its schema; load it again"
         )
-    return await _loss_of_records(table, config, ownership) if state.condition is Condition.COMPLETE else None
+    return await _detect_lost_records(table, config, ownership) if state.status is LoadStatus.COMPLETE else None
 
 
-async def _loss_of_records(table: Table, config: LoadConfig, ownership: Ownership) -> TableState | None:
+async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Ownership) -> TableState | None:
     """Return the table's state if the rows of a completed load are gone, or else ``None``.
 
     A scenario that resets its data in ``before_run`` may start with empty tables.
     """
-    scenario, created, log = config.scenario, ownership.created, await table.load_log()
-    was_filled = not (created.was_left_empty or created.lacks_objects)  # earlier releases did not record this
+    scenario, created, log = config.scenario, ownership.created, await table.read_batch_log()
+    was_filled = not (created.was_left_empty or created.lacks_object_list)  # earlier releases did not record this
     if was_filled and not scenario._writing_before_run_steps and await table.is_empty():  # noqa: SLF001  ours
-        if EMPTIED in table.metadata or ownership.is_of_release:  # earlier releases wrote no such marker
+        if EMPTIED_MARKER in table.metadata or ownership.is_legacy:  # earlier releases wrote no such marker
             reason = f"the tables are empty, probably because of an earlier run; {reload_advice(table)}"
-            return TableState(Condition.CONSUMED, reason)
-        return _lost(table, "the tables were emptied since their load")
+            return TableState(LoadStatus.CONSUMED, reason)
+        return _lost_state(table, "the tables were emptied since their load")
     written = range(0) if log is None or not log.loaded else _written_records(table, config)
     if log is not None and (gone := sum(map(len, log.missing(written)))):
         return TableState(
-            Condition.INCOMPLETE, f"the database has lost {gone:,} records of the load; load --resume writes them"
+            LoadStatus.INCOMPLETE, f"the database has lost {gone:,} records of the load; load --resume writes them"
         )
     return None
 
 
 def _written_records(table: Table, config: LoadConfig) -> range:
     """Return the record numbers of a completed load, excluding the extra number reserved for ``after_load``."""
-    parts = [part for part in stored_parts(table, config).values() if part is not None]
+    parts = [part for part in read_checkpoints(table, config).values() if part is not None]
     first = min((part.first for part in parts), default=0)
-    return range(first, min(first_missing(parts, first), config.numbered_steps()[-1].numbers.stop))
+    return range(first, min(first_unwritten_record(parts, first), config.numbered_steps()[-1].numbers.stop))
 
 
-def _lost(table: Table, detail: str) -> TableState:
-    return TableState(Condition.LOST, f"{detail}; {reload_advice(table)}")
+def _lost_state(table: Table, detail: str) -> TableState:
+    return TableState(LoadStatus.LOST, f"{detail}; {reload_advice(table)}")

@@ -1,4 +1,4 @@
-"""The record ranges in which the database may have lost acknowledged writes. ``HoleSearch`` checks them."""
+"""The record ranges in which the database may have lost acknowledged writes. ``LostRecordSearch`` checks them."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from ycsbpy.config.properties import MAX_COUNT
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-__all__ = ["Suspects", "joined"]
+__all__ = ["SuspectRanges", "merge_ranges"]
 
 _MAX_STORED_RANGES = 32
 """The maximum ranges per list in a checkpoint, which is limited to a few kB. Beyond that, the closest are merged."""
 
 
-def joined(ranges: Iterable[range], gap: int = 0) -> list[range]:
+def merge_ranges(ranges: Iterable[range], gap: int = 0) -> list[range]:
     """Sort ranges, and merge those that are at most ``gap`` apart."""
     result: list[range] = []
     for one in sorted(ranges, key=lambda one: one.start):
@@ -29,7 +29,7 @@ def joined(ranges: Iterable[range], gap: int = 0) -> list[range]:
 
 
 @dataclass(frozen=True, slots=True)
-class Suspects:
+class SuspectRanges:
     """The ranges of record numbers in which a load may have lost records."""
 
     interruptions: Sequence[range] = ()
@@ -41,47 +41,48 @@ class Suspects:
     def __bool__(self) -> bool:
         return bool(self.interruptions or self.stalls)
 
-    def __add__(self, other: Suspects) -> Suspects:
-        return Suspects(
-            joined([*self.interruptions, *other.interruptions]), joined([*self.stalls, *other.stalls], gap=-1)
+    def __add__(self, other: SuspectRanges) -> SuspectRanges:
+        return SuspectRanges(
+            merge_ranges([*self.interruptions, *other.interruptions]),
+            merge_ranges([*self.stalls, *other.stalls], gap=-1),
         )
 
     @classmethod
-    def at(cls, *records: int) -> Suspects:
+    def at_records(cls, *records: int) -> SuspectRanges:
         """Return one suspect range for each of the given records."""
         return cls([range(record, record + 1) for record in records])
 
-    def before(self, record: int) -> Suspects:
+    def before(self, record: int) -> SuspectRanges:
         """Return the suspect ranges clipped to the records before ``record``."""
 
         def cut(ranges: Sequence[range]) -> list[range]:
             return [range(one.start, min(one.stop, record)) for one in ranges if one.start < record]
 
-        return Suspects(cut(self.interruptions), cut(self.stalls))
+        return SuspectRanges(cut(self.interruptions), cut(self.stalls))
 
     @classmethod
-    def from_checkpoint(cls, checkpoint: Mapping[str, Any]) -> Suspects:
+    def from_checkpoint(cls, checkpoint: Mapping[str, Any]) -> SuspectRanges:
         """Parse the suspect ranges of a checkpoint. Older or corrupt checkpoints have none."""
         try:
-            return cls(_ranges(checkpoint.get("suspect", ())), _ranges(checkpoint.get("stalls", ())))
+            return cls(_parse_ranges(checkpoint.get("suspect", ())), _parse_ranges(checkpoint.get("stalls", ())))
         except (TypeError, ValueError, OverflowError):
             return cls()
 
     def to_checkpoint(self) -> dict[str, list[list[int]]]:
         members = {"suspect": self.interruptions, "stalls": self.stalls}
         return {
-            name: [[one.start, one.stop] for one in _joined_to_fit(ranges)]
+            name: [[one.start, one.stop] for one in _merge_to_limit(ranges)]
             for name, ranges in members.items()
             if ranges
         }
 
 
-def _ranges(pairs: Iterable[Sequence[int]]) -> list[range]:
+def _parse_ranges(pairs: Iterable[Sequence[int]]) -> list[range]:
     return [range(start, stop) for start, stop in pairs if 0 <= start <= stop <= MAX_COUNT + 1]
 
 
-def _joined_to_fit(ranges: Sequence[range]) -> Sequence[range]:
+def _merge_to_limit(ranges: Sequence[range]) -> Sequence[range]:
     if len(ranges) <= _MAX_STORED_RANGES:
         return ranges
     gaps = sorted(later.start - earlier.stop for earlier, later in pairwise(ranges))
-    return joined(ranges, gap=gaps[-_MAX_STORED_RANGES])
+    return merge_ranges(ranges, gap=gaps[-_MAX_STORED_RANGES])

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Table"]
 
-_WRITE_S, _DELETE_S = 5.0, 2.0
+_WRITE_TIMEOUT_S, _DELETE_TIMEOUT_S = 5.0, 2.0
 
 
 class Table:
@@ -33,18 +33,18 @@ class Table:
     """
 
     def __init__(
-        self, driver: DriverBase, catalog: Catalog, name: str, *, uses_metadata: bool = True, is_cached: bool = False
+        self, driver: DriverBase, catalog: Catalog, name: str, *, uses_metadata: bool = True, is_evictable: bool = False
     ) -> None:
         self.driver = driver
         self.catalog = catalog
         self.name = name
         self.uses_metadata = uses_metadata
-        self.is_cached = is_cached
+        self.is_evictable = is_evictable
         """Whether the database is a cache, which may evict the table's records and metadata."""
         self.metadata: dict[str, str] = {}
-        self.known: dict[str, str] = {}
+        self.known_entries: dict[str, str] = {}
         """The latest value of each metadata entry that this command has read or stored."""
-        self.written: dict[str, str] = {}
+        self.written_entries: dict[str, str] = {}
         """The metadata entries that this command has written or tried to write."""
         self.stale_heartbeats: dict[str, str] = {}
         """The last heartbeats of commands that appear dead. If a heartbeat changes, its command is alive after all."""
@@ -52,11 +52,11 @@ class Table:
         """Whether the table was dropped or replaced while this command used it. If so, no more metadata is written."""
         self.is_read_only = False
         """Whether a run has found the server read-only. A further attempt to write would look like a failover."""
-        self.read_log: Callable[[str], Awaitable[LoadLog | None]] | None = None
+        self.batch_log_reader: Callable[[str], Awaitable[LoadLog | None]] | None = None
         """The function that reads the batch log. Set only for scenarios that load in logged batches."""
         self.was_empty = False
         """Whether the table is known to have held no foreign data before the scenario's schema function ran."""
-        self.load: FailoverWatch | None = None
+        self.failover_watch: FailoverWatch | None = None
         """The failover tracker of a running load that can check its records, and so continues after a data loss."""
 
     def __str__(self) -> str:
@@ -69,7 +69,7 @@ class Table:
         try:
             with force_leader_reads():
                 self.metadata = await self.catalog.notes(self.name)
-            self.known |= self.metadata
+            self.known_entries |= self.metadata
         except ClusterError as error:
             reason = f"the table's metadata cannot be read: {error} (--ignore-manifest skips it)"
             raise ClusterError(reason) from None
@@ -96,11 +96,11 @@ class Table:
         if self.is_read_only:
             return "the server is read-only"
         try:
-            async with asyncio.timeout(_WRITE_S):
+            async with asyncio.timeout(_WRITE_TIMEOUT_S):
                 if self.uses_metadata and not self.is_lost:
-                    self.written[name] = text
+                    self.written_entries[name] = text
                     await self.catalog.write_note(self.name, name, text)
-                    self.known[name] = text
+                    self.known_entries[name] = text
         except (ClusterError, TimeoutError) as error:
             return str(error) or "timeout"
         return ""
@@ -110,19 +110,21 @@ class Table:
         if self.is_read_only:
             return
         with suppress(TimeoutError):
-            async with asyncio.timeout(_DELETE_S):
-                await asyncio.gather(*map(self._delete, names))
+            async with asyncio.timeout(_DELETE_TIMEOUT_S):
+                await asyncio.gather(*map(self._delete_entry, names))
 
-    async def _delete(self, name: str) -> None:
+    async def _delete_entry(self, name: str) -> None:
         self.metadata.pop(name, None)
-        self.written.pop(name, None)
-        self.known.pop(name, None)
+        self.written_entries.pop(name, None)
+        self.known_entries.pop(name, None)
         with suppress(ClusterError):
             await self.catalog.delete_note(self.name, name)
 
-    async def load_log(self) -> LoadLog | None:
+    async def read_batch_log(self) -> LoadLog | None:
         """Read the log of committed load batches, or return ``None`` if there is none. Raises ``ClusterError``."""
-        return await self.read_log(self.name) if self.read_log is not None and self.uses_metadata else None
+        return (
+            await self.batch_log_reader(self.name) if self.batch_log_reader is not None and self.uses_metadata else None
+        )
 
     async def is_empty(self) -> bool:
         """Return whether the table has no records. Raises ``ClusterError`` if it cannot be read."""

@@ -12,15 +12,15 @@ if TYPE_CHECKING:
     from ycsbpy.config.settings import RunSettings
     from ycsbpy.workload.base import Workload
 
-__all__ = ["Broadcast", "Report", "Work"]
+__all__ = ["Broadcast", "JobView", "ReportProblem"]
 
-Report = Callable[[Problem], None]
+ReportProblem = Callable[[Problem], None]
 """A callback that shows a problem now, and keeps it for the report."""
 Broadcast = Callable[[Any], Awaitable[Any]]
 """A callback that broadcasts the first worker's value to all workers. It returns ``None`` if that worker has exited."""
 
 
-class Work(Protocol):
+class JobView(Protocol):
     """The part of a ``Job`` that this package reads. ``Job`` itself is in a higher layer, and documents the members."""
 
     @property

@@ -23,7 +23,7 @@ struct KeyRange {
 };
 
 /// Sort the ranges and merge those that overlap or are adjacent.
-[[nodiscard]] inline std::vector<KeyRange> joined(std::vector<KeyRange> ranges) {
+[[nodiscard]] inline std::vector<KeyRange> merge_ranges(std::vector<KeyRange> ranges) {
     std::ranges::sort(ranges, {}, &KeyRange::start);
     std::vector<KeyRange> all;
     for (KeyRange& range : ranges) {

@@ -121,8 +121,8 @@ struct Shared final : SharedPhase {
         pd_queries.completed(wanted);
         auto result = regions.latest().first;  // read first, so that any Region removed from it is listed below
         const auto completed =
-            std::make_shared<PdQueryResult>(tikv::joined(std::move(wanted.ranges)), std::move(problem),
-                                            std::move(result), tikv::joined(regions.take_invalidated()));
+            std::make_shared<PdQueryResult>(tikv::merge_ranges(std::move(wanted.ranges)), std::move(problem),
+                                            std::move(result), tikv::merge_ranges(regions.take_invalidated()));
         for (Inbox& inbox : std::span(inboxes).first(plan.threads)) {  // there may be fewer threads than inboxes
             inbox.put(completed);
         }

@@ -10,7 +10,7 @@ from ycsbpy.config import load_config
 from ycsbpy.errors import PropertyError
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.tables.description import Manifest, completed
+from ycsbpy.tables.description import Manifest, apply_manifest
 
 SCENARIO = """
 import ycsbpy
@@ -79,7 +79,7 @@ def test_a_secret_that_has_expired_can_be_replaced(command):
 
 
 def test_an_earlier_release_has_not_stored_whether_it_took_the_default(command):
-    stored = json.loads(Manifest.from_config(load_config_with_scenario(["s.py"]), seed=1).text())
+    stored = json.loads(Manifest.from_config(load_config_with_scenario(["s.py"]), seed=1).serialize())
     del stored["secrets"]
     description = Manifest.parse(json.dumps(stored), "t")
     assert description.missing_secrets(load_config_with_scenario(["s.py"])) == ["api_token"]
@@ -89,8 +89,8 @@ def test_an_earlier_release_has_not_stored_whether_it_took_the_default(command):
 def test_a_masked_property_is_not_taken_for_its_value(monkeypatch):
     monkeypatch.setenv("KEY_SECRET", "hunter2")
     loaded = load_config(overrides=["keyprefix=${KEY_SECRET}", "recordcount=5"])
-    text = Manifest.from_config(loaded, seed=1).text()
+    text = Manifest.from_config(loaded, seed=1).serialize()
     assert "hunter" not in text
-    assert completed(loaded, text).text("keyprefix") == "hunter2"
+    assert apply_manifest(loaded, text).text("keyprefix") == "hunter2"
     with pytest.raises(PropertyError, match="pass the value again"):
-        completed(load_config(), text)
+        apply_manifest(load_config(), text)

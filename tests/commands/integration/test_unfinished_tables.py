@@ -8,7 +8,7 @@ import ycsbpy
 from ycsbpy.errors import DataIntegrityError, NotSupportedError, PropertyError, RunError, UsageError
 from ycsbpy.jobs.existing_table import query_table
 from ycsbpy.tables.description import manifest_properties
-from ycsbpy.tables.load_parts import Part
+from ycsbpy.tables.load_parts import LoadPart
 
 SHAPE = {"recordcount": 240, "fieldcount": 2, "dataintegrity": True}
 
@@ -95,7 +95,7 @@ def test_what_earlier_releases_stored_is_continued(table):
     with pytest.raises(UsageError, match="has records, but no manifest"):
         resume(table)
     store(table, "", {**manifest_properties(config), "allrecords": 240, "seed": 2**62, "version": "0.1.0"})
-    store(table, Part.from_config(config).name(config), [0, 100])
+    store(table, LoadPart.from_config(config).checkpoint_name(config), [0, 100])
     assert resume(table) == 140
 
 

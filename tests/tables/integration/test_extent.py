@@ -5,7 +5,7 @@ import pytest
 import ycsbpy
 from ycsbpy.errors import DataIntegrityError, PropertyError, RunError
 from ycsbpy.jobs.existing_table import query_table
-from ycsbpy.tables.insert_position import exist
+from ycsbpy.tables.insert_position import records_exist
 from ycsbpy.workload.registry import make_workload
 
 pytestmark = pytest.mark.real
@@ -18,7 +18,7 @@ CHURN = {**NONE, "readproportion": 0.2, "insertproportion": 0.4, "deleteproporti
 def existing(table, end):
     config = ycsbpy.make_config({**table, "recordcount": 1})
     found = query_table(
-        "tikv", config, None, lambda driver, _: exist(driver, make_workload(config, 0), range(end)), None
+        "tikv", config, None, lambda driver, _: records_exist(driver, make_workload(config, 0), range(end)), None
     )
     return [number for number, is_there in enumerate(found) if is_there]
 

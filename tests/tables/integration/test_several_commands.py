@@ -25,7 +25,7 @@ INSERTS = {"readproportion": 0, "updateproportion": 0, "insertproportion": 1}
 
 @pytest.fixture(autouse=True)
 def _quick_beats(monkeypatch):
-    monkeypatch.setattr(users, "BEAT_S", 0.1)
+    monkeypatch.setattr(users, "HEARTBEAT_INTERVAL_S", 0.1)
     monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 60)
 
 
@@ -80,7 +80,7 @@ def test_two_runs_that_insert_are_told_of_shards(table):
 def test_a_killed_command_blocks_nothing(table, monkeypatch):
     monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 0.3)
     ycsbpy.load(properties=table, recordcount=10)
-    text = json.dumps(asdict(users.User("load", is_admitted=True)))
+    text = json.dumps(asdict(users.TableWriter("load", is_admitted=True)))
     query_table("tikv", ycsbpy.make_config(table), None, lambda _, opened: opened.write("user-1", text), None)
     assert ycsbpy.drop(properties=table).deleted == 10
     assert notes(table) == {}

@@ -24,10 +24,10 @@ HOLE = [200, 203, 204]
 @pytest.fixture(autouse=True)
 def _short_stretches(monkeypatch):
     monkeypatch.setattr(holes, "_MIN_SEARCH_MARGIN", 32)
-    monkeypatch.setattr(holes, "_AT_ONCE", 16)
-    monkeypatch.setattr(holes, "_FURTHER_BACK", [])
+    monkeypatch.setattr(holes, "_READ_BATCH_SIZE", 16)
+    monkeypatch.setattr(holes, "_LOOKBACK_DISTANCES", [])
     monkeypatch.setattr(holes, "_RETRY_PAUSES_S", (0,))
-    monkeypatch.setattr(load_check, "_LAG_S", (0,))
+    monkeypatch.setattr(load_check, "_REPLICA_LAG_PAUSES_S", (0,))
 
 
 @pytest.fixture
@@ -76,8 +76,8 @@ def test_other_commands_tell_of_a_noted_hole(server, table, losing):
 
 @on(Redis)
 def test_an_undisturbed_load_reads_only_its_sample(server, table, monkeypatch):
-    monkeypatch.setattr("ycsbpy.tables.disturbances._STALL_NS", 10**12)
-    monkeypatch.setattr(holes, "exist", None)
+    monkeypatch.setattr("ycsbpy.tables.disturbances._STALL_THRESHOLD_NS", 10**12)
+    monkeypatch.setattr(holes, "records_exist", None)
     invoke(server, "load", table=table, **SHAPE)
 
 
@@ -87,7 +87,7 @@ def test_a_disturbed_load_that_cannot_be_read_is_no_success(server, table, losin
         raise ClusterError("no response")
 
     with monkeypatch.context() as patched:
-        patched.setattr(holes, "exist", fail)
+        patched.setattr(holes, "records_exist", fail)
         assert "Load not checked: connections broke" in said(server, "load", 1, table=table, **SHAPE)
     assert "3 acknowledged records are gone" in said(server, "load --resume", table=table)
     assert is_whole(server, table)

@@ -15,7 +15,7 @@ from shared_servers import FIVE_DATABASES, TIKV, on
 import ycsbpy
 from ycsbpy.errors import ClusterError
 from ycsbpy.tables import analysis, load_check, losses, users
-from ycsbpy.tables.deletion import Deletion
+from ycsbpy.tables.deletion import TableDropper
 from ycsbpy.tables.load_progress import Checkpointer
 
 NONE = {"readproportion": 0, "updateproportion": 0}
@@ -93,7 +93,7 @@ def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_kill
     async def write(_, opened):
         await opened.write("deletes", '{"format": 1, "oldest": 5}')
         if was_killed:
-            await opened.write("user-1", json.dumps(asdict(users.User("run", numbers=True))))
+            await opened.write("user-1", json.dumps(asdict(users.TableWriter("run", numbers=True))))
 
     ask(server, loaded, write)
     lose(server, loaded, range(20))
@@ -124,7 +124,7 @@ async def lose_everything(table):
 
 
 async def lose_the_last_writes(table):
-    [name] = users.users_of(table)
+    [name] = users.table_writers(table)
     await table.catalog.write_note(table.name, name, json.dumps({**json.loads(table.metadata[name]), "written_s": 1.0}))
 
 
@@ -142,7 +142,7 @@ def test_a_load_tells_if_the_database_loses_its_notes(server, table, loss, exit_
     end = Checkpointer.end
     monkeypatch.setattr(Checkpointer, "end", end_with_loss)
     monkeypatch.setattr(users.Heartbeat, "beat", lambda _: asyncio.sleep(0))
-    monkeypatch.setattr(users, "BEAT_S", 0.05)
+    monkeypatch.setattr(users, "HEARTBEAT_INTERVAL_S", 0.05)
     assert why in said(server, "load", exit_code, table=table, recordcount=5)
 
 
@@ -155,7 +155,7 @@ def test_a_load_without_notes_looks_at_its_records(server, table, monkeypatch):
 
     look = load_check.sample_missing_fraction
     monkeypatch.setattr(load_check, "sample_missing_fraction", look_after_loss)
-    monkeypatch.setattr(load_check, "_LAG_S", (0, 0))
+    monkeypatch.setattr(load_check, "_REPLICA_LAG_PAUSES_S", (0, 0))
     output = said(server, "load --ignore-manifest", 1, table=table, **{**SHAPE, "recordcount": 10})
     assert "Records lost: 1 acknowledged record is gone (number 0); load the table again" in output
 
@@ -175,10 +175,10 @@ def test_a_drop_that_deleted_nothing_leaves_the_table_usable(server, loaded, ste
     async def catalog_class(_, opened):
         return type(opened.catalog)
 
-    choose = Deletion.choose
+    choose = TableDropper.choose
     with monkeypatch.context() as patched:
         if step == "deleting" and server.database in ("tikv", "redis", "etcd"):
-            patched.setattr(Deletion, "choose", choose_in_vain)
+            patched.setattr(TableDropper, "choose", choose_in_vain)
         else:
             patched.setattr(ask(server, loaded, catalog_class), "drop", refuse)
         assert "cannot be dropped (not allowed); it stays as it was" in said(server, "drop --yes", 4, table=loaded)
@@ -229,7 +229,7 @@ def test_only_the_last_shard_updates_the_statistics_and_shows_that(server, table
         return type(opened.catalog)
 
     monkeypatch.setattr(ask(server, table, catalog_class), "analyze", lambda *_: asyncio.sleep(0.01))
-    monkeypatch.setattr(analysis, "_FIRST_S", 0.001)
+    monkeypatch.setattr(analysis, "_PROGRESS_DELAY_S", 0.001)
     outputs = [said(server, f"load --seed 1 --shard {shard}/3", table=table, recordcount=9) for shard in (0, 2, 1)]
     assert ["updating the statistics" in output for output in outputs] == [False, False, True]
 
@@ -241,10 +241,10 @@ def test_a_run_says_that_another_program_has_emptied_its_table(server, table, mo
     async def emptying(job, driver, *arguments):
         for number in range(5):
             await driver.delete(table, b"user%d" % number)
-        return await losses.loss_after(job, driver, *arguments)
+        return await losses.detect_data_loss(job, driver, *arguments)
 
     lose(server, table, [2, 3])
     reads = {"table": table, "operationcount": 50, "readproportion": 1, "updateproportion": 0, "seed": 1}
     assert "emptied" not in said(server, "run", 1, **reads)
-    monkeypatch.setattr("ycsbpy.jobs.prepare_table.loss_after", emptying)
+    monkeypatch.setattr("ycsbpy.jobs.prepare_table.detect_data_loss", emptying)
     assert f"ycsbpy: Table lost: the table {table} was dropped or emptied" in said(server, "run", 1, **reads)

@@ -83,7 +83,7 @@ def test_a_query_that_the_server_cancels_has_failed(server, engine):
 
 @on(PostgreSQL)
 def test_a_read_only_server_causes_no_reconnects(server, monkeypatch):
-    monkeypatch.setattr(users, "BEAT_S", 0.02)
+    monkeypatch.setattr(users, "HEARTBEAT_INTERVAL_S", 0.02)
     read_only = {"pg.options": "-c default_transaction_read_only=on"}
     with balancer(server.port) as front:
         summary = run(
