@@ -37,8 +37,8 @@ if TYPE_CHECKING:
 
 __all__ = ["DriverContract", "Session"]
 
-_WRITES = frozenset({OpKind.INSERT, OpKind.UPDATE, OpKind.READ_MODIFY_WRITE, OpKind.DELETE})
-_VALUES = {
+_WRITE_KINDS = frozenset({OpKind.INSERT, OpKind.UPDATE, OpKind.READ_MODIFY_WRITE, OpKind.DELETE})
+_SAMPLE_VALUES = {
     "empty": b"",
     "text": b"value",
     "every byte": bytes(range(256)),
@@ -47,7 +47,7 @@ _VALUES = {
 }
 
 
-_KEYS = (b"user1", b"a:b", b":", b"\0", b"\xff\xff", b"sp ace", bytes(range(1, 256)))
+_BINARY_KEYS = (b"user1", b"a:b", b":", b"\0", b"\xff\xff", b"sp ace", bytes(range(1, 256)))
 _TEXT_KEYS = (b"user1", b"a:b", b"sp ace", b'it\'s \\ "%s" ?', "schlüssel€".encode())
 _LETTERS = b"abcXYZ019 '\"\\%?"
 LoopFactory = Callable[[], asyncio.AbstractEventLoop]
@@ -105,13 +105,13 @@ class Session:
                 results = list(threads.map(lambda method, call: method(*call[1:]), methods, calls))
         else:
             coroutines = [method(*call[1:]) for method, call in zip(methods, calls, strict=True)]
-            results = self._runner.run(_gathered(coroutines))
+            results = self._runner.run(_gather_results(coroutines))
         for call, result in zip(calls, results, strict=True):
-            _check_form(OpKind(call[0]), result)
+            _check_result_shape(OpKind(call[0]), result)
         return results
 
 
-async def _gathered(calls: Sequence[Any]) -> list[Result]:
+async def _gather_results(calls: Sequence[Any]) -> list[Result]:
     return list(await asyncio.gather(*calls))
 
 
@@ -119,14 +119,14 @@ def _is_text(data: bytes) -> bool:
     return b"\0" not in data and data.decode(errors="ignore").encode() == data
 
 
-def _needs_scans(session: Session) -> None:
+def _skip_without_scans(session: Session) -> None:
     if not capabilities_of(session.driver).data_limits.scans:
         pytest.skip("this driver has no scans")
 
 
 def _first_key(session: Session) -> bytes:
     """Return the start key for scanning a whole table. Skips the test if the driver has no scans."""
-    _needs_scans(session)
+    _skip_without_scans(session)
     return b"\0" if capabilities_of(session.driver).data_limits.any_bytes else b"!"
 
 
@@ -135,10 +135,10 @@ def _random_value(rng: random.Random, limits: DataLimits) -> bytes:
     return rng.randbytes(length) if limits.any_bytes else bytes(rng.choices(_LETTERS, k=length))
 
 
-def _check_form(kind: OpKind, result: Result) -> None:
+def _check_result_shape(kind: OpKind, result: Result) -> None:
     assert isinstance(result, Result), f"{kind.name} returned {result!r}, which is no Result"
     assert isinstance(result.outcome, Outcome), f"{kind.name}: {result.outcome!r} is no Outcome"
-    may_be_unknown = kind in _WRITES
+    may_be_unknown = kind in _WRITE_KINDS
     assert result.outcome is not Outcome.UNKNOWN or may_be_unknown, f"{kind.name} is no write and cannot be UNKNOWN"
     ok = result.outcome is Outcome.OK
     assert (result.rows is not None) == (ok and kind is OpKind.SCAN), f"{kind.name}: {result}"
@@ -189,7 +189,7 @@ class DriverContract:
 
     # -- one record
 
-    @pytest.mark.parametrize("value", _VALUES.values(), ids=_VALUES)
+    @pytest.mark.parametrize("value", _SAMPLE_VALUES.values(), ids=_SAMPLE_VALUES)
     def test_a_value_comes_back_as_it_was_written(self, session: Session, table: str, value: bytes) -> None:
         record, limits = {**self.record(), self.fields[1]: value}, capabilities_of(session.driver).data_limits
         if limits.record_bytes is not None and sum(map(len, record.values())) > limits.record_bytes:
@@ -200,7 +200,7 @@ class DriverContract:
         assert outcome is Outcome.OK
         assert session.read(table, b"key").row == record
 
-    @pytest.mark.parametrize("key", dict.fromkeys(_KEYS + _TEXT_KEYS), ids=lambda key: repr(key)[:20])
+    @pytest.mark.parametrize("key", dict.fromkeys(_BINARY_KEYS + _TEXT_KEYS), ids=lambda key: repr(key)[:20])
     def test_a_key_is_taken_as_it_is(self, session: Session, table: str, key: bytes) -> None:
         limits = capabilities_of(session.driver).data_limits
         if (not limits.any_bytes and not _is_text(key)) or len(key) >= (limits.key_bytes or 2**20):
@@ -278,7 +278,7 @@ class DriverContract:
     # -- several records
 
     def test_a_scan_goes_in_key_order_from_its_start(self, session: Session, table: str) -> None:
-        _needs_scans(session)
+        _skip_without_scans(session)
         keys = [f"user{number}".encode() for number in (5, 1, 10, 3, 2, 30)]
         for key in keys:
             session.insert(table, key, self.record(key.decode()))
@@ -331,7 +331,7 @@ class DriverContract:
             assert session.read(name, b"key").row == self.record(name)
 
     def test_a_long_scan_is_complete(self, session: Session, table: str) -> None:
-        _needs_scans(session)
+        _skip_without_scans(session)
         keys = [f"user{number:05}".encode() for number in range(1200)]
         rows = [Operation(0, OpKind.INSERT, key, values={self.fields[0]: key}) for key in keys]
         for start in range(0, len(rows), 100):
@@ -424,8 +424,8 @@ class DriverContract:
             results = session.finish(method(table, rows))
             assert len(results) == len(rows)
             for row, actual in zip(rows, results, strict=True):
-                _check_form(kind, actual)
-                expected = self._expected(reference, kind, table, row)
+                _check_result_shape(kind, actual)
+                expected = self._expected_result(reference, kind, table, row)
                 if kind is OpKind.DELETE and actual.outcome is Outcome.NOT_FOUND:
                     expected = actual
                 assert actual == expected, f"{kind.name} {row.key!r}"
@@ -436,7 +436,7 @@ class DriverContract:
         return Operation(0, kind, b"k%d" % rng.randrange(15), fields=rng.choice([None, some]), values=values)
 
     @staticmethod
-    def _expected(reference: MemoryTables, kind: OpKind, table: str, row: Operation) -> Result:
+    def _expected_result(reference: MemoryTables, kind: OpKind, table: str, row: Operation) -> Result:
         values = row.values or {}
         if kind is OpKind.READ:
             return reference.read(table, row.key, row.fields)

@@ -33,7 +33,7 @@ __all__ = ["ReplayWorkload", "TraceWorkload", "traced"]
 _MAX_SKIPPED_OPERATIONS = 100_000_000
 _MAX_SKIPPED_BYTES = 10**12
 _MAX_PROGRESS_MESSAGES = 20
-_WRITES = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
+_WRITE_KINDS = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
 _LOAD = Phase.LOAD  # enum lookups are slow in Python 3.11
 _NOISE_BYTES = 2**22
 _PRINTABLE = bytes(0x20 + byte % 64 for byte in range(256))
@@ -128,7 +128,7 @@ class ReplayWorkload(Workload):
         row = self._stream.request(number)[1:] if self._stream else self._operations[number % self._count]
         kind, key, size, ttl, details = row
         fields, values, length = (None, None, 1) if details is None else unpacked(details)
-        if values is None and kind in _WRITES:
+        if values is None and kind in _WRITE_KINDS:
             values = self._values(number, size)
         # The records of a trace have no numbers, so that member carries the TTL to ``own_calls``.
         return Operation(number, kind, key, key_number=ttl, fields=fields, values=values, scan_length=length)

@@ -35,7 +35,7 @@ __all__ = ["JsonLinesFormat", "line_of"]
 
 _FORMAT = Format("trace", 2)
 _KINDS = {kind.name.lower(): int(kind) for kind in list(OpKind)[:6]}
-_WRITES = frozenset(map(int, (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE)))
+_WRITE_KINDS = frozenset(map(int, (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE)))
 _OPERATION_KEYS = ("at", "kind", "key", "fields", "scan_length", "values", "size", "ttl")
 _KNOWN = frozenset((*_OPERATION_KEYS, "number", _FORMAT.key))
 _DECODER = json.JSONDecoder()
@@ -92,9 +92,9 @@ class JsonLinesFormat(LineFormat):
         ttl = _parse_int(members, "ttl", MAX_TTL) if "ttl" in members else None
         fields = _fields(members) if "fields" in members else None
         values = _values(members, as_bytes) if "values" in members else None
-        if kind in _WRITES and values is None and size is None:
+        if kind in _WRITE_KINDS and values is None and size is None:
             raise ValueError(f'{_named(kind)} needs "values", {_VALUES}, or a "size" in bytes')
-        if kind not in _WRITES and values is not None:
+        if kind not in _WRITE_KINDS and values is not None:
             raise ValueError(f'{_named(kind)} has no "values"; they are only for writes')
         length = _parse_int(members, "scan_length", MAX_SCAN) if "scan_length" in members else None
         is_plain = fields is None and values is None and length is None
