@@ -7,7 +7,7 @@ import logging
 
 import pytest
 
-from ycsbpy.webserver import MAX_BODY, Request, Response, listen, routed, serving
+from ycsbpy.webserver import MAX_BODY_BYTES, Request, Response, listen, make_router, serving
 
 
 def shown(request: Request) -> Response:
@@ -18,7 +18,7 @@ def broken(_request: Request) -> Response:
     raise ValueError
 
 
-HANDLER = routed([("GET HEAD", "/shown", shown), ("POST", "/shown", shown), ("GET", "/broken/.*", broken)])
+HANDLER = make_router([("GET HEAD", "/shown", shown), ("POST", "/shown", shown), ("GET", "/broken/.*", broken)])
 
 
 def answered(sent: bytes) -> tuple[str, str]:
@@ -55,7 +55,7 @@ def test_answers(line: str, status: str, body: str) -> None:
     assert ("Content-Length: 6" in head) == line.startswith("HEAD")
 
 
-@pytest.mark.parametrize(("size", "status"), [(MAX_BODY, 200), (MAX_BODY + 1, 413)])
+@pytest.mark.parametrize(("size", "status"), [(MAX_BODY_BYTES, 200), (MAX_BODY_BYTES + 1, 413)])
 def test_large_bodies(size: int, status: int) -> None:
     head, _ = answered(
         b"POST /shown HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: %d\r\n\r\n" % size + bytes(size)

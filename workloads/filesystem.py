@@ -20,28 +20,28 @@ files.parameter("directories", 100, "The directories over which the files are sp
 
 ATTRIBUTES = struct.Struct(">cQ63x")  # the type, and the time of the last change
 FILE, DIRECTORY = b"f", b"d"
-SLICE = 24
-queues: WeakValueDictionary[bytes, asyncio.Lock] = WeakValueDictionary()
+SLICE_BYTES = 24
+directory_locks: WeakValueDictionary[bytes, asyncio.Lock] = WeakValueDictionary()
 
 
-def node(inode: int) -> bytes:
+def inode_prefix(inode: int) -> bytes:
     """Return an inode's key prefix. Suffixes: I for attributes, D and a name for a directory entry, C for a chunk."""
     return b"A" + inode.to_bytes(8, "little")
 
 
-def attributes(kind: bytes) -> bytes:
+def pack_attributes(kind: bytes) -> bytes:
     return ATTRIBUTES.pack(kind, time.time_ns())
 
 
-def new_entry(parent: bytes, draw: Draw) -> bytes:
+def new_entry_key(parent: bytes, draw: Draw) -> bytes:
     return parent + b"Dtmp%012x" % draw.uniform(1 << 48)
 
 
-def new_node(draw: Draw) -> bytes:
-    return node(draw.between(1 << 61, 1 << 62))
+def new_inode_prefix(draw: Draw) -> bytes:
+    return inode_prefix(draw.between(1 << 61, 1 << 62))
 
 
-async def temporary_file(db: Db, near: bytes) -> tuple[bytes, bytes]:
+async def find_temporary_file(db: Db, near: bytes) -> tuple[bytes, bytes]:
     """Return the entry key and inode prefix of a temporary file near ``near``; empty if the directory has none."""
     found = await db.scan(near, prefix=near[:-12], limit=1) or await db.scan(prefix=near[:-12], limit=1)
     return found[0] if found else (b"", b"")
@@ -50,92 +50,96 @@ async def temporary_file(db: Db, near: bytes) -> tuple[bytes, bytes]:
 async def touch(db: Db, parent: bytes, found: dict[bytes, bytes]) -> None:
     old = found.get(parent + b"I")
     if old is None or time.time_ns() - ATTRIBUTES.unpack(old)[1] >= 100_000_000:
-        await db.put(parent + b"I", attributes(DIRECTORY))
+        await db.put(parent + b"I", pack_attributes(DIRECTORY))
 
 
 @files.load(transaction=True)
 async def add_files(db: Db, draw: Draw, directories: int) -> None:
-    parent, file, temporary = node(draw.number % directories), node(directories + draw.number), new_node(draw)
+    parent, file, temporary = (
+        inode_prefix(draw.number % directories),
+        inode_prefix(directories + draw.number),
+        new_inode_prefix(draw),
+    )
     if draw.number < directories:
-        await db.put(parent + b"I", attributes(DIRECTORY))
+        await db.put(parent + b"I", pack_attributes(DIRECTORY))
     if await db.get(file + b"I") is None:
-        await db.put_many({parent + b"Dfile%d" % draw.number: file, file + b"I": attributes(FILE)})
-        await db.put_many({new_entry(parent, draw): temporary, temporary + b"I": attributes(FILE)})
+        await db.put_many({parent + b"Dfile%d" % draw.number: file, file + b"I": pack_attributes(FILE)})
+        await db.put_many({new_entry_key(parent, draw): temporary, temporary + b"I": pack_attributes(FILE)})
 
 
 @files.operation(weight=35, name="getattr")
 async def get_attributes(db: Db, draw: Draw, recordcount: int, directories: int) -> None:
-    await db.get(node(directories + draw.zipfian(recordcount)) + b"I")
+    await db.get(inode_prefix(directories + draw.zipfian(recordcount)) + b"I")
 
 
 @files.operation(weight=35)
 async def lookup(db: Db, draw: Draw, recordcount: int, directories: int) -> None:
     number = draw.zipfian(recordcount)
-    if file := await db.get(node(number % directories) + b"Dfile%d" % number):
+    if file := await db.get(inode_prefix(number % directories) + b"Dfile%d" % number):
         await db.get(file + b"I")
 
 
 @files.operation(weight=5, transaction=True)
 async def readdir(db: Db, draw: Draw, directories: int) -> None:
-    entries = await db.scan(prefix=node(draw.uniform(directories)) + b"D", limit=4096)
+    entries = await db.scan(prefix=inode_prefix(draw.uniform(directories)) + b"D", limit=4096)
     await db.get_many([file + b"I" for _, file in entries], lock=False)
 
 
 @files.operation(weight=8, transaction=True)
 async def write(db: Db, draw: Draw, recordcount: int, directories: int) -> None:
-    file = node(directories + draw.uniform(recordcount))
+    file = inode_prefix(directories + draw.uniform(recordcount))
     found = await db.get_many([file + b"I", file + b"C"])
     if file + b"I" in found:
-        slices = found.get(file + b"C", b"")[-99 * SLICE :] + draw.bytes(SLICE)
-        await db.put_many({file + b"I": attributes(FILE), file + b"C": slices})
+        slices = found.get(file + b"C", b"")[-99 * SLICE_BYTES :] + draw.bytes(SLICE_BYTES)
+        await db.put_many({file + b"I": pack_attributes(FILE), file + b"C": slices})
 
 
 @files.operation(weight=8)
 async def create(db: Db, draw: Draw, directories: int) -> None:
-    parent, file = node(draw.zipfian(directories)), new_node(draw)
-    entry = new_entry(parent, draw)
+    parent, file = inode_prefix(draw.zipfian(directories)), new_inode_prefix(draw)
+    entry = new_entry_key(parent, draw)
 
     async def change(db: Db) -> None:
         found = await db.get_many([parent + b"I", entry, file + b"I"])
         if entry not in found and file + b"I" not in found:  # a run with the same seed repeats these keys
-            await db.put_many({entry: file, file + b"I": attributes(FILE)})
+            await db.put_many({entry: file, file + b"I": pack_attributes(FILE)})
             await touch(db, parent, found)
 
-    async with queues.setdefault(parent, asyncio.Lock()):
+    async with directory_locks.setdefault(parent, asyncio.Lock()):
         await db.transaction(change)
 
 
 @files.operation(weight=2)
 async def rename(db: Db, draw: Draw, directories: int) -> None:
-    parent, other = node(draw.zipfian(directories)), node(draw.zipfian(directories))
-    near, target = new_entry(parent, draw), new_entry(other, draw)
+    parent, other = inode_prefix(draw.zipfian(directories)), inode_prefix(draw.zipfian(directories))
+    near, target = new_entry_key(parent, draw), new_entry_key(other, draw)
 
     async def change(db: Db) -> None:
-        entry, file = await temporary_file(db, near)
+        entry, file = await find_temporary_file(db, near)
         found = await db.get_many([parent + b"I", other + b"I", file + b"I", entry, target]) if entry else {}
         if entry in found and target not in found:
             await db.delete(entry)
-            await db.put_many({target: file, file + b"I": attributes(FILE)})
+            await db.put_many({target: file, file + b"I": pack_attributes(FILE)})
             await touch(db, parent, found)
             await touch(db, other, found)
 
-    async with queues.setdefault(parent, asyncio.Lock()):
+    async with directory_locks.setdefault(parent, asyncio.Lock()):
         await db.transaction(change)
 
 
 @files.operation(weight=7)
 async def unlink(db: Db, draw: Draw, directories: int) -> None:
-    parent = node(draw.zipfian(directories))
-    near = new_entry(parent, draw)
+    parent = inode_prefix(draw.zipfian(directories))
+    near = new_entry_key(parent, draw)
 
     async def change(db: Db) -> None:
-        entry, file = await temporary_file(db, near)
+        entry, file = await find_temporary_file(db, near)
         found = await db.get_many([parent + b"I", file + b"I", entry]) if entry else {}
         if entry in found:
             await db.delete_many([entry, file + b"I"])
             await touch(db, parent, found)
 
-    async with queues.setdefault(parent, asyncio.Lock()):
+    async with directory_locks.setdefault(parent, asyncio.Lock()):
         await db.transaction(change)
 
 

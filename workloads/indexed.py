@@ -12,10 +12,10 @@ from ycsbpy import Db, Draw, Scenario
 indexed = Scenario("indexed", recordcount=1000, read_timestamps=False)
 indexed.parameter("skew", 0.0, "The Zipf exponent of the rows; 0 is uniform.", minimum=0)
 
-ROW = b"r%010d"
-INDEX = b"i%010d/"  # k; the key of the row follows
-K = struct.Struct(">Q")
-TEXT = 178
+ROW_KEY = b"r%010d"
+INDEX_PREFIX = b"i%010d/"  # k; the key of the row follows
+K_COLUMN = struct.Struct(">Q")
+TEXT_BYTES = 178
 
 
 def shuffled_bytes(valueseed: int | None) -> bytes | None:
@@ -27,7 +27,7 @@ indexed.derive("alphabet", shuffled_bytes)
 
 
 def index_key(key: bytes, row: bytes) -> bytes:
-    return INDEX % K.unpack_from(row) + key
+    return INDEX_PREFIX % K_COLUMN.unpack_from(row) + key
 
 
 async def write(db: Db, key: bytes, old: bytes | None, new: bytes) -> None:
@@ -37,7 +37,7 @@ async def write(db: Db, key: bytes, old: bytes | None, new: bytes) -> None:
     await db.put_many({key: new, index_key(key, new): b"0"})
 
 
-async def locked(db: Db, key: bytes) -> bytes:
+async def read_for_update(db: Db, key: bytes) -> bytes:
     row = await db.get(key)
     assert row is not None, "a row is missing; load the table first"
     return row
@@ -45,31 +45,34 @@ async def locked(db: Db, key: bytes) -> bytes:
 
 @indexed.load(transaction="optimistic")
 async def insert(db: Db, draw: Draw, recordcount: int) -> None:
-    key = ROW % draw.number
-    await write(db, key, await db.get(key), K.pack(draw.uniform(recordcount)) + draw.bytes(TEXT))
+    key = ROW_KEY % draw.number
+    await write(db, key, await db.get(key), K_COLUMN.pack(draw.uniform(recordcount)) + draw.bytes(TEXT_BYTES))
 
 
 @indexed.operation(weight=70)
 async def select(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
-    await db.get(ROW % draw.zipfian(recordcount, skew))
+    await db.get(ROW_KEY % draw.zipfian(recordcount, skew))
 
 
 @indexed.operation(weight=10, transaction="optimistic")
 async def select_by_k(db: Db, draw: Draw, recordcount: int) -> None:
-    entries = await db.scan(INDEX % draw.uniform(recordcount), prefix=b"i", limit=10, keys_only=True)
+    entries = await db.scan(INDEX_PREFIX % draw.uniform(recordcount), prefix=b"i", limit=10, keys_only=True)
     await db.get_many([entry.partition(b"/")[2] for entry, _ in entries])
 
 
 @indexed.operation(weight=20, transaction="pessimistic")
 async def update(db: Db, draw: Draw, recordcount: int, skew: float, alphabet: bytes | None) -> None:
     """Increment one row's k, update another's text, and replace a third. The random lock order can deadlock."""
-    first, second, third = (ROW % draw.zipfian(recordcount, skew) for _ in range(3))
-    row = await locked(db, first)
-    await write(db, first, row, K.pack(K.unpack_from(row)[0] + 1) + row[K.size :])
-    row = await locked(db, second)
-    await db.put(second, row[: K.size] + draw.bytes(TEXT).translate(alphabet))
+    first, second, third = (ROW_KEY % draw.zipfian(recordcount, skew) for _ in range(3))
+    row = await read_for_update(db, first)
+    await write(db, first, row, K_COLUMN.pack(K_COLUMN.unpack_from(row)[0] + 1) + row[K_COLUMN.size :])
+    row = await read_for_update(db, second)
+    await db.put(second, row[: K_COLUMN.size] + draw.bytes(TEXT_BYTES).translate(alphabet))
     await write(
-        db, third, await locked(db, third), K.pack(draw.uniform(recordcount)) + draw.bytes(TEXT).translate(alphabet)
+        db,
+        third,
+        await read_for_update(db, third),
+        K_COLUMN.pack(draw.uniform(recordcount)) + draw.bytes(TEXT_BYTES).translate(alphabet),
     )
 
 

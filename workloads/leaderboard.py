@@ -10,60 +10,60 @@ leaderboard = Scenario("leaderboard", recordcount=10_000, tables=["leaderboard:"
 leaderboard.parameter("games", 10, "The games that a player may report in a second.", minimum=0)
 leaderboard.parameter("skew", 0.8, "The Zipf exponent of the players.", minimum=0)
 
-LEAGUE = 1000
-COUNT_FOR_A_SECOND = """
+LEAGUE_SIZE = 1000
+RATE_LIMIT_SCRIPT = """
 local count = redis.call('INCR', KEYS[1])
 if count == 1 then redis.call('EXPIRE', KEYS[1], 1) end
 return count
 """
 
 
-def ranking_of(player: int) -> str:
-    return f"leaderboard:{{{player // LEAGUE}}}:ranking"
+def ranking_key(player: int) -> str:
+    return f"leaderboard:{{{player // LEAGUE_SIZE}}}:ranking"
 
 
-def profile_of(player: int) -> str:
-    return f"leaderboard:{{{player // LEAGUE}}}:player:{player}"
+def profile_key(player: int) -> str:
+    return f"leaderboard:{{{player // LEAGUE_SIZE}}}:player:{player}"
 
 
 @leaderboard.load
 async def sign_up(db: Db, draw: Draw) -> None:
     player, points = draw.number, draw.uniform(1000)
-    profile = ("HSET", profile_of(player), "name", draw.bytes(12), "points", points)
-    await db.command([profile, ("ZADD", ranking_of(player), points, player)])
+    profile = ("HSET", profile_key(player), "name", draw.bytes(12), "points", points)
+    await db.command([profile, ("ZADD", ranking_key(player), points, player)])
 
 
 @leaderboard.operation(weight=40)
 async def report_game(db: Db, draw: Draw, recordcount: int, skew: float, games: int) -> None:
     player, points = draw.zipfian(recordcount, skew, scattered=True), draw.between(1, 100)
-    if await db.command("EVAL", COUNT_FOR_A_SECOND, 1, f"leaderboard:games:{player}") > games:
+    if await db.command("EVAL", RATE_LIMIT_SCRIPT, 1, f"leaderboard:games:{player}") > games:
         db.count("over the limit")
         return
-    in_profile = ("HINCRBY", profile_of(player), "points", points)
-    await db.command([("MULTI",), in_profile, ("ZINCRBY", ranking_of(player), points, player), ("EXEC",)])
+    in_profile = ("HINCRBY", profile_key(player), "points", points)
+    await db.command([("MULTI",), in_profile, ("ZINCRBY", ranking_key(player), points, player), ("EXEC",)])
 
 
 @leaderboard.operation(weight=50)
 async def own_rank(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
     player = draw.zipfian(recordcount, skew, scattered=True)
-    rank = await db.command("ZREVRANK", ranking_of(player), player)
+    rank = await db.command("ZREVRANK", ranking_key(player), player)
     assert rank is not None, "a player is missing"
 
 
 @leaderboard.operation(weight=10)
 async def top_ten(db: Db, draw: Draw, recordcount: int) -> None:
-    best = await db.command("ZREVRANGE", ranking_of(draw.uniform(recordcount)), 0, 9)
-    await db.command([("HGET", profile_of(int(player)), "name") for player in best])
+    best = await db.command("ZREVRANGE", ranking_key(draw.uniform(recordcount)), 0, 9)
+    await db.command([("HGET", profile_key(int(player)), "name") for player in best])
 
 
 @leaderboard.check
 async def rankings_match_profiles(db: Db, recordcount: int) -> str:
     """Check each player's points against the ranking. A league is read atomically, so this works during a run too."""
-    for first in range(0, recordcount, LEAGUE):
-        players = range(first, min(first + LEAGUE, recordcount))
-        reads = [("ZRANGE", ranking_of(first), 0, -1, "WITHSCORES")]
-        of_profiles = [("HGET", profile_of(player), "points") for player in players]
-        *_, (ranking, *all_points) = await db.command([("MULTI",), *reads, *of_profiles, ("EXEC",)])
+    for first in range(0, recordcount, LEAGUE_SIZE):
+        players = range(first, min(first + LEAGUE_SIZE, recordcount))
+        reads = [("ZRANGE", ranking_key(first), 0, -1, "WITHSCORES")]
+        profile_reads = [("HGET", profile_key(player), "points") for player in players]
+        *_, (ranking, *all_points) = await db.command([("MULTI",), *reads, *profile_reads, ("EXEC",)])
         scores = {int(player): int(score) for player, score in zip(ranking[::2], ranking[1::2], strict=True)}
         for player, points in zip(players, all_points, strict=True):
             assert points is not None, f"player {player} is missing"

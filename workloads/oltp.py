@@ -71,16 +71,16 @@ class Keys:
         if not 1 <= self.recordcount <= MAX_ROWS:
             raise UsageError(f"recordcount: must be from 1 to {MAX_ROWS:,}, because the ids have 32 bits")
         skewed = {"gaussian": self.gaussian, "special": self.special, "pareto": self.pareto, "zipfian": self.zipfian}
-        self.below: Callable[[Draw, int], int] = skewed.get(self.rand_type, Draw.uniform)
+        self.sample: Callable[[Draw, int], int] = skewed.get(self.rand_type, Draw.uniform)
         """The sampler: returns a random number in ``range(count)``."""
 
-    def one(self, draw: Draw) -> int:
-        return 1 + self.below(draw, self.recordcount)
+    def next_key(self, draw: Draw) -> int:
+        return 1 + self.sample(draw, self.recordcount)
 
-    def of_client(self, draw: Draw, client: int, clients: int) -> int:
+    def client_key(self, draw: Draw, client: int, clients: int) -> int:
         """Return a random key from this client's slice of the table."""
         first, last = self.recordcount * client // clients, self.recordcount * (client + 1) // clients
-        return first + self.below(draw, last - first + 1)
+        return first + self.sample(draw, last - first + 1)
 
     def gaussian(self, draw: Draw, count: int) -> int:
         return int(count * sum(draw.random() for _ in range(self.rand_spec_iter)) / self.rand_spec_iter)
@@ -115,7 +115,7 @@ oltp.derive("to_digits", shuffled_digits)
 
 def new_values(draw: Draw, keys: Keys) -> tuple[int, str, str]:
     """Generate the columns k, c and pad of a new row."""
-    k, digits = 1 + keys.below(draw, keys.recordcount), draw.bytes(179).translate(TO_DIGITS).decode()
+    k, digits = 1 + keys.sample(draw, keys.recordcount), draw.bytes(179).translate(TO_DIGITS).decode()
     return k, digits[:119], digits[120:]
 
 
@@ -233,7 +233,7 @@ oltp.parameter("random_points", 10, "select_random_points: the keys of a query."
 oltp.parameter("number_of_ranges", 10, "select_random_ranges: the ranges of a query.", minimum=1, maximum=1000)
 oltp.parameter("delta", 5, "select_random_ranges: the width of a range.", minimum=0, maximum=10**8)
 
-MISSING = "missing rows"
+MISSING_ROWS = "missing rows"
 
 
 @dataclass
@@ -265,11 +265,11 @@ class Reads:
     async def send(self, db: Db, draw: Draw) -> None:
         query = draw.choice(self.point_queries)
         for _ in range(self.point_selects):
-            if not await db.sql(query, self.keys.one(draw)):
-                db.count(MISSING)
+            if not await db.sql(query, self.keys.next_key(draw)):
+                db.count(MISSING_ROWS)
         if self.range_selects:
             for count, queries in self.ranges:
-                starts = [self.keys.one(draw) for _ in range(count)]
+                starts = [self.keys.next_key(draw) for _ in range(count)]
                 query = draw.choice(queries)
                 for start in starts:
                     await db.sql(query, start, start + self.range_size - 1)
@@ -292,10 +292,10 @@ class Writes:
         await update_non_index(db, draw, self.names, self.keys, self.non_index_updates, self.to_digits)
         table = draw.choice(self.names)
         for _ in range(self.delete_inserts):
-            row, statement = self.keys.one(draw), insert_statement(table)
+            row, statement = self.keys.next_key(draw), insert_statement(table)
             deleted = await db.sql(f"DELETE FROM {table} WHERE id = $1", row)
             if not deleted.changed:
-                db.count(MISSING)
+                db.count(MISSING_ROWS)
                 if self.skip_trx:  # another client may be about to insert the row again
                     continue
                 if dialect == "postgres":  # another transaction may have just replaced the row
@@ -319,8 +319,8 @@ async def read_write(db: Db, draw: Draw, reads: Reads, writes: Writes, dialect: 
 
 @oltp.operation(weight=if_chosen("point_select"))
 async def point_select(db: Db, draw: Draw, names: list[str], keys: Keys) -> None:
-    if not await db.sql(f"SELECT c FROM {draw.choice(names)} WHERE id = $1", keys.one(draw)):
-        db.count(MISSING)
+    if not await db.sql(f"SELECT c FROM {draw.choice(names)} WHERE id = $1", keys.next_key(draw)):
+        db.count(MISSING_ROWS)
 
 
 @oltp.operation(weight=if_chosen("read_only"), transaction=lambda skip_trx: not skip_trx)
@@ -337,9 +337,9 @@ async def write_only(db: Db, draw: Draw, writes: Writes, dialect: str) -> None:
 async def update_index(db: Db, draw: Draw, names: list[str], keys: Keys, index_updates: int) -> None:
     table = draw.choice(names)
     for _ in range(index_updates):
-        updated = await db.sql(f"UPDATE {table} SET k = k + 1 WHERE id = $1", keys.one(draw))
+        updated = await db.sql(f"UPDATE {table} SET k = k + 1 WHERE id = $1", keys.next_key(draw))
         if not updated.changed:
-            db.count(MISSING)
+            db.count(MISSING_ROWS)
 
 
 @oltp.operation(weight=if_chosen("update_non_index"))
@@ -348,10 +348,10 @@ async def update_non_index(
 ) -> None:
     table = draw.choice(names)
     for _ in range(non_index_updates):
-        row, text = keys.one(draw), draw.bytes(119).translate(to_digits).decode()
+        row, text = keys.next_key(draw), draw.bytes(119).translate(to_digits).decode()
         updated = await db.sql(f"UPDATE {table} SET c = $1 WHERE id = $2", text, row)
         if not updated.changed:
-            db.count(MISSING)
+            db.count(MISSING_ROWS)
 
 
 @oltp.operation(weight=if_chosen("insert"), expect=["duplicate_key"])
@@ -372,9 +372,9 @@ async def insert(db: Db, draw: Draw, names: list[str], keys: Keys, dialect: str,
 
 @oltp.operation(weight=if_chosen("delete"))
 async def delete(db: Db, draw: Draw, names: list[str], keys: Keys) -> None:
-    deleted = await db.sql(f"DELETE FROM {draw.choice(names)} WHERE id = $1", keys.one(draw))
+    deleted = await db.sql(f"DELETE FROM {draw.choice(names)} WHERE id = $1", keys.next_key(draw))
     if not deleted.changed:
-        db.count(MISSING)
+        db.count(MISSING_ROWS)
 
 
 @cache
@@ -387,7 +387,7 @@ def points_query(table: str, points: int) -> str:
 async def select_random_points(
     db: Db, draw: Draw, names: list[str], keys: Keys, random_points: int, threadcount: int
 ) -> None:
-    points = [keys.of_client(draw, db.client, threadcount) for _ in range(random_points)]
+    points = [keys.client_key(draw, db.client, threadcount) for _ in range(random_points)]
     await db.sql(points_query(names[0], random_points), *points)
 
 
@@ -401,7 +401,7 @@ def ranges_query(table: str, ranges: int) -> str:
 async def select_random_ranges(
     db: Db, draw: Draw, names: list[str], keys: Keys, number_of_ranges: int, delta: int, threadcount: int
 ) -> None:
-    starts = [keys.of_client(draw, db.client, threadcount) for _ in range(number_of_ranges)]
+    starts = [keys.client_key(draw, db.client, threadcount) for _ in range(number_of_ranges)]
     bounds = [bound for start in starts for bound in (start, start + delta)]
     await db.sql(ranges_query(names[0], number_of_ranges), *bounds)
 

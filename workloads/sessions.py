@@ -14,12 +14,12 @@ sessions.parameter("size", 250, "Bytes of data in a session.", minimum=0)
 sessions.parameter("skew", 1.2, "The Zipf exponent of the users.", minimum=0)
 
 SESSION = b"session%010d"
-HEAD = struct.Struct(">QQ")  # the user, and the second at which the session expires
-GRACE = 120  # seconds, for slow writes and for clocks that differ
+HEADER = struct.Struct(">QQ")  # the user, and the second at which the session expires
+EXPIRY_GRACE_S = 120  # seconds, for slow writes and for clocks that differ
 
 
 def session(user: int, lifetime: int, data: bytes) -> bytes:
-    return HEAD.pack(user, int(time.time()) + lifetime) + data
+    return HEADER.pack(user, int(time.time()) + lifetime) + data
 
 
 @sessions.load
@@ -42,7 +42,7 @@ async def visit(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
 async def renew(db: Db, draw: Draw, recordcount: int, skew: float, lifetime: int) -> None:
     user = draw.zipfian(recordcount, skew)
     if old := await db.get(SESSION % user):  # a put could undo a logout that comes in between
-        await db.compare_and_swap(SESSION % user, old, session(user, lifetime, old[HEAD.size :]), ttl=lifetime)
+        await db.compare_and_swap(SESSION % user, old, session(user, lifetime, old[HEADER.size :]), ttl=lifetime)
 
 
 @sessions.operation(weight=1)
@@ -54,9 +54,9 @@ async def logout(db: Db, draw: Draw, recordcount: int, skew: float) -> None:
 async def sessions_are_valid(db: Db) -> str:
     count = 0
     async for key, value in db.iterate():
-        user, expires = HEAD.unpack_from(value)
+        user, expires = HEADER.unpack_from(value)
         assert key == SESSION % user, f"{key!r} has the session of user {user}"
-        assert time.time() < expires + GRACE, f"{key!r} should have expired"
+        assert time.time() < expires + EXPIRY_GRACE_S, f"{key!r} should have expired"
         count += 1
     return f"{count:,} sessions belong to their users, and none is overdue"
 

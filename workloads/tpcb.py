@@ -24,8 +24,8 @@ tpcb.parameter("prepared_by", "ycsbpy", "The tool that has loaded the tables.", 
 tpcb.parameter("index_first", default=False, meaning="PostgreSQL: whether the accounts get their key before the load.")
 tpcb.derive("prefix", lambda prepared_by: PREFIXES[prepared_by])
 
-ACCOUNTS_OF_BRANCH = 100_000
-TELLERS_OF_BRANCH = 10
+ACCOUNTS_PER_BRANCH = 100_000
+TELLERS_PER_BRANCH = 10
 
 
 @tpcb.schema
@@ -48,10 +48,10 @@ INSERT_ACCOUNT = f"INSERT INTO {PREFIX}accounts (aid, bid, abalance, filler) VAL
 async def open_account(db: Db, draw: Draw) -> None:
     """Insert an account, and a branch with its first account. This is one step, as --shard cannot split several."""
     number = draw.number
-    branch = number // ACCOUNTS_OF_BRANCH + 1
-    if number % ACCOUNTS_OF_BRANCH == 0:
+    branch = number // ACCOUNTS_PER_BRANCH + 1
+    if number % ACCOUNTS_PER_BRANCH == 0:
         await db.sql(f"INSERT INTO {PREFIX}branches (bid, bbalance) VALUES ($1, 0)", branch)
-        for teller in range((branch - 1) * TELLERS_OF_BRANCH, branch * TELLERS_OF_BRANCH):
+        for teller in range((branch - 1) * TELLERS_PER_BRANCH, branch * TELLERS_PER_BRANCH):
             await db.sql(f"INSERT INTO {PREFIX}tellers (tid, bid, tbalance) VALUES ($1, $2, 0)", teller + 1, branch)
     await db.sql(INSERT_ACCOUNT, number + 1, branch)
 
@@ -67,9 +67,9 @@ async def add_primary_key(db: Db, table: str) -> None:
 
 @tpcb.operation(weight=lambda test: test == "tpcb_like", transaction=True)
 async def pay(db: Db, draw: Draw, prefix: str, recordcount: int) -> None:
-    branches = math.ceil(recordcount / ACCOUNTS_OF_BRANCH)
+    branches = math.ceil(recordcount / ACCOUNTS_PER_BRANCH)
     account, branch = draw.between(1, recordcount), draw.between(1, branches)
-    teller, amount = draw.between(1, branches * TELLERS_OF_BRANCH), draw.between(-5000, 5000)
+    teller, amount = draw.between(1, branches * TELLERS_PER_BRANCH), draw.between(-5000, 5000)
     await db.sql(f"UPDATE {prefix}accounts SET abalance = abalance + $1 WHERE aid = $2", amount, account)
     balance = await db.sql(f"SELECT abalance FROM {prefix}accounts WHERE aid = $1", account)
     assert balance, "an account is missing"

@@ -80,7 +80,7 @@ CENT = Decimal("0.01")
 FIRST_PAYMENT = 10
 
 
-def skewed(draw: Draw, mask: int, shift: int, count: int) -> int:
+def nurand(draw: Draw, mask: int, shift: int, count: int) -> int:
     """Return a non-uniform random number from 1 to count (TPC-C's NURand)."""
     return ((draw.between(0, mask) | draw.uniform(count)) + shift) % count + 1
 
@@ -107,7 +107,7 @@ def rate(draw: Draw, max_percent: int) -> Decimal:
 
 
 @cache
-def insert_text(prefix: str, table: str, rows: int) -> str:
+def insert_statement(prefix: str, table: str, rows: int) -> str:
     """Build a multi-row INSERT. It lists the columns, because go-tpc's tables have them in another order."""
     columns = re.findall(r"(?:^|,)\s*(\w+) [a-z]", TABLES[table])
     placeholders = [[f"${row * len(columns) + column + 1}" for column in range(len(columns))] for row in range(rows)]
@@ -116,12 +116,12 @@ def insert_text(prefix: str, table: str, rows: int) -> str:
 
 
 async def insert(db: Db, prefix: str, table: str, *rows: tuple[object, ...]) -> None:
-    await db.sql(insert_text(prefix, table, len(rows)), *chain(*rows))
+    await db.sql(insert_statement(prefix, table, len(rows)), *chain(*rows))
 
 
 # ---- the load
 
-LOAD = {table: insert_text(PREFIXES["ycsbpy"], table, rows=1) for table in TABLES}
+INSERTS = {table: insert_statement(PREFIXES["ycsbpy"], table, rows=1) for table in TABLES}
 
 
 def district_key(number: int, customers: int) -> tuple[int, int, int]:
@@ -144,35 +144,35 @@ async def create_tables(db: Db, prefix: str) -> None:
 @tpcc.load(count=lambda items: items)
 async def add_item(db: Db, draw: Draw) -> None:
     image, price = draw.between(1, 10_000), draw.between(100, 10_000) * CENT
-    await db.sql(LOAD["item"], draw.number + 1, image, text(draw, 14, 24), price, description(draw))
+    await db.sql(INSERTS["item"], draw.number + 1, image, text(draw, 14, 24), price, description(draw))
 
 
 @tpcc.load(count=lambda warehouses: warehouses)
 async def add_warehouse(db: Db, draw: Draw, customers: int) -> None:
     warehouse, paid = draw.number + 1, customers * FIRST_PAYMENT
-    await db.sql(LOAD["warehouse"], warehouse, text(draw, 6, 10), *address(draw), rate(draw, 20), DISTRICTS * paid)
+    await db.sql(INSERTS["warehouse"], warehouse, text(draw, 6, 10), *address(draw), rate(draw, 20), DISTRICTS * paid)
     for district in range(1, DISTRICTS + 1):
         row = (warehouse, district, text(draw, 6, 10), *address(draw), rate(draw, 20), paid, customers + 1)
-        await db.sql(LOAD["district"], *row)
+        await db.sql(INSERTS["district"], *row)
 
 
 @tpcc.load(count=lambda warehouses, items: warehouses * items)
 async def add_stock(db: Db, draw: Draw, items: int) -> None:
     warehouse, item = draw.number // items + 1, draw.number % items + 1
     infos = [draw.text(24) for _ in range(DISTRICTS)]
-    await db.sql(LOAD["stock"], warehouse, item, draw.between(10, 100), *infos, 0, 0, 0, description(draw))
+    await db.sql(INSERTS["stock"], warehouse, item, draw.between(10, 100), *infos, 0, 0, 0, description(draw))
 
 
 @tpcc.load(count=lambda warehouses, customers: warehouses * DISTRICTS * customers)
 async def add_customer(db: Db, draw: Draw, customers: int) -> None:
     warehouse, district, customer = key = district_key(draw.number, customers)
-    name_number = customer if customer <= len(LAST_NAMES) else skewed(draw, 255, 157, len(LAST_NAMES))
+    name_number = customer if customer <= len(LAST_NAMES) else nurand(draw, 255, 157, len(LAST_NAMES))
     name = (text(draw, 8, 16), "OE", LAST_NAMES[name_number - 1])
     phone, now = f"{draw.uniform(10**16):016}", datetime.now()
     credit = ("BC" if draw.chance(0.1) else "GC", 50_000, rate(draw, 50))
     account = (-FIRST_PAYMENT, FIRST_PAYMENT, 1, 0, text(draw, 300, 500))
-    await db.sql(LOAD["customer"], *key, *name, *address(draw), phone, now, *credit, *account)
-    await db.sql(LOAD["history"], *key, warehouse, district, now, FIRST_PAYMENT, text(draw, 12, 24))
+    await db.sql(INSERTS["customer"], *key, *name, *address(draw), phone, now, *credit, *account)
+    await db.sql(INSERTS["history"], *key, warehouse, district, now, FIRST_PAYMENT, text(draw, 12, 24))
 
 
 @tpcc.load(count=lambda warehouses, customers: warehouses * DISTRICTS * customers)
@@ -182,12 +182,12 @@ async def add_order(db: Db, draw: Draw, items: int, customers: int) -> None:
     is_delivered = order <= delivered_orders(customers)
     now, line_count = str(datetime.now()), draw.between(5, 15)
     carrier, delivered_at = (draw.between(1, 10), now) if is_delivered else (None, None)
-    await db.sql(LOAD["orders"], *key, customer, now, carrier, line_count, 1)
+    await db.sql(INSERTS["orders"], *key, customer, now, carrier, line_count, 1)
     if not is_delivered:
-        await db.sql(LOAD["new_order"], *key)
+        await db.sql(INSERTS["new_order"], *key)
     for number in range(1, line_count + 1):
         item, amount = draw.between(1, items), 0 if is_delivered else draw.between(1, 999_999) * CENT
-        await db.sql(LOAD["order_line"], *key, number, item, warehouse, delivered_at, 5, amount, draw.text(24))
+        await db.sql(INSERTS["order_line"], *key, number, item, warehouse, delivered_at, 5, amount, draw.text(24))
 
 
 @tpcc.after_load(for_each=lambda: INDEXES)
@@ -198,13 +198,13 @@ async def add_indexes(db: Db, table: str, prefix: str) -> None:
 
 # ---- the five transactions
 
-THE_DISTRICT = "d_w_id = $1 AND d_id = $2"
-THE_CUSTOMER = "c_w_id = $1 AND c_d_id = $2 AND c_id = $3"
-THE_ORDERS = "(o_w_id, o_d_id, o_id) IN ($1)"
-THEIR_LINES = "(ol_w_id, ol_d_id, ol_o_id) IN ($1)"
+BY_DISTRICT = "d_w_id = $1 AND d_id = $2"
+BY_CUSTOMER = "c_w_id = $1 AND c_d_id = $2 AND c_id = $3"
+BY_ORDERS = "(o_w_id, o_d_id, o_id) IN ($1)"
+LINES_OF_ORDERS = "(ol_w_id, ol_d_id, ol_o_id) IN ($1)"
 
 
-class Line(NamedTuple):
+class OrderLine(NamedTuple):
     """A line of a new order."""
 
     supplier: int
@@ -219,7 +219,7 @@ def choose_warehouse(db: Db, draw: Draw, warehouses: int, clients: int, random_w
     return draw.choice(range(db.client % warehouses, warehouses, clients)) + 1
 
 
-def sometimes_remote(draw: Draw, probability: float, home: int, warehouses: int) -> int:
+def home_or_remote(draw: Draw, probability: float, home: int, warehouses: int) -> int:
     if warehouses > 1 and draw.chance(probability):
         return (home + draw.uniform(warehouses - 1)) % warehouses + 1
     return home
@@ -228,8 +228,8 @@ def sometimes_remote(draw: Draw, probability: float, home: int, warehouses: int)
 async def find_customer(db: Db, draw: Draw, prefix: str, warehouse: int, district: int, customers: int) -> int:
     """Choose a customer: 60% by last name, taking the middle match, and 40% by id."""
     if not draw.chance(0.6):
-        return skewed(draw, 1023, 259, customers)
-    name = LAST_NAMES[skewed(draw, 255, 223, min(customers, len(LAST_NAMES))) - 1]
+        return nurand(draw, 1023, 259, customers)
+    name = LAST_NAMES[nurand(draw, 255, 223, min(customers, len(LAST_NAMES))) - 1]
     matches = await db.sql(
         f"SELECT c_id FROM {prefix}customer WHERE c_w_id = $1 AND c_d_id = $2 AND c_last = $3 ORDER BY c_first",
         *(warehouse, district, name),
@@ -237,7 +237,7 @@ async def find_customer(db: Db, draw: Draw, prefix: str, warehouse: int, distric
     return int(matches[(len(matches) - 1) // 2][0])
 
 
-async def take_from_stock(db: Db, prefix: str, home: int, district: int, lines: list[Line]) -> list[str]:
+async def take_from_stock(db: Db, prefix: str, home: int, district: int, lines: list[OrderLine]) -> list[str]:
     """Lock and reduce the stock for the lines of an order. Return the s_dist value for each line."""
     rows = await db.sql(
         f"""SELECT s_w_id, s_i_id, s_quantity, s_data, {", ".join(DISTRICT_INFOS)} FROM {prefix}stock
@@ -273,9 +273,11 @@ async def new_order(
 ) -> None:
     warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
     district = draw.between(1, DISTRICTS)
-    customer = skewed(draw, 1023, 259, customers)
+    customer = nurand(draw, 1023, 259, customers)
     lines = sorted(
-        Line(sometimes_remote(draw, 0.01, warehouse, warehouses), skewed(draw, 8191, 7911, items), draw.between(1, 10))
+        OrderLine(
+            home_or_remote(draw, 0.01, warehouse, warehouses), nurand(draw, 8191, 7911, items), draw.between(1, 10)
+        )
         for _ in range(draw.between(5, 15))
     )
     if draw.chance(0.01):  # an invalid item, which causes a rollback
@@ -283,13 +285,13 @@ async def new_order(
 
     await db.sql(
         f"""SELECT w_tax, c_discount, c_last, c_credit
-            FROM {prefix}customer JOIN {prefix}warehouse ON w_id = c_w_id WHERE {THE_CUSTOMER}""",
+            FROM {prefix}customer JOIN {prefix}warehouse ON w_id = c_w_id WHERE {BY_CUSTOMER}""",
         *(warehouse, district, customer),
     )
     [(order, _tax)] = await db.sql(
-        f"SELECT d_next_o_id, d_tax FROM {prefix}district WHERE {THE_DISTRICT} FOR UPDATE", warehouse, district
+        f"SELECT d_next_o_id, d_tax FROM {prefix}district WHERE {BY_DISTRICT} FOR UPDATE", warehouse, district
     )
-    await db.sql(f"UPDATE {prefix}district SET d_next_o_id = $3 WHERE {THE_DISTRICT}", warehouse, district, order + 1)
+    await db.sql(f"UPDATE {prefix}district SET d_next_o_id = $3 WHERE {BY_DISTRICT}", warehouse, district, order + 1)
     key = (warehouse, district, order)
     is_local = all(line.supplier == warehouse for line in lines)
     await insert(db, prefix, "orders", (*key, customer, datetime.now(), None, len(lines), int(is_local)))
@@ -315,9 +317,9 @@ async def payment(
     warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
     district = draw.between(1, DISTRICTS)
     amount = draw.between(100, 500_000) * CENT
-    await db.sql(f"UPDATE {prefix}district SET d_ytd = d_ytd + $3 WHERE {THE_DISTRICT}", warehouse, district, amount)
+    await db.sql(f"UPDATE {prefix}district SET d_ytd = d_ytd + $3 WHERE {BY_DISTRICT}", warehouse, district, amount)
     [(district_name, *_address)] = await db.sql(
-        f"SELECT d_name, d_street_1, d_street_2, d_city, d_state, d_zip FROM {prefix}district WHERE {THE_DISTRICT}",
+        f"SELECT d_name, d_street_1, d_street_2, d_city, d_state, d_zip FROM {prefix}district WHERE {BY_DISTRICT}",
         *(warehouse, district),
     )
     await db.sql(f"UPDATE {prefix}warehouse SET w_ytd = w_ytd + $2 WHERE w_id = $1", warehouse, amount)
@@ -326,7 +328,7 @@ async def payment(
         warehouse,
     )
 
-    payer_warehouse = sometimes_remote(draw, 0.15, warehouse, warehouses)
+    payer_warehouse = home_or_remote(draw, 0.15, warehouse, warehouses)
     payer_district = district if payer_warehouse == warehouse else draw.between(1, DISTRICTS)
     payer = (
         payer_warehouse,
@@ -335,18 +337,16 @@ async def payment(
     )
     [(credit, *_details)] = await db.sql(
         f"""SELECT c_credit, c_first, c_middle, c_last, c_street_1, c_street_2, c_city, c_state, c_zip, c_phone,
-            c_since, c_credit_lim, c_discount, c_balance FROM {prefix}customer WHERE {THE_CUSTOMER} FOR UPDATE""",
+            c_since, c_credit_lim, c_discount, c_balance FROM {prefix}customer WHERE {BY_CUSTOMER} FOR UPDATE""",
         *payer,
     )
     pay = "c_balance = c_balance - $4, c_ytd_payment = c_ytd_payment + $4, c_payment_cnt = c_payment_cnt + 1"
     if credit == "BC":  # bad credit
-        [(notes,)] = await db.sql(f"SELECT c_data FROM {prefix}customer WHERE {THE_CUSTOMER}", *payer)
+        [(notes,)] = await db.sql(f"SELECT c_data FROM {prefix}customer WHERE {BY_CUSTOMER}", *payer)
         notes = " ".join(map(str, (*payer, warehouse, district, amount, notes)))
-        await db.sql(
-            f"UPDATE {prefix}customer SET {pay}, c_data = $5 WHERE {THE_CUSTOMER}", *payer, amount, notes[:500]
-        )
+        await db.sql(f"UPDATE {prefix}customer SET {pay}, c_data = $5 WHERE {BY_CUSTOMER}", *payer, amount, notes[:500])
     else:
-        await db.sql(f"UPDATE {prefix}customer SET {pay} WHERE {THE_CUSTOMER}", *payer, amount)
+        await db.sql(f"UPDATE {prefix}customer SET {pay} WHERE {BY_CUSTOMER}", *payer, amount)
     history_data = f"{warehouse_name}    {district_name}"
     await insert(db, prefix, "history", (*payer, warehouse, district, datetime.now(), amount, history_data))
 
@@ -358,7 +358,7 @@ async def order_status(
     warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
     district = draw.between(1, DISTRICTS)
     customer = (warehouse, district, await find_customer(db, draw, prefix, warehouse, district, customers))
-    await db.sql(f"SELECT c_balance, c_first, c_middle, c_last FROM {prefix}customer WHERE {THE_CUSTOMER}", *customer)
+    await db.sql(f"SELECT c_balance, c_first, c_middle, c_last FROM {prefix}customer WHERE {BY_CUSTOMER}", *customer)
     [(order, _entered_at, _carrier)] = await db.sql(
         f"""SELECT o_id, o_entry_d, o_carrier_id FROM {prefix}orders WHERE o_w_id = $1 AND o_d_id = $2 AND o_c_id = $3
             ORDER BY o_id DESC LIMIT 1""",
@@ -391,16 +391,16 @@ async def delivery(db: Db, draw: Draw, prefix: str, warehouses: int, threadcount
 
     # Each read follows the update of its rows, so it also sees an order that is newer than the transaction's snapshot.
     await db.sql(f"DELETE FROM {prefix}new_order WHERE (no_w_id, no_d_id, no_o_id) IN ($1)", orders)
-    await db.sql(f"UPDATE {prefix}orders SET o_carrier_id = $2 WHERE {THE_ORDERS}", orders, carrier)
-    buyers = await db.sql(f"SELECT o_d_id, o_c_id FROM {prefix}orders WHERE {THE_ORDERS}", orders)
-    await db.sql(f"UPDATE {prefix}order_line SET ol_delivery_d = $2 WHERE {THEIR_LINES}", orders, datetime.now())
+    await db.sql(f"UPDATE {prefix}orders SET o_carrier_id = $2 WHERE {BY_ORDERS}", orders, carrier)
+    buyers = await db.sql(f"SELECT o_d_id, o_c_id FROM {prefix}orders WHERE {BY_ORDERS}", orders)
+    await db.sql(f"UPDATE {prefix}order_line SET ol_delivery_d = $2 WHERE {LINES_OF_ORDERS}", orders, datetime.now())
     totals = await db.sql(
-        f"SELECT ol_d_id, SUM(ol_amount) FROM {prefix}order_line WHERE {THEIR_LINES} GROUP BY ol_d_id", orders
+        f"SELECT ol_d_id, SUM(ol_amount) FROM {prefix}order_line WHERE {LINES_OF_ORDERS} GROUP BY ol_d_id", orders
     )
     for (district, customer), (_, total) in zip(sorted(buyers), sorted(totals), strict=True):
         await db.sql(
             f"""UPDATE {prefix}customer SET c_balance = c_balance + $4, c_delivery_cnt = c_delivery_cnt + 1
-                WHERE {THE_CUSTOMER}""",
+                WHERE {BY_CUSTOMER}""",
             *(warehouse, district, customer, total),
         )
 
@@ -411,9 +411,7 @@ async def stock_level(
 ) -> None:
     warehouse = choose_warehouse(db, draw, warehouses, threadcount, random_warehouse)
     district = draw.between(1, DISTRICTS) if random_warehouse else db.client // warehouses % DISTRICTS + 1
-    [(next_order,)] = await db.sql(
-        f"SELECT d_next_o_id FROM {prefix}district WHERE {THE_DISTRICT}", warehouse, district
-    )
+    [(next_order,)] = await db.sql(f"SELECT d_next_o_id FROM {prefix}district WHERE {BY_DISTRICT}", warehouse, district)
     await db.sql(
         f"""SELECT /*+ INL_JOIN({prefix}stock) */ COUNT(DISTINCT s_i_id)
             FROM {prefix}order_line JOIN {prefix}stock ON s_w_id = $1 AND s_i_id = ol_i_id

@@ -9,7 +9,7 @@ import sys
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from ycsbpy.deprecated import OldModules
+from ycsbpy.deprecated import MovedModuleFinder
 from ycsbpy.measure import notebook as _notebook
 from ycsbpy.version import __version__
 
@@ -77,7 +77,7 @@ __all__ = [
     "write_document",
 ]
 
-_HOMES = {
+_NAMES_BY_MODULE = {
     "ycsbpy._native.workload": ("Draw",),
     "ycsbpy.api": (
         "capacity",
@@ -108,17 +108,17 @@ _HOMES = {
     "ycsbpy.workload.base": ("Workload",),
     "ycsbpy.workload.core": ("CoreWorkload",),
 }
-_HOME_OF = {name: home for home, names in _HOMES.items() for name in names}
+_MODULE_BY_NAME = {name: home for home, names in _NAMES_BY_MODULE.items() for name in names}
 
-sys.meta_path.append(OldModules())
+sys.meta_path.append(MovedModuleFinder())
 _notebook.html = lambda summary: import_module("ycsbpy.report.notebook").html(summary)
 
 
 if not TYPE_CHECKING:  # otherwise, type checkers would accept every name
 
     def __getattr__(name: str) -> object:
-        if name in _HOME_OF:
-            value = getattr(import_module(_HOME_OF[name]), name)
+        if name in _MODULE_BY_NAME:
+            value = getattr(import_module(_MODULE_BY_NAME[name]), name)
             globals()[name] = value
             return value
         raise AttributeError(f"module 'ycsbpy' has no attribute {name!r}")

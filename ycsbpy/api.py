@@ -99,12 +99,12 @@ def load(
     On the main thread, Ctrl-C, SIGTERM and SIGHUP stop the load instead of your program. The summary then has the
     results so far, and its ``stopped_by`` is ``interrupt``.
     """
-    call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     try:
-        with call.on_given_table():
-            return _summary(call.do(call.resumed() if resume else call.job("load")))
+        with call.using_configured_table():
+            return _final_summary(call.run(call.build_resume_job() if resume else call.build_job("load")))
     except LoadComplete:
-        return _nothing_loaded()
+        return _empty_load_summary()
 
 
 def run(
@@ -132,10 +132,10 @@ def run(
     - ``junit``: a file for JUnit XML.
     - ``check``: run the scenario's checks afterwards. A failed check is a problem with exit code 3.
     """
-    call = _Call(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
+    call = _ApiCall(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
-    with call.on_given_table():
-        return _summary(call.do(call.job("run"), earlier, junit))
+    with call.using_configured_table():
+        return _final_summary(call.run(call.build_job("run"), earlier, junit))
 
 
 async def load_async(
@@ -155,13 +155,13 @@ async def load_async(
 
     ``stop.request()`` stops the load, which then returns the results so far. The other arguments are those of ``load``.
     """
-    call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     try:
-        with call.on_given_table():
-            job = await asyncio.to_thread(call.resumed) if resume else call.job("load")
-            return _summary(await call.do_async(job, stop))
+        with call.using_configured_table():
+            job = await asyncio.to_thread(call.build_resume_job) if resume else call.build_job("load")
+            return _final_summary(await call.run_async(job, stop))
     except LoadComplete:
-        return _nothing_loaded()
+        return _empty_load_summary()
 
 
 async def run_async(
@@ -183,10 +183,12 @@ async def run_async(
 ) -> Summary:
     """Run the operations of a workload on the running event loop. The arguments are those of ``run`` and
     ``load_async``."""
-    call = _Call(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
+    call = _ApiCall(files, database, {"check": check, **(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
-    with call.on_given_table():
-        return _summary(await call.do_async(await asyncio.to_thread(call.job, "run"), stop, earlier, junit))
+    with call.using_configured_table():
+        return _final_summary(
+            await call.run_async(await asyncio.to_thread(call.build_job, "run"), stop, earlier, junit)
+        )
 
 
 def capacity(
@@ -213,12 +215,12 @@ def capacity(
     The report's ``capacity.rate`` is the result. If the search has no result, ``capacity`` is ``None``, and the
     report's ``headlines`` say why.
     """
-    call = _Call(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
+    call = _ApiCall(files, database, {**(properties or {}), **more}, driver, workload, workers, save)
     earlier = read_baseline(baseline, fail_on, fail_inconclusive=fail_inconclusive)
     search = capacity_search(minutes, call.executor(), max_rate)
-    with call.on_given_table():
-        job = capacity_job(call.name, call.config(), minutes, driver=driver, workload=call.custom_workload)
-        return call.do(job, earlier, junit, search)
+    with call.using_configured_table():
+        job = capacity_job(call.database_name, call.config(), minutes, driver=driver, workload=call.custom_workload)
+        return call.run(job, earlier, junit, search)
 
 
 def replay(
@@ -243,12 +245,12 @@ def replay(
 
     The other arguments are those of ``load``.
     """
-    call = _Call(files, database, {**(properties or {}), **more}, driver, save=save)
+    call = _ApiCall(files, database, {**(properties or {}), **more}, driver, save=save)
     config = call.config()
     with replay_job(
-        trace, call.name, config, speed=speed, preload=preload, keep_misses=keep_misses, driver=driver
+        trace, call.database_name, config, speed=speed, preload=preload, keep_misses=keep_misses, driver=driver
     ) as job:
-        return _summary(call.do(job))
+        return _final_summary(call.run(job))
 
 
 def verify_data(
@@ -269,12 +271,17 @@ def verify_data(
 
     Raises ``DataIntegrityError`` if a record is missing or wrong, and ``ClusterError`` if a record cannot be read.
     """
-    call = _Call(files, database, {**(properties or {}), **more}, driver, None, workers, save)
+    call = _ApiCall(files, database, {**(properties or {}), **more}, driver, None, workers, save)
     if driver is not None and not driver.needs_tikv:
-        _check_loop(driver, "name the database instead")
+        _check_driver_loop(driver, "name the database instead")
     names = [str(log) for log in ((logs,) if isinstance(logs, str | Path) else logs)]
     result = verified(
-        call.name, call.config(), call.do, logs=names, driver=driver, on_workers=workers not in (None, 1, AUTO)
+        call.database_name,
+        call.config(),
+        call.run,
+        logs=names,
+        driver=driver,
+        on_workers=workers not in (None, 1, AUTO),
     )
     if result.error is not None:
         raise result.error
@@ -297,10 +304,10 @@ def drop(
     """
     from ycsbpy.commands import drop as dropping
 
-    call = _Call(files, database, {**(properties or {}), **more}, driver)
+    call = _ApiCall(files, database, {**(properties or {}), **more}, driver)
     if driver is not None and not driver.needs_tikv:
-        _check_loop(driver, "name the database instead")
-    return dropping.drop(call.name, call.config(), all_keys=all_keys, driver=driver)
+        _check_driver_loop(driver, "name the database instead")
+    return dropping.drop(call.database_name, call.config(), all_keys=all_keys, driver=driver)
 
 
 def table(summary: Summary) -> str:
@@ -311,7 +318,7 @@ def table(summary: Summary) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class _Call:
+class _ApiCall:
     """Turns the arguments that all API functions share into a job, and runs it."""
 
     files: Files
@@ -331,7 +338,7 @@ class _Call:
             raise UsageError(f"workload: pass a Workload object, not {workload!r:.80}; to name one, {to_name}")
 
     @property
-    def name(self) -> str:
+    def database_name(self) -> str:
         return split_database(self.database)[0] if self.driver is None else self.driver.name
 
     @property
@@ -359,22 +366,22 @@ class _Call:
         name = "check" if "check" in config.properties else "check.after"  # a scenario may have such a parameter
         return config.with_value(name, str(check).lower(), "check")
 
-    def on_given_table(self) -> AbstractContextManager[None]:
+    def using_configured_table(self) -> AbstractContextManager[None]:
         workload = self.custom_workload
         return nullcontext() if workload is None else borrowed_workload(workload, self.config())
 
-    def job(self, command: Command) -> Job:
-        return build_job(command, self.name, self.config(), driver=self.driver, workload=self.custom_workload)
+    def build_job(self, command: Command) -> Job:
+        return build_job(command, self.database_name, self.config(), driver=self.driver, workload=self.custom_workload)
 
-    def resumed(self) -> Job:
+    def build_resume_job(self) -> Job:
         if self.custom_workload is not None:
             raise UsageError("resume: the workload is made from the stored properties; name it instead of passing it")
-        return build_resume_job(self.name, self.config(), driver=self.driver)
+        return build_resume_job(self.database_name, self.config(), driver=self.driver)
 
     def executor(self) -> JobExecutor:
         return make_worker_executor(None if self.workers is None else str(self.workers))
 
-    def do(
+    def run(
         self,
         job: Job,
         baseline: Baseline | None = None,
@@ -382,13 +389,13 @@ class _Call:
         executor: JobExecutor | None = None,
     ) -> Document:
         job = self._with_reports(job, baseline, junit)
-        return _concluded(job, _run_and_wait(job, executor or self.executor()))
+        return _finalize(job, _run_and_wait(job, executor or self.executor()))
 
-    async def do_async(
+    async def run_async(
         self, job: Job, stop: StopSignal | None, baseline: Baseline | None = None, junit: str | Path | None = None
     ) -> Document:
         job = self._with_reports(job, baseline, junit)
-        return _concluded(job, await self.executor()(job, stop=stop))
+        return _finalize(job, await self.executor()(job, stop=stop))
 
     def _with_reports(self, job: Job, baseline: Baseline | None, junit: str | Path | None) -> Job:
         file = "" if self.save is None else str(self.save)
@@ -403,12 +410,12 @@ def _run_and_wait(job: Job, executor: JobExecutor) -> Document:
     """
     if not _has_event_loop():
         return run_job(job, executor=executor)
-    _check_loop(job.driver, f"write await ycsbpy.{job.command}_async(...)")
+    _check_driver_loop(job.driver, f"write await ycsbpy.{job.command}_async(...)")
     stop = StopSignal()
     return run_blocking(executor(job, stop=stop), stop.request)
 
 
-def _check_loop(driver: DriverBase | None, advice: str) -> None:
+def _check_driver_loop(driver: DriverBase | None, advice: str) -> None:
     if _has_event_loop() and isinstance(driver, Driver) and not capabilities_of(driver).any_loop:
         raise UsageError(f"this driver belongs to the running event loop: {advice}")
 
@@ -421,14 +428,14 @@ def _has_event_loop() -> bool:
     return True
 
 
-def _concluded(job: Job, document: Document) -> Document:
+def _finalize(job: Job, document: Document) -> Document:
     own = {**document.environment, "arguments": []}  # sys.argv belongs to the program that uses the library
     if warning := extension_warning(job.json_file, "JSON"):
         document = replace(document, warnings=(*document.warnings, f"save={warning}"))
     return finalize_report(job, replace(document, environment=own))[0]
 
 
-def _summary(document: Document) -> Summary:
+def _final_summary(document: Document) -> Summary:
     """Return the summary of the report's last phase, with all of the report's problems and warnings."""
     if not document.phases:
         raise Interrupted("interrupted before the first operation")
@@ -439,6 +446,6 @@ def _summary(document: Document) -> Summary:
     return replace(document.phases[-1], problems=tuple(problems))
 
 
-def _nothing_loaded() -> Summary:
+def _empty_load_summary() -> Summary:
     note = make_problem(ProblemKind.LOAD_COMPLETE, "nothing was written")
     return Summary("load", time.time_ns(), 0, 0, 0, None, Accounting(), {}, {}, problems=(note,))

@@ -78,18 +78,18 @@ class _LoopAlarm:
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self.loop = loop
-        self._order = itertools.count()
+        self._sequence = itertools.count()
         self._sleepers: list[tuple[int, int, asyncio.Future[None]]] = []
         self._armed_ns: int | None = None
         self._fired_ns = 0
         self._handle: asyncio.TimerHandle | None = None
         self._timer = _new_timer()
         if self._timer is not None:
-            loop.add_reader(self._timer.fileno(), self._fired)
+            loop.add_reader(self._timer.fileno(), self._on_timer)
 
     def wait_until(self, deadline_ns: int) -> asyncio.Future[None]:
         sleeper: asyncio.Future[None] = self.loop.create_future()
-        heapq.heappush(self._sleepers, (deadline_ns, next(self._order), sleeper))
+        heapq.heappush(self._sleepers, (deadline_ns, next(self._sequence), sleeper))
         if self._armed_ns is None or deadline_ns < self._armed_ns:
             self._arm()
         return sleeper
@@ -119,9 +119,9 @@ class _LoopAlarm:
         if self._handle is not None:
             self._handle.cancel()
         delay = max(0, earliest - time.monotonic_ns()) / NS_PER_SECOND
-        self._handle = self.loop.call_later(delay, self._fired)
+        self._handle = self.loop.call_later(delay, self._on_timer)
 
-    def _fired(self) -> None:
+    def _on_timer(self) -> None:
         if self._timer is not None:
             self._timer.acknowledge()
         self._armed_ns = None

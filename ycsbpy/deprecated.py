@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     import click
 
-__all__ = ["OLD_DRIVERS", "OldModules", "current_driver", "keep_old_flag", "keep_old_names"]
+__all__ = ["OLD_DRIVERS", "MovedModuleFinder", "current_driver_name", "keep_old_flag", "keep_old_names"]
 
 _TIKV_PACKAGE = "ycsbpy.drivers.tikv"
 _TIKV_MODULES = {
@@ -29,7 +29,7 @@ _TIKV_MODULES = {
     "tikv_native": "native_driver",
     "tikv_python": "python_driver",
 }
-_MODULES = {
+_MOVED_MODULES = {
     "ycsbpy.cluster.pdhttp": "ycsbpy.observe.pd_http",
     "ycsbpy.cluster.picture": "ycsbpy.observe.snapshot",
     "ycsbpy.cluster.verdict": "ycsbpy.observe.health",
@@ -44,7 +44,7 @@ _MODULES = {
     "ycsbpy.parts": "ycsbpy.workload.compose",
     "ycsbpy.walk": "ycsbpy.commands.walk",
 }
-_NAMES = {
+_DEPRECATED_NAMES = {
     "ycsbpy.cluster": {"Judged": "ycsbpy.observe.waiting.VerificationResult"},
     "ycsbpy.cluster.picture": {
         "Picture": "ycsbpy.observe.snapshot.Snapshot",
@@ -60,7 +60,7 @@ _NAMES = {
     "ycsbpy.measure.summary": {"WindowStats": "ycsbpy.measure.window_stats.WindowStats"},
     "ycsbpy.workload.base": {"Phase": "ycsbpy.ops.Phase"},
 }
-_PARAMETERS = {
+_OLD_SIGNATURES = {
     "Judged": {"picture": "snapshot"},
     "Picture": {name: name for name in ("stores", "regions", "operators", "schedulers", "schedule", "replication")},
     "StoreFacts": {
@@ -70,16 +70,16 @@ _PARAMETERS = {
     "replication": {"picture": "snapshot"},
 }
 """For deprecated callables whose signature has changed: the old leading parameters in order, with their new names."""
-_KEYWORDS = {
+_RENAMED_KEYWORDS = {
     "ycsbpy.cluster.playground": {"Playground.__init__": ("say", "notify"), "Playground.attach": ("say", "notify")},
     "ycsbpy.commands.walk": {"walk": ("say", "notify")},
     "ycsbpy.drivers.base": {"modified": ("found", "reads")},
 }
-_MEMBERS = {
+_RENAMED_MEMBERS = {
     "ycsbpy.measure.summary": {"Series.merged": "__add__"},
     "ycsbpy.observe.waiting": {"VerificationResult.picture": "snapshot"},
 }
-_FLAGS = {
+_DEPRECATED_FLAGS = {
     "explain": ("interval", "allow_errors", "verbose", "exporter", "hlog", "hgrm"),
     "data": ("allow_errors", "exporter"),
     "capacity": ("duration",),
@@ -87,18 +87,18 @@ _FLAGS = {
 OLD_DRIVERS = {"tikv-python": "python"}
 
 
-class OldModules:
+class MovedModuleFinder:
     """An import hook for ``sys.meta_path`` that loads moved modules by their deprecated paths."""
 
     def find_spec(self, name: str, _path: object = None, _target: object = None) -> ModuleSpec | None:
         if name == _TIKV_PACKAGE:  # an empty package, so that its old modules can be imported
             return ModuleSpec(name, None, is_package=True)
-        return ModuleSpec(name, self) if name in _MODULES else None  # type: ignore[arg-type]  # importlib.abc is slow
+        return ModuleSpec(name, self) if name in _MOVED_MODULES else None  # type: ignore[arg-type]  # importlib.abc is slow
 
     def create_module(self, _spec: ModuleSpec) -> None: ...
 
     def exec_module(self, module: ModuleType) -> None:
-        new, old_names = import_module(_MODULES[module.__name__]), _NAMES.get(module.__name__, {})
+        new, old_names = import_module(_MOVED_MODULES[module.__name__]), _DEPRECATED_NAMES.get(module.__name__, {})
         _warn(module.__name__, new.__name__)
         vars(module).update({name: one for name, one in vars(new).items() if name[0] != "_" and name not in old_names})
         vars(module)["__all__"] = new.__all__
@@ -108,21 +108,21 @@ class OldModules:
 def keep_old_names(path: str) -> None:
     """Install the deprecated aliases of a module's names, class members and keyword arguments."""
     module = sys.modules[path]
-    for qualified_name, (old, new) in _KEYWORDS.get(path, {}).items():
-        owner, name = _owner(module, qualified_name)
+    for qualified_name, (old, new) in _RENAMED_KEYWORDS.get(path, {}).items():
+        owner, name = _resolve_owner(module, qualified_name)
         there = vars(owner)[name]
-        function = _with_keyword(getattr(there, "__func__", there), old, new)
+        function = _with_keyword_alias(getattr(there, "__func__", there), old, new)
         setattr(owner, name, classmethod(function) if isinstance(there, classmethod) else function)
-    for qualified_name, new in _MEMBERS.get(path, {}).items():
-        owner, name = _owner(module, qualified_name)
-        setattr(owner, name, _OldMember(qualified_name, new))
-    if path in _NAMES:
-        _add_names(module, _NAMES[path])
+    for qualified_name, new in _RENAMED_MEMBERS.get(path, {}).items():
+        owner, name = _resolve_owner(module, qualified_name)
+        setattr(owner, name, _DeprecatedMember(qualified_name, new))
+    if path in _DEPRECATED_NAMES:
+        _add_deprecated_names(module, _DEPRECATED_NAMES[path])
 
 
 def keep_old_flag(command: click.Command, option: Any) -> bool:
     """Return whether the option is deprecated for this command. If so, hide it and make it warn when used."""
-    if option.name not in _FLAGS.get(command.name or "", ()):
+    if option.name not in _DEPRECATED_FLAGS.get(command.name or "", ()):
         return False
 
     def used(context: click.Context, _option: object, value: object) -> object:
@@ -135,7 +135,7 @@ def keep_old_flag(command: click.Command, option: Any) -> bool:
     return True
 
 
-def current_driver(name: str) -> str:
+def current_driver_name(name: str) -> str:
     """Return the current name of a driver, with a warning if ``name`` is deprecated."""
     if name in OLD_DRIVERS:
         _warn(f"the driver {name}", OLD_DRIVERS[name])
@@ -150,18 +150,18 @@ def _warn(old: str, new: str) -> None:
     warnings.warn(f"{old} is deprecated; use {new}", DeprecationWarning, stacklevel=level)
 
 
-def _owner(module: ModuleType, qualified_name: str) -> tuple[Any, str]:
+def _resolve_owner(module: ModuleType, qualified_name: str) -> tuple[Any, str]:
     owner, _, name = qualified_name.rpartition(".")
     return getattr(module, owner) if owner else module, name
 
 
-class _Listed(str):
+class _StarImportName(str):
     """A deprecated name as listed in ``__all__``. ``import *`` passes this very object, and so triggers no warning."""
 
     __slots__ = ()
 
 
-def _add_names(module: Any, names: dict[str, str]) -> None:
+def _add_deprecated_names(module: Any, names: dict[str, str]) -> None:
     others = vars(module).get("__getattr__")
 
     def find(name: str) -> object:
@@ -169,21 +169,21 @@ def _add_names(module: Any, names: dict[str, str]) -> None:
             if others is None:
                 raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
             return others(name)
-        if not isinstance(name, _Listed):
+        if not isinstance(name, _StarImportName):
             _warn(f"{module.__name__}.{name}", names[name])
         home, _, new = names[name].rpartition(".")
         value = getattr(import_module(home), new)
-        return _with_parameters(value, _PARAMETERS[name]) if name in _PARAMETERS else value
+        return _with_old_signature(value, _OLD_SIGNATURES[name]) if name in _OLD_SIGNATURES else value
 
     module.__getattr__ = find
-    module.__all__ = _in_order({*map(_Listed, names), *module.__all__})
+    module.__all__ = _sort_exports({*map(_StarImportName, names), *module.__all__})
 
 
-def _in_order(names: Iterable[str]) -> list[str]:
+def _sort_exports(names: Iterable[str]) -> list[str]:
     return sorted(names, key=lambda name: (not name.isupper(), not name[0].isupper(), name))
 
 
-class _OldMember:
+class _DeprecatedMember:
     def __init__(self, old: str, new: str) -> None:
         self._old, self._new = old, new
 
@@ -193,7 +193,7 @@ class _OldMember:
         return getattr(owner if instance is None else instance, self._new)
 
 
-def _with_keyword(function: Callable[..., Any], old: str, new: str) -> Callable[..., Any]:
+def _with_keyword_alias(function: Callable[..., Any], old: str, new: str) -> Callable[..., Any]:
     """Wrap a function so that it also accepts a keyword argument by its deprecated name."""
     import inspect
 
@@ -212,19 +212,19 @@ def _with_keyword(function: Callable[..., Any], old: str, new: str) -> Callable[
     return call
 
 
-def _with_parameters(value: Any, first: dict[str, str]) -> Any:
+def _with_old_signature(value: Any, old_parameters: dict[str, str]) -> Any:
     """Wrap a function or class so that it accepts its old signature. A wrapped class creates ordinary instances."""
     import inspect
 
     now = inspect.signature(value).parameters
-    rest = [one for name, one in now.items() if name not in first.values()]
-    signature = inspect.Signature([*(now[new].replace(name=old) for old, new in first.items()), *rest])
+    rest = [one for name, one in now.items() if name not in old_parameters.values()]
+    signature = inspect.Signature([*(now[new].replace(name=old) for old, new in old_parameters.items()), *rest])
 
     def call(*arguments: Any, **keywords: Any) -> Any:
         given = signature.bind(*arguments, **keywords).arguments
         if "replication" in given:  # a Picture took this number from its settings
             given.setdefault("max_replicas", int(given["replication"].get("max-replicas", 3)))
-        return value(**{first.get(name, name): argument for name, argument in given.items()})
+        return value(**{old_parameters.get(name, name): argument for name, argument in given.items()})
 
     if isinstance(value, type):
         same = {"__call__": staticmethod(call), "__instancecheck__": lambda _, one: isinstance(one, value)}

@@ -26,11 +26,11 @@ class Format:
     key: str = "version"
 
     @property
-    def marker(self) -> dict[str, int]:
+    def version_field(self) -> dict[str, int]:
         """The version field that a writer adds to its JSON object."""
         return {self.key: self.version}
 
-    def version_of(self, data: Mapping[str, object], where: str) -> int:
+    def check_version(self, data: Mapping[str, object], where: str) -> int:
         """Return the format version of ``data``, which is 1 if the field is absent. ``where`` prefixes error messages.
 
         Raises ``NotSupportedError`` for a newer version, and ``UsageError`` for an invalid one.

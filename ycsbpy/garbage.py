@@ -9,33 +9,33 @@ from __future__ import annotations
 import atexit
 import gc
 
-__all__ = ["before_foreign_code", "collect_as_usual", "collect_seldom"]
+__all__ = ["restore_gc_for_user_code", "restore_gc_threshold", "suppress_gc"]
 
-_SELDOM = 200_003
+_STARTUP_GC_THRESHOLD = 200_003
 """The GC threshold during startup. It exceeds the objects that startup creates, and no program would pick it by
 chance."""
-_USUAL = gc.get_threshold()[0]
+_DEFAULT_GC_THRESHOLD = gc.get_threshold()[0]
 
 
-def collect_seldom() -> None:
+def suppress_gc() -> None:
     """Suppress garbage collection during startup and exit. Call this first in a process.
 
     At exit, threads are still joined, ``atexit`` handlers run, and the standard streams are flushed.
     """
-    gc.set_threshold(_SELDOM)
+    gc.set_threshold(_STARTUP_GC_THRESHOLD)
     atexit.register(gc.freeze)
 
 
-def collect_as_usual() -> None:
+def restore_gc_threshold() -> None:
     """Restore the normal GC threshold before measuring. A rare collection is a long pause, and would count as
     latency."""
-    if gc.get_threshold()[0] == _SELDOM:
+    if gc.get_threshold()[0] == _STARTUP_GC_THRESHOLD:
         gc.freeze()
         gc.unfreeze()  # all objects are now in the oldest generation, without a collection
-        gc.set_threshold(_USUAL)
+        gc.set_threshold(_DEFAULT_GC_THRESHOLD)
 
 
-def before_foreign_code() -> None:
+def restore_gc_for_user_code() -> None:
     """Restore normal garbage collection, including at exit. Call this before loading user or plugin code."""
-    collect_as_usual()
+    restore_gc_threshold()
     atexit.unregister(gc.freeze)

@@ -10,24 +10,24 @@ from __future__ import annotations
 import inspect
 from typing import Any
 
-__all__ = ["OverridableProperty", "has_method", "has_value"]
+__all__ = ["OverridableProperty", "has_attribute_of_type", "overrides_method"]
 
 _ABSENT = object()
 
 
-def has_method(plugin: object, base: type, name: str) -> bool:
+def overrides_method(plugin: object, base: type, name: str) -> bool:
     """Return whether a plugin instance or class overrides a method of ``base`` with a compatible signature."""
-    base_method, theirs = getattr(base, name), inspect.getattr_static(plugin, name, None)
+    base_method, attribute = getattr(base, name), inspect.getattr_static(plugin, name, None)
     if (
-        theirs is base_method
-        or not (callable(theirs) or hasattr(type(theirs), "__get__"))
-        or inspect.isdatadescriptor(theirs)
+        attribute is base_method
+        or not (callable(attribute) or hasattr(type(attribute), "__get__"))
+        or inspect.isdatadescriptor(attribute)
     ):
         return False
     try:
         method = getattr(plugin, name)
         parameters = list(inspect.signature(base_method).parameters.values())
-        if not isinstance(plugin, type) or not inspect.isfunction(theirs):  # it needs no self
+        if not isinstance(plugin, type) or not inspect.isfunction(attribute):  # it needs no self
             del parameters[0]
         keywords = {one.name: None for one in parameters if one.kind is one.KEYWORD_ONLY}
         inspect.signature(method).bind(*parameters[: len(parameters) - len(keywords)], **keywords)
@@ -40,7 +40,7 @@ def has_method(plugin: object, base: type, name: str) -> bool:
     return inspect.iscoroutinefunction(base_method) or not inspect.iscoroutinefunction(method)
 
 
-def has_value(plugin: object, name: str, kind: Any) -> bool:
+def has_attribute_of_type(plugin: object, name: str, kind: Any) -> bool:
     """Return whether a plugin instance or class has an attribute of the given type."""
     try:
         return isinstance(getattr(plugin, name, _ABSENT), kind)

@@ -25,7 +25,7 @@ class _Itimerspec(ctypes.Structure):
 _libc = ctypes.PyDLL(None, use_errno=True)  # unlike CDLL, it keeps the GIL: these calls return immediately
 
 
-def _checked(result: int) -> int:
+def _check_errno(result: int) -> int:
     if result < 0:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
     return result
@@ -35,7 +35,7 @@ class TimerFd:
     """A timer whose file descriptor becomes readable at the deadline. Garbage collection closes the descriptor."""
 
     def __init__(self) -> None:
-        self._fd = _checked(_libc.timerfd_create(time.CLOCK_MONOTONIC, os.O_NONBLOCK | os.O_CLOEXEC))
+        self._fd = _check_errno(_libc.timerfd_create(time.CLOCK_MONOTONIC, os.O_NONBLOCK | os.O_CLOEXEC))
         self.close = weakref.finalize(self, os.close, self._fd)
 
     def fileno(self) -> int:
@@ -45,7 +45,7 @@ class TimerFd:
         """Set the timer's deadline, which may be in the past."""
         seconds, ns = divmod(max(deadline_ns, 1), 1_000_000_000)  # 0 would stop the timer
         new = ctypes.byref(_Itimerspec(0, 0, seconds, ns))
-        _checked(_libc.timerfd_settime(self._fd, TFD_TIMER_ABSTIME, new, None))
+        _check_errno(_libc.timerfd_settime(self._fd, TFD_TIMER_ABSTIME, new, None))
 
     def acknowledge(self) -> None:
         """Make the descriptor unreadable until the next deadline."""

@@ -1,6 +1,6 @@
 """A small HTTP server that runs on the current event loop and rejects cross-site requests.
 
-A handler is a plain or async function that takes a ``Request`` and returns its ``Response``. ``pages`` and ``routed``
+A handler is a plain or async function that takes a ``Request`` and returns its ``Response``. ``page_router`` and ``make_router``
 combine handlers.
 """
 
@@ -27,11 +27,21 @@ from tornado.netutil import add_accept_handler
 
 from ycsbpy.webguard import rejection_reason
 
-__all__ = ["Handler", "Request", "Response", "Route", "json_response", "listen", "pages", "routed", "serving"]
+__all__ = [
+    "Handler",
+    "Request",
+    "Response",
+    "Route",
+    "json_response",
+    "listen",
+    "make_router",
+    "page_router",
+    "serving",
+]
 
 log = logging.getLogger(__name__)
 
-MAX_BODY = 8 << 20
+MAX_BODY_BYTES = 8 << 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,10 +54,10 @@ class Request:
     headers: Mapping[str, str]
     body: bytes
     query_pairs: tuple[tuple[str, str], ...] = ()
-    parts: Mapping[str, str] = field(default_factory=dict)
+    path_parameters: Mapping[str, str] = field(default_factory=dict)
     """The path parameters, from the named groups of the route's regular expression."""
 
-    def values(self, name: str) -> list[str]:
+    def query_values(self, name: str) -> list[str]:
         """Return all values of a repeated query parameter."""
         return [value for key, value in self.query_pairs if key == name]
 
@@ -70,12 +80,12 @@ def json_response(value: Any) -> Response:
     return Response(json.dumps(value), "application/json; charset=utf-8")
 
 
-def pages(handlers: Mapping[str, Handler]) -> Handler:
+def page_router(handlers: Mapping[str, Handler]) -> Handler:
     """Return a handler that dispatches GET and HEAD requests by exact path."""
-    return routed([("GET HEAD", re.escape(path), handler) for path, handler in handlers.items()])
+    return make_router([("GET HEAD", re.escape(path), handler) for path, handler in handlers.items()])
 
 
-def routed(
+def make_router(
     routes: Iterable[Route], not_found: str = "404: Not Found", not_allowed: str = "405: Method Not Allowed"
 ) -> Handler:
     """Return a handler that dispatches to the first matching route. The two strings are the 404 and 405 bodies."""
@@ -87,7 +97,9 @@ def routed(
             if match := path.fullmatch(request.path):
                 if request.method in methods:
                     return handler(
-                        replace(request, parts={name: unquote(text) for name, text in match.groupdict().items()})
+                        replace(
+                            request, path_parameters={name: unquote(text) for name, text in match.groupdict().items()}
+                        )
                     )
                 allowed.update(methods)
         if allowed:
@@ -117,8 +129,10 @@ async def serving(listener: socket.socket, handler: Handler, host: str) -> Async
         return Response(f"{problem}\n", status=403) if problem else handler(request)
 
     listener.setblocking(False)
-    server = HTTPServer(_Exchanges(guarded), max_body_size=sys.maxsize)
-    stop = add_accept_handler(listener, lambda accepted, address: server.handle_stream(_Stream(accepted), address))
+    server = HTTPServer(_ConnectionDelegate(guarded), max_body_size=sys.maxsize)
+    stop = add_accept_handler(
+        listener, lambda accepted, address: server.handle_stream(_HttpOnlyStream(accepted), address)
+    )
     try:
         yield
     finally:
@@ -127,7 +141,7 @@ async def serving(listener: socket.socket, handler: Handler, host: str) -> Async
         await server.close_all_connections()
 
 
-class _Stream(IOStream):
+class _HttpOnlyStream(IOStream):
     """A stream that rejects non-HTTP data, such as TLS, at once. Tornado would wait for the end of the headers."""
 
     _began = False
@@ -142,15 +156,15 @@ class _Stream(IOStream):
         return count
 
 
-class _Exchanges(httputil.HTTPServerConnectionDelegate):
+class _ConnectionDelegate(httputil.HTTPServerConnectionDelegate):
     def __init__(self, handler: Handler) -> None:
         self._handler = handler
 
-    def start_request(self, server_conn: object, request_conn: httputil.HTTPConnection) -> _Exchange:
-        return _Exchange(self._handler, request_conn)
+    def start_request(self, server_conn: object, request_conn: httputil.HTTPConnection) -> _RequestDelegate:
+        return _RequestDelegate(self._handler, request_conn)
 
 
-class _Exchange(httputil.HTTPMessageDelegate):
+class _RequestDelegate(httputil.HTTPMessageDelegate):
     """Receives one HTTP request and sends the response."""
 
     def __init__(self, handler: Handler, connection: httputil.HTTPConnection) -> None:
@@ -164,7 +178,7 @@ class _Exchange(httputil.HTTPMessageDelegate):
         self._headers = headers
 
     def data_received(self, chunk: bytes) -> None:
-        if len(self._body) <= MAX_BODY:  # drain the rest: clients send everything before they read the response
+        if len(self._body) <= MAX_BODY_BYTES:  # drain the rest: clients send everything before they read the response
             self._body += chunk
 
     def finish(self) -> None:
@@ -182,8 +196,8 @@ class _Exchange(httputil.HTTPMessageDelegate):
     async def _build_response(self) -> Response:
         if self._version == "HTTP/1.1" and "Host" not in self._headers:
             return Response("the request has no Host header\n", status=400)
-        if len(self._body) > MAX_BODY:
-            return Response(f"the body has more than {MAX_BODY} bytes\n", status=413)
+        if len(self._body) > MAX_BODY_BYTES:
+            return Response(f"the body has more than {MAX_BODY_BYTES} bytes\n", status=413)
         query = tuple(parse_qsl(self._query, keep_blank_values=True, errors="surrogateescape"))
         try:
             response = self._handler(

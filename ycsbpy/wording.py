@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-__all__ = ["clock", "counted", "duration", "go_duration", "per_second", "seconds"]
+__all__ = ["format_clock", "format_count", "format_go_duration", "format_latency", "format_rate", "format_seconds"]
 
 _UNITS = ((1e9, "s"), (1e6, "ms"), (1e3, "µs"))
 
 
-def counted(number: int, noun: str) -> str:
+def format_count(number: int, noun: str) -> str:
     """Format a number with its noun: ``1 Region``, ``1,000 Regions``, ``0 Regions``."""
     return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"
 
 
-def duration(ns: float) -> str:
+def format_latency(ns: float) -> str:
     """Format a latency with two or three digits and its unit: ``640 µs``, ``4.8 ms``, ``12 ms``, ``1.3 s``."""
     for size, unit in _UNITS:
         if ns >= size * 0.9995:  # 999.6 µs are 1.0 ms
@@ -20,12 +20,12 @@ def duration(ns: float) -> str:
     return f"{ns / 1e3:.1f} µs"
 
 
-def per_second(rate: float) -> str:
+def format_rate(rate: float) -> str:
     """Format a rate without its unit: ``20,000``, ``12.5``, ``0.1``."""
     return f"{rate:,.0f}" if rate >= 100 else f"{rate:.3g}"
 
 
-def seconds(number: float) -> str:
+def format_seconds(number: float) -> str:
     """Format a duration: ``0.04 s``, ``5.3 s``, ``2 min 30 s``, ``1 h 05 min``."""
     if number < 59.95:
         return f"{number:.2f} s" if number < 0.1 else f"{number:.1f} s"
@@ -35,13 +35,13 @@ def seconds(number: float) -> str:
     return f"{minutes // 60} h {minutes % 60:02} min"
 
 
-def clock(number: float) -> str:
+def format_clock(number: float) -> str:
     """Format the time since the start like a clock: ``0:45``, ``2:30``, ``1:05:00``."""
     minutes, rest = divmod(int(number), 60)
     return f"{minutes}:{rest:02}" if minutes < 60 else f"{minutes // 60}:{minutes % 60:02}:{rest:02}"
 
 
-def go_duration(ns: int) -> str:
+def format_go_duration(ns: int) -> str:
     """Format a duration like Go: ``85.301µs``, ``1.743429045s``, ``1m30.5s``."""
     for size, unit in ((1, "ns"), (1_000, "µs"), (1_000_000, "ms")):
         if 0 < ns < 1000 * size:

@@ -10,7 +10,7 @@ from cxx_channels cimport is_whole
 
 from datetime import datetime as _datetime
 
-from ycsbpy.wording import counted as _counted
+from ycsbpy.wording import format_count as _counted
 
 cdef object datetime = _datetime
 

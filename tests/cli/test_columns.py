@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from ycsbpy.cli.columns import format_columns
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 
 def test_numbers_are_set_to_the_right_and_words_to_the_left() -> None:
@@ -23,4 +23,4 @@ def test_numbers_are_set_to_the_right_and_words_to_the_left() -> None:
     ("number", "text"), [(0, "0 Regions"), (1, "1 Region"), (2, "2 Regions"), (1000, "1,000 Regions")]
 )
 def test_one_is_singular(number: int, text: str) -> None:
-    assert counted(number, "Region") == text
+    assert format_count(number, "Region") == text

@@ -126,10 +126,10 @@ def test_a_sweep_of_the_last_version_is_continued_and_names_the_versions(tmp_pat
 
 
 def test_versions():
-    assert [Format("trace", 2).version_of(data, "t") for data in ({}, {"version": 2})] == [1, 2]
+    assert [Format("trace", 2).check_version(data, "t") for data in ({}, {"version": 2})] == [1, 2]
     for wrong in (0, "1", True, None):
         with pytest.raises(UsageError, match="not a number from 1"):
-            Format("trace").version_of({"version": wrong}, "t")
+            Format("trace").check_version({"version": wrong}, "t")
 
 
 def test_a_newer_report(tmp_path):

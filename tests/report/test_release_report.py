@@ -25,7 +25,7 @@ from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.report.variants import Point, Variant
 from ycsbpy.scenario.model_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
 from ycsbpy.statistics.comparison import Estimate
-from ycsbpy.wording import per_second
+from ycsbpy.wording import format_rate
 
 OLD, NEW = "tidb://root@db1/test", "tidb://root@db2/test"
 RUN = replace(reportkit.summary(6), target=None, problems=(), client_load=None, sql_scenario="oltp")
@@ -101,7 +101,7 @@ def test_new_is_compared_with_old_for_each_test_and_thread_count():
     for text in (str(result), sweep_report(result)):
         assert all(part in text for part in ("db2 (new) against db1 (old)", "-50%", "within ±"))
         assert "no difference" not in text
-        assert text.count(per_second(variants[2].figures["rate"].value / 2)) == 1
+        assert text.count(format_rate(variants[2].figures["rate"].value / 2)) == 1
     assert "QPS" in sweep_report(result)
 
 

@@ -13,7 +13,7 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import TOTAL, Accounting, Attempts, ClientLoad, ErrorCount, Interval, Series, Summary
 from ycsbpy.report.details import phase_details
 from ycsbpy.report.text import finished_banner, interval_lines, properties_lines, summary_table
-from ycsbpy.wording import go_duration
+from ycsbpy.wording import format_go_duration
 
 US = 1000
 SECOND = 1_000_000_000
@@ -84,7 +84,7 @@ def test_the_table_is_read_by_those_who_read_go_ycsb() -> None:
     ],
 )
 def test_durations_are_written_as_go_writes_them(ns: int, text: str) -> None:
-    assert go_duration(ns) == text
+    assert format_go_duration(ns) == text
 
 
 def test_service_and_response_time_have_their_own_lines() -> None:

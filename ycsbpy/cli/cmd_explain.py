@@ -31,7 +31,7 @@ from ycsbpy.jobs.job_files import input_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.distinct_files import check_distinct, check_files, report_files
 from ycsbpy.report.files import write_whole
-from ycsbpy.wording import counted, per_second, seconds
+from ycsbpy.wording import format_count, format_rate, format_seconds
 from ycsbpy.workload.boundaries import USUAL_STORES, region_boundaries, suggested_regions
 from ycsbpy.workload.explain import EARLIER_REGION_MIB, HOT, REGION_MIB, Explanation
 
@@ -194,14 +194,14 @@ def _format_job(name: str, job: Job | UsageError) -> str:
     settings = job.settings
     count = "operations without limit" if settings.operations is None else f"{settings.operations:,} operations"
     if steps := phase_plans(job, load_first=False)[-1].steps:
-        count = counted(sum(step.records for step in steps), "record")
+        count = format_count(sum(step.records for step in steps), "record")
     if settings.stages:
         length = sum(stage.seconds for stage in settings.stages)
-        count = f"about {mean_rate(settings.stages) * length:,.0f} operations in {seconds(length)}"
+        count = f"about {mean_rate(settings.stages) * length:,.0f} operations in {format_seconds(length)}"
     clients = f"{settings.threadcount:,} client{'s' * (settings.threadcount != 1)}"
-    pace = f"{per_second(settings.target)} per second" if settings.target else "as fast as possible"
+    pace = f"{format_rate(settings.target)} per second" if settings.target else "as fast as possible"
     if settings.stages:
-        pace = f"up to {per_second(max(stage.end for stage in settings.stages))} per second in stages"
+        pace = f"up to {format_rate(max(stage.end for stage in settings.stages))} per second in stages"
     limit = f", at most {settings.max_seconds:g} s" if settings.max_seconds else ""
     return f"{name:<8} {count} by {clients}, {pace}{limit}"
 

@@ -20,7 +20,7 @@ from ycsbpy.cluster import statedir
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Display, Phase, Row, Spec
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.wording import go_duration
+from ycsbpy.wording import format_go_duration
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -222,7 +222,7 @@ def _process_cells(row: Row) -> list[str]:
     counts = ["-" if count is None else str(count) for count in (row.regions, row.leaders)]
     store = str(row.store_id) if row.store_id else "-"
     return [
-        *[str(row.pid), str(row.role), row.ended or go_duration(round(row.uptime_s * 10) * 10**8)],
+        *[str(row.pid), str(row.role), row.ended or format_go_duration(round(row.uptime_s * 10) * 10**8)],
         *[row.name, store, row.address, row.state or "-", *counts],
     ]
 

@@ -15,7 +15,7 @@ from ycsbpy.cli.tls import tls_options
 from ycsbpy.cli.top_screen import format_store_table, live_cluster_view
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.timeline import Timeline, fetch_sample
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -47,7 +47,7 @@ def top(pd: str | None, interval: float, once: bool, as_json: bool, tls: TlsFile
     elif once or not sys.stdout.isatty():
         last = timeline.samples[-1]
         click.echo("\n".join(format_store_table(last.stores)))
-        click.echo(f"{counted(last.regions, 'Region')}, {counted(last.operators, 'operator')}")
+        click.echo(f"{format_count(last.regions, 'Region')}, {format_count(last.operators, 'operator')}")
     else:
         with quit_key_listener() as wait:
             watch_cluster(http, timeline, lambda: wait(interval))

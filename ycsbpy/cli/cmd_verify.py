@@ -29,7 +29,7 @@ from ycsbpy.cli.tls import tls_options
 from ycsbpy.cli.top_screen import format_store_table
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.verification import BALANCED_WITHIN_S, REST_S, STABLE_S, verify_balance, verify_replication
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -202,7 +202,7 @@ def _print_suspect_records(result: Verification, *, verbose: bool) -> None:
         shown = uncertain if verbose else uncertain[:_MAX_KEYS_SHOWN]
         more = f" and {len(uncertain) - len(shown):,} more (-v shows all)" if len(shown) < len(uncertain) else ""
         reason = "writes overlapped, or their outcome is unknown, so any of their values is correct"
-        echo.print_result(f"data: {counted(len(uncertain), 'record')} with more than one possible value: {reason}")
+        echo.print_result(f"data: {format_count(len(uncertain), 'record')} with more than one possible value: {reason}")
         echo.print_result(f"  {' '.join(shown)}{more}")
 
 
@@ -292,7 +292,7 @@ def _print_check(check_name: str, result: VerificationResult) -> None:
     for warning in verdict.warnings:
         echo.print_result(f"  note: {warning}")
     if reads := verdict.reads:
-        regions = f"{reads.read:,} of {counted(len(snapshot.regions), 'Region')}"
+        regions = f"{reads.read:,} of {format_count(len(snapshot.regions), 'Region')}"
         echo.print_result(f"  read: one key through its leader from {regions}, in {reads.seconds:.1f} s")
     for name, spread in verdict.spreads.items():
         low, high = (f"{value:.1f}".removesuffix(".0") for value in (spread.smallest, spread.largest))
@@ -300,8 +300,8 @@ def _print_check(check_name: str, result: VerificationResult) -> None:
         echo.print_result(f"  {name} per store: {low} to {high}{unit}, a difference of {spread.share:.0%} of the mean")
     if result.good:
         single = len(snapshot.regions) == 1
-        regions = counted(len(snapshot.regions), "Region")
-        replicas = f"{counted(snapshot.max_replicas, 'voter')} on distinct stores"
+        regions = format_count(len(snapshot.regions), "Region")
+        replicas = f"{format_count(snapshot.max_replicas, 'voter')} on distinct stores"
         if not snapshot.max_replicas:
             replicas = "the replicas that the placement rules ask for"
         leader = "" if reads is None or reads.without_key else ", and a leader"

@@ -9,7 +9,7 @@ import os
 import signal
 import sys
 
-from ycsbpy.garbage import collect_seldom
+from ycsbpy.garbage import suppress_gc
 
 __all__ = ["main"]
 
@@ -17,7 +17,7 @@ __all__ = ["main"]
 def main() -> None:
     """Run the ``ycsbpy`` command."""
     signal.signal(signal.SIGINT, signal.SIG_DFL)
-    collect_seldom()
+    suppress_gc()
     if sys.argv[1:] == ["--version"] and _print_version():
         return
     os.environ.setdefault("GRPC_VERBOSITY", "NONE")  # otherwise gRPC prints its own messages

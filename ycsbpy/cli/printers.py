@@ -27,7 +27,7 @@ from ycsbpy.report.text import finished_banner, interval_lines, properties_lines
 from ycsbpy.report.why import diagnosis_lines
 from ycsbpy.runner.run_problems import reword_after_client_warning
 from ycsbpy.runner.stop import MISTAKE
-from ycsbpy.wording import per_second
+from ycsbpy.wording import format_rate
 
 if TYPE_CHECKING:
     from ycsbpy.jobs.job import Job
@@ -146,7 +146,7 @@ class ResultPrinter(ABC):
     def _format_interval(self, interval: Interval) -> str:
         glance = interval.glance(service=self._job.settings.shown_latency is Latency.OP)
         batch = self._job.settings.batch  # the lines count calls
-        target = "" if interval.target is None else f"   target {per_second(interval.target / batch)}"
+        target = "" if interval.target is None else f"   target {format_rate(interval.target / batch)}"
         return glance.line(interval.end_ns / NS_PER_SECOND) + target
 
 

@@ -17,7 +17,7 @@ import click
 from ycsbpy.cli.echo import notify, wrap_for_terminal
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.report.live import format_progress, make_live_progress
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -59,7 +59,7 @@ class ProgressLine:
     def show(self, regions: int, operators: int, verdict: Verdict) -> None:
         """Show the Region and operator counts and the first remaining problem."""
         first = verdict.findings[0].text if verdict.findings else "passing; waiting until it is stable"
-        self.show_text(f"{counted(regions, 'Region')}, {counted(operators, 'operator')}: {first}")
+        self.show_text(f"{format_count(regions, 'Region')}, {format_count(operators, 'operator')}: {first}")
 
     def show_text(self, text: str) -> None:
         if self._is_terminal:

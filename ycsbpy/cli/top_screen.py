@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.cli.columns import format_columns
-from ycsbpy.wording import clock, counted
+from ycsbpy.wording import format_clock, format_count
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -73,10 +73,10 @@ def _render_view(timeline: Timeline, footer: str, width: int) -> RenderableType:
     replicas = sum(store.regions for store in last.stores)
     now = time.strftime("%H:%M:%S", time.localtime(timeline.started_at + last.at_s))
     head = (
-        f"{counted(last.regions, 'Region')}  {counted(replicas, 'replica')}  "
-        f"{counted(up, 'store')} Up  {counted(last.operators, 'operator')}  {now}"
+        f"{format_count(last.regions, 'Region')}  {format_count(replicas, 'replica')}  "
+        f"{format_count(up, 'store')} Up  {format_count(last.operators, 'operator')}  {now}"
     )
-    events = [Text(f"{clock(event.at_s):>8}  {event.text}") for event in timeline.events[-MAX_EVENTS_SHOWN:]]
+    events = [Text(f"{format_clock(event.at_s):>8}  {event.text}") for event in timeline.events[-MAX_EVENTS_SHOWN:]]
     return Group(Text(head, style="bold"), table, *events, *([Text(footer, style="dim")] if footer else []))
 
 

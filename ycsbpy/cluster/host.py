@@ -40,7 +40,7 @@ from ycsbpy.observe.pd_http import PdHttp, StoreView
 from ycsbpy.processes.child import ProcessSupervisor
 from ycsbpy.processes.folders import make_writable
 from ycsbpy.processes.open_files import raise_file_limit
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -318,7 +318,7 @@ class Host:
         if kv < 1:
             raise UsageError(f"the number of stores to add must be at least 1, not {kv}")
         async with self._backend_lock:
-            notify(f"Adding {counted(kv, 'store')}")
+            notify(f"Adding {format_count(kv, 'store')}")
             try:
                 added = await asyncio.to_thread(self._backend.scale_out, kv)
             finally:
@@ -395,7 +395,7 @@ class Host:
 
     def _notify_ready(self, seconds: float) -> None:
         count = sum(not store.leaving for store in self._topology.stores)
-        self._notify(f"{counted(count, 'store')} Up, every Region has a leader ({seconds:.1f} s)")
+        self._notify(f"{format_count(count, 'store')} Up, every Region has a leader ({seconds:.1f} s)")
         self._notify(f"PD Endpoints:   {','.join(self._topology.endpoints)}")
         if self._topology.dashboard:
             self._notify(f"Dashboard:      {self._topology.dashboard}")

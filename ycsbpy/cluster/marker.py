@@ -30,7 +30,7 @@ def read_marker(folder: Path) -> Topology | None:
     invalid, and ``UsageError`` if it is of a newer version."""
     try:
         stored = json.loads((folder / MARKER_FILE).read_text())
-        FOLDER_FORMAT.version_of(stored, str(folder))
+        FOLDER_FORMAT.check_version(stored, str(folder))
         return Topology.from_json(stored)
     except FileNotFoundError:
         return None
@@ -46,7 +46,7 @@ def read_marker(folder: Path) -> Topology | None:
 def write_marker(folder: Path, topology: Topology) -> None:
     """Replace the marker file. Raises ``ClusterError`` if that fails."""
     try:
-        replace_file(folder / MARKER_FILE, json.dumps(FOLDER_FORMAT.marker | topology.to_json()))
+        replace_file(folder / MARKER_FILE, json.dumps(FOLDER_FORMAT.version_field | topology.to_json()))
     except OSError as error:
         raise ClusterError(f"cannot write in {folder}: {error.strerror}") from None
 

@@ -148,13 +148,13 @@ class PlaygroundDir:
     def check_version(self) -> None:
         """Raise ``UsageError`` if a newer version of ycsbpy created the folder, to avoid modifying it."""
         if isinstance(state := read_json(self.path / "state.json"), dict):
-            FOLDER_FORMAT.version_of(state, str(self.path))
+            FOLDER_FORMAT.check_version(state, str(self.path))
 
     def write_topology(self, topology: Topology) -> None:
         """Replace the state file. Raises ``ClusterError`` if that fails."""
         try:
             replace_file(
-                self.path / "state.json", json.dumps(FOLDER_FORMAT.marker | topology.to_json(), indent=1) + "\n"
+                self.path / "state.json", json.dumps(FOLDER_FORMAT.version_field | topology.to_json(), indent=1) + "\n"
             )
         except OSError as error:
             raise ClusterError(f"cannot write the playground's state in {self.path}: {error.strerror}") from None

@@ -26,7 +26,7 @@ from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import take_snapshot
 from ycsbpy.processes.connections import cut_connections
 from ycsbpy.runner.stop import INTERRUPT
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -128,7 +128,7 @@ def with_check_results(checks: Iterable[Callable[[], str]], document: Document) 
     """Run the checks and add their results to a run's report. An interrupted run is not checked."""
     if not document.phases or document.phases[-1].stopped_by == INTERRUPT:
         return document
-    faults = counted(sum(event.kind == "fault" for event in document.events), "fault")
+    faults = format_count(sum(event.kind == "fault" for event in document.events), "fault")
     proofs, problems = [], []
     for check in checks:
         try:
@@ -238,7 +238,7 @@ class FaultInjector:
     def _cut_connections(self, fault: Fault) -> None:
         store = self._choose_store(fault)
         cut = cut_connections(store.pid)
-        self._record_fault(f"cut {counted(cut, 'connection')} of store {store.store_id}", store.store_id)
+        self._record_fault(f"cut {format_count(cut, 'connection')} of store {store.store_id}", store.store_id)
 
     def _move_leaders(self, fault: Fault) -> None:
         moved, refused = 0, list[ClusterError]()
@@ -254,9 +254,9 @@ class FaultInjector:
             except ClusterError as error:
                 refused.append(error)
         if moved:
-            self._record_fault(f"move the leaders of {counted(moved, 'Region')}")
+            self._record_fault(f"move the leaders of {format_count(moved, 'Region')}")
         if refused:
-            raise ClusterError(f"not possible for {counted(len(refused), 'Region')}: {refused[0]}")
+            raise ClusterError(f"not possible for {format_count(len(refused), 'Region')}: {refused[0]}")
 
     def _split(self, fault: Fault) -> None:
         table = self._tables[0]

@@ -45,7 +45,7 @@ from ycsbpy.runner.stop import StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
 from ycsbpy.tables.extent import workload_after_deletes
 from ycsbpy.tables.insert_position import first_unused_record
-from ycsbpy.wording import counted, duration
+from ycsbpy.wording import format_count, format_latency
 from ycsbpy.workload.given_table import keep_given_table
 
 if TYPE_CHECKING:
@@ -218,13 +218,13 @@ class _StepMeasurements:
             count = f"{late:,} of {total:,} {'operations' if slo.kind == TOTAL else slo.kind}"
             if slo.figure == "errors":
                 reasons.append(f"{count} failed")
-            elif duration(max(self.latency(slo), slo.limit)) == duration(slo.limit):
+            elif format_latency(max(self.latency(slo), slo.limit)) == format_latency(slo.limit):
                 failed = total - self.latencies(slo.kind).total
-                reasons.append(f"{count} {'failed or ' * bool(failed)}took over {duration(slo.limit)}")
+                reasons.append(f"{count} {'failed or ' * bool(failed)}took over {format_latency(slo.limit)}")
             elif slo == displayed_slo:
                 return ""
             else:
-                reasons.append(f"{slo.name} was {duration(self.latency(slo))}")
+                reasons.append(f"{slo.name} was {format_latency(self.latency(slo))}")
         return reasons[0] if reasons else ""
 
 
@@ -361,7 +361,9 @@ class _StepRunner:
             if plan.clients <= self._accepted_clients:
                 raise
             self.clients = self._max_clients = self._accepted_clients
-            self._notify(f"warning: {error}; the search goes on with {counted(self.clients, 'client')} (--threads)")
+            self._notify(
+                f"warning: {error}; the search goes on with {format_count(self.clients, 'client')} (--threads)"
+            )
             return await self._run_phase(replace(order, plan=replace(plan, clients=self.clients)))
         self._accepted_clients = plan.clients
         total = summary.series.get(TOTAL)
@@ -471,9 +473,7 @@ class RateSearch:
         displayed_slo = _displayed_slo(self._slos)
         reason = step.miss_reason(self._slos, displayed_slo)
         result = "met" if self._meets_slos(step) else "missed" + f": {reason}" * bool(reason)
-        return (
-            f"{step.rate:>11,.0f} ops/s   {displayed_slo.figure} {duration(step.latency(displayed_slo)):>6}   {result}"
-        )
+        return f"{step.rate:>11,.0f} ops/s   {displayed_slo.figure} {format_latency(step.latency(displayed_slo)):>6}   {result}"
 
     def _build_result(
         self, estimate: SearchResult, limit: Limit, client_rate: float, clients: int, nearest: _StepMeasurements
@@ -599,7 +599,7 @@ def _result_problems(capacity: Capacity, estimate: SearchResult, minutes: float,
     elif capacity.limit is Limit.TOO_STRICT:
         lowest = capacity.points[0]
         text = f"{capacity.objective} is missed at {lowest.rate:,.0f} operations per second already"
-        p99 = duration(lowest.percentiles_ns[99.0])
+        p99 = format_latency(lowest.percentiles_ns[99.0])
         yield make_problem(
             ProblemKind.OBJECTIVE_MISSED,
             f"{text}: {lowest.late:.0%} of them are late or failed, and p99 is {p99}",
@@ -612,7 +612,7 @@ def _result_problems(capacity: Capacity, estimate: SearchResult, minutes: float,
             text = "the last target rate that was tested at length missed the SLOs"
             yield make_problem(ProblemKind.NOT_HELD, f"{text}; {longer} gives more time")
         if estimate.stalls:
-            stalls = counted(estimate.stalls, "second")
+            stalls = format_count(estimate.stalls, "second")
             text = f"{stalls} with stalls decided the result, so another search can differ a lot"
             yield make_problem(ProblemKind.RARE_STALLS, f"{text}; {longer} averages over more of them")
         elif (

@@ -29,7 +29,7 @@ from ycsbpy.report.distinct_files import files_with_role
 from ycsbpy.runner.phase_runner import PhaseRequest, run_in_process
 from ycsbpy.runner.recorded_times import TraceSchedule
 from ycsbpy.runner.run_problems import is_client_bound, missed_target_problem
-from ycsbpy.wording import counted, seconds
+from ycsbpy.wording import format_count, format_seconds
 from ycsbpy.workload.trace import ReplayWorkload
 from ycsbpy.workload.trace_formats.reader import FilePath, TraceReader, TraceStream, files_of
 from ycsbpy.workload.trace_store import TraceStore
@@ -105,9 +105,9 @@ def replay_job(
             raise UsageError("--speed: this trace has no times; set a rate with --target")
         if not is_limited:
             config = config.with_value("operationcount", str(store.count), reader.name)
-        length = "" if times is None else f", which take {seconds(store.count / times.rate)}"
+        length = "" if times is None else f", which take {format_seconds(store.count / times.rate)}"
         rest = "; the rest is read during the run" * streams
-        notify(f"{reader.name}: {reader.format_name}; read {counted(store.count, 'operation')}{length}{rest}")
+        notify(f"{reader.name}: {reader.format_name}; read {format_count(store.count, 'operation')}{length}{rest}")
         with_ttls = can_expire and (streams or OpKind.INSERT in store.kinds_with_ttl)
         data_limits = capabilities.data_limits
         workload = ReplayWorkload(

@@ -18,7 +18,7 @@ from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.distinct_files import files_with_role
 from ycsbpy.tables.extent import ExpectedRecords
 from ycsbpy.tables.loaded_records import check_load_complete
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload, make_workload
 
@@ -148,7 +148,7 @@ def _verify_range(
         return Verification(text, count, _verification_error(check_all_records_read, document, count))
     result, first = strict_result(workload.strict_data), config.integer("insertstart")
     error, part = _verification_error(result.check, document, count), f", from record {first:,} on" if first else ""
-    text = "" if error else f"no acknowledged write is lost; {counted(count, 'record')} checked{part}"
+    text = "" if error else f"no acknowledged write is lost; {format_count(count, 'record')} checked{part}"
     return Verification(text, count, error, result.wrong, result.uncertain)
 
 
@@ -195,7 +195,7 @@ def _format_record_counts(document: Document, count: int) -> str:
     """Summarize how many of ``count`` records were found. If values are verified, missing records count as wrong."""
     phase = document.phases[-1]
     ended, wrong = phase.accounting, phase.integrity_violations
-    good = f"{ended.ok:,} of {counted(count, 'record')} {'is' if count == 1 else 'are'}"
+    good = f"{ended.ok:,} of {format_count(count, 'record')} {'is' if count == 1 else 'are'}"
     if wrong:
         return f"{good} correct, {wrong:,} missing or wrong, {ended.failed - wrong:,} could not be read"
     return f"{good} there, {ended.not_found:,} missing, {ended.failed:,} could not be read"
@@ -214,10 +214,12 @@ def check_all_records_read(document: Document, expected: int) -> int:
     if phase.integrity_violations or ended.not_found:
         example = f"; the first: {phase.integrity_example}" if phase.integrity_example else ": they are missing"
         wrong = ended.not_found + phase.integrity_violations
-        raise DataIntegrityError(f"{counted(wrong, 'record')} {'is' if wrong == 1 else 'are'} not as loaded{example}")
+        raise DataIntegrityError(
+            f"{format_count(wrong, 'record')} {'is' if wrong == 1 else 'are'} not as loaded{example}"
+        )
     if phase.stopped_by == "interrupt":
-        raise Interrupted(f"interrupted after {ended.done:,} of {counted(expected, 'record')}, all as loaded")
+        raise Interrupted(f"interrupted after {ended.done:,} of {format_count(expected, 'record')}, all as loaded")
     if ended.ok != expected:
         first = f": {phase.errors[0].error}" if phase.errors else ""
-        raise ClusterError(f"{counted(expected - ended.ok, 'record')} could not be read{first}")
+        raise ClusterError(f"{format_count(expected - ended.ok, 'record')} could not be read{first}")
     return ended.ok

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import DataIntegrityError, UsageError
 from ycsbpy.history.calls import read_history
 from ycsbpy.history.linearizable import find_violations
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -32,14 +32,14 @@ def check_history(file: Path, show: Callable[[str], None]) -> str:
             show(f"  {line}")
     if violations:
         first = violations[0]
-        wrong = f"{len(violations):,} of {counted(records, 'record')}"
+        wrong = f"{len(violations):,} of {format_count(records, 'record')}"
         raise DataIntegrityError(
             f"history: the responses for {wrong} contradict each other; {first.key}: {first.reason}"
         )
     if not calls:
         raise UsageError(f"{file}: contains no calls")
     rest = "" if is_complete else "; the run did not end normally, so reads whose write was not recorded are left out"
-    return f"one order explains all {calls:,} responses for {counted(records, 'record')}{rest}"
+    return f"one order explains all {calls:,} responses for {format_count(records, 'record')}{rest}"
 
 
 def _format_calls(calls: Sequence[HistoryCall]) -> list[str]:

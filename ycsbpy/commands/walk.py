@@ -43,7 +43,7 @@ from ycsbpy.observe.timeline import PdSampler, Sample, Timeline
 from ycsbpy.observe.verification import REST_S, STABLE_S, verify_balance, verify_replication
 from ycsbpy.processes.child import ProcessSupervisor, log_tail
 from ycsbpy.report.document import read_document
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -129,7 +129,7 @@ class Proof:
     def to_json(self) -> dict[str, Any]:
         """Return the results as a JSON-compatible dict, as written by ``--json``."""
         return {
-            **Format("walk document").marker,
+            **Format("walk document").version_field,
             "good": self.good,
             "error": str(self.error) if self.error else None,
             "plan": {**asdict(self.plan), "spec": self.plan.spec.to_json()},
@@ -200,9 +200,11 @@ class _TutorialRunner:
     def run_steps(self, stack: ExitStack) -> None:
         plan = self.plan
         voters = "every Region has its replicas on different stores, and a leader"
-        growth = f"{counted(plan.add, 'store')} added under load; PD moves Regions there and finishes"
-        first, second = (f"{counted(records, 'record')} acknowledged" for records in (plan.records, plan.more_records))
-        self._run_step("start", f"{counted(plan.spec.kv, 'store')} Up", lambda step: self._start(step, stack))
+        growth = f"{format_count(plan.add, 'store')} added under load; PD moves Regions there and finishes"
+        first, second = (
+            f"{format_count(records, 'record')} acknowledged" for records in (plan.records, plan.more_records)
+        )
+        self._run_step("start", f"{format_count(plan.spec.kv, 'store')} Up", lambda step: self._start(step, stack))
         self._run_step("load", first, lambda step: self._load(step, plan.records))
         self._run_step("replication", voters, self._verify_replication)
         self._run_step("load more", second, lambda step: self._load(step, plan.more_records))
@@ -245,7 +247,7 @@ class _TutorialRunner:
             "why": topology.why,
             **_snapshot_info(snapshot),
         }
-        step.saw = f"{counted(len(snapshot.stores), 'store')}, {_format_region_count(snapshot)}"
+        step.saw = f"{format_count(len(snapshot.stores), 'store')}, {_format_region_count(snapshot)}"
 
     def _load(self, step: Step, records: int) -> None:
         document = self._run_job("load", {"recordcount": records})
@@ -386,7 +388,7 @@ def _deduplicate_messages(notify: Callable[[str], None]) -> Callable[[str], None
 
 
 def _format_region_count(snapshot: Snapshot) -> str:
-    return counted(len(snapshot.regions), "Region")
+    return format_count(len(snapshot.regions), "Region")
 
 
 def _snapshot_info(snapshot: Snapshot) -> dict[str, Any]:

@@ -12,7 +12,7 @@ from ycsbpy.observe.region_panel import event_markers, leaders_panel, region_cha
 from ycsbpy.report.chart import ChartLine, Panel, render_chart
 from ycsbpy.report.document import environment
 from ycsbpy.report.page.template import standalone_page
-from ycsbpy.wording import counted, duration
+from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
     from ycsbpy.commands.walk import Proof, Step
@@ -44,7 +44,7 @@ def walk_report(result: Proof) -> str:
 
 def _title(result: Proof) -> str:
     stores = result.plan.spec.kv
-    return f"Replication and rebalancing from {stores} to {counted(stores + result.plan.add, 'store')}"
+    return f"Replication and rebalancing from {stores} to {format_count(stores + result.plan.add, 'store')}"
 
 
 def _render_header(result: Proof) -> str:
@@ -60,7 +60,7 @@ def _render_header(result: Proof) -> str:
     facts = result.steps[0].facts if result.steps else {}
     backend = f"{facts['backend']}: {facts['why']}" if "backend" in facts else plan.spec.backend
     sentence = (
-        f"{counted(plan.spec.kv, 'store')}; {plan.records:,} records, then {plan.more_records:,} with "
+        f"{format_count(plan.spec.kv, 'store')}; {plan.records:,} records, then {plan.more_records:,} with "
         f"{plan.threads} clients on {plan.conncount} connections per store; then {plan.add} more under load. "
         f"Backend {backend}."
     )
@@ -92,7 +92,7 @@ def _render_scale_out(metrics: dict[str, Any], timeline: Timeline) -> str:
     if metrics["p99_us_before"] and metrics["p99_us_after"]:
         before, after = metrics["p99_us_before"], metrics["p99_us_after"]
         parts.append(
-            f"<p>The p99 latency was {duration(before * 1e3)} before stores joined and {duration(after * 1e3)} "
+            f"<p>The p99 latency was {format_latency(before * 1e3)} before stores joined and {format_latency(after * 1e3)} "
             f"afterwards (medians over all seconds), a factor of {after / before:.1f}.</p>"
         )
     seconds = metrics["seconds"]

@@ -10,7 +10,7 @@ import re
 from dataclasses import dataclass
 
 from ycsbpy.config.values import Bounds, Kind, Value, parse_value
-from ycsbpy.deprecated import current_driver
+from ycsbpy.deprecated import current_driver_name
 
 __all__ = ["Property", "Refusal", "Section", "Tool"]
 
@@ -100,7 +100,7 @@ class Property:
         """Parse `text` as a value of this property. A ``ValueError``'s message is worded to follow the property
         name."""
         if self.aliases:
-            text = current_driver(text.strip()) if self.name == "tikv.driver" else text.strip()
+            text = current_driver_name(text.strip()) if self.name == "tikv.driver" else text.strip()
             text = next((value for alias, value in self.aliases if alias.lower() == text.lower()), text)
         return parse_value(self.kind, text, Bounds(self.choices, self.minimum, self.maximum))
 

@@ -9,7 +9,7 @@ from ycsbpy.diagnosis.causes import SLOW_ROUND_TRIP_NS
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import SLOW_NETWORK, Finding
 from ycsbpy.ops import TOTAL
-from ycsbpy.wording import counted, duration
+from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -39,7 +39,7 @@ def detect_slow_network(run: PhaseMetrics, operation: Breakdown, round_trip_ns: 
         return None
     trips = max(1, round(operation.of("network") / round_trip_ns))
     name = "an operation" if operation.operation == TOTAL else operation.operation
-    evidence = f"{name} waits for {counted(trips, 'round trip')} of {duration(round_trip_ns)}"
+    evidence = f"{name} waits for {format_count(trips, 'round trip')} of {format_latency(round_trip_ns)}"
     advice = "Run ycsbpy nearer to the server" + ", or make fewer calls" * (trips > 1 and bool(run.summary.calls))
     return Cause(Finding(SLOW_NETWORK, "Slow network", evidence, advice, run.time_in("network").ns))
 
@@ -68,7 +68,7 @@ def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[CallProfile]) -> 
         else:
             continue
         if ns >= _MIN_TIME_FRACTION * call.operation_ns:
-            evidence = f"{call.operation} {sends}, one after the other, and waits {duration(each_ns)} for each"
+            evidence = f"{call.operation} {sends}, one after the other, and waits {format_latency(each_ns)} for each"
             return Cause(
                 Finding("round_trips", "Many small calls", evidence, _batching_advice(call), ns / run.operations), call
             )

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.ops import TOTAL
-from ycsbpy.wording import duration
+from ycsbpy.wording import format_latency
 
 if TYPE_CHECKING:
     from ycsbpy.diagnosis.figures import LatencyComponent
@@ -56,7 +56,7 @@ def slow_disk_finding(log: str, sync_ns: float, where: str, time: LatencyCompone
 
     ``where`` is appended to the sync duration. ``setting`` is the server setting for the log's location.
     """
-    takes = f"{duration(sync_ns)} {where}".strip()
+    takes = f"{format_latency(sync_ns)} {where}".strip()
     evidence = f"syncing the {log} takes {takes}, and explains {format_time_fraction(time)}"
     advice = f"Put the {log} on a faster disk"
     if setting:

@@ -20,7 +20,7 @@ from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, MIN_DIAGNOSED_DURATION_S
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.measure.store_facts import shift_timestamps
 from ycsbpy.ops import TOTAL
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -223,4 +223,4 @@ def _missing_metric_names(store: Store) -> list[str]:
 
 
 def _format_stores(stores: Sequence[Store]) -> str:
-    return f"store {stores[0].id}" if len(stores) == 1 else counted(len(stores), "store")
+    return f"store {stores[0].id}" if len(stores) == 1 else format_count(len(stores), "store")

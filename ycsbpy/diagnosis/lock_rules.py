@@ -11,7 +11,7 @@ from ycsbpy.diagnosis.server_figures import MIN_EVENTS
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY, LOCK_ACTIVITIES, Activity
 from ycsbpy.runner.contention import conflict_costs, count_conflict_failures
-from ycsbpy.wording import counted, duration
+from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
     from ycsbpy.diagnosis.calls import CallProfile
@@ -60,7 +60,7 @@ def detect_conflicts(server: ServerMetrics, operation: Breakdown) -> Cause | Non
     if not facts:
         return None
     if (deadlocks := round(server.counters.of("deadlocks"))) and title in ("Locks", "Contention"):
-        facts.append(f"the server also ended {counted(deadlocks, 'deadlock')}")
+        facts.append(f"the server also ended {format_count(deadlocks, 'deadlock')}")
     if holding := _describe_idle_in_transaction(server, operation):
         facts.append(holding)
         advice = advice if title == "Deadlocks" else "Move that out of the transaction, or before its first lock"
@@ -107,21 +107,23 @@ def _describe_aborts(server: ServerMetrics) -> tuple[str, list[str], str]:
         is_frequent or _max_deadlock_wait_ns(server, deadlocks) >= NOTABLE_FRACTION * run.total_service_ns
     ):
         advice = "Let all transactions lock their rows in the same order"
-        return "Deadlocks", [f"the server ended {counted(deadlocks, 'deadlock')}", *facts], advice
+        return "Deadlocks", [f"the server ended {format_count(deadlocks, 'deadlock')}", *facts], advice
     if is_frequent and others:
-        evidence = counted(others, "serialization failure") + f" and {counted(deadlocks, 'deadlock')}" * bool(deadlocks)
+        evidence = format_count(others, "serialization failure") + f" and {format_count(deadlocks, 'deadlock')}" * bool(
+            deadlocks
+        )
         advice = "Let transactions share fewer rows, use fewer clients, or a lower isolation level if that is safe"
         if counters.is_tidb:
             advice = "Let transactions share fewer rows, use fewer clients, or tidb_txn_mode=pessimistic"
-            return "Write conflicts", [f"TiDB rejected {counted(others, 'commit')}", *facts], advice
+            return "Write conflicts", [f"TiDB rejected {format_count(others, 'commit')}", *facts], advice
         return "Serialization failures", [f"the server reported {evidence}", *facts], advice
     if is_frequent and not lost:
-        facts.append(f"{failed:,} of {counted(run.operations, 'operation')} failed with a conflict")
+        facts.append(f"{failed:,} of {format_count(run.operations, 'operation')} failed with a conflict")
     repeated = counters.of("conflicts") * server.benchmark_fraction
     if server.writes and repeated >= max(
         MIN_EVENTS, NOTABLE_FRACTION * server.writes * server.records / run.operations
     ):
-        facts.append(f"{counted(server.writes, 'write')} met {repeated:,.0f} write conflicts")
+        facts.append(f"{format_count(server.writes, 'write')} met {repeated:,.0f} write conflicts")
     return "Contention" if facts else "", facts, ""
 
 
@@ -188,4 +190,4 @@ def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -
     scenario_ns = counts.own_in_transactions_ns / holder.count
     if scenario_ns < max(_SLOW_SCENARIO_CODE_NS, (holder.service_ns - holder.of("lock_waits", "locks")) / 3):
         return ""
-    return f"{name} keeps its transaction open for {duration(scenario_ns)} of its own code or sleep"
+    return f"{name} keeps its transaction open for {format_latency(scenario_ns)} of its own code or sleep"

@@ -32,7 +32,7 @@ from ycsbpy.measure.silences import has_outage
 from ycsbpy.runner.client_estimate import too_few_clients
 from ycsbpy.runner.contention import conflict_costs, count_conflict_failures, count_conflicts
 from ycsbpy.runner.run_problems import cpu_advice, is_client_bound
-from ycsbpy.wording import counted, duration, seconds
+from ycsbpy.wording import format_count, format_latency, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -173,7 +173,7 @@ def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
     time = run.time_in("timestamps")
     if time.ns < 2 * _NS_PER_MS or time.fraction < 2 * NOTABLE_FRACTION or is_client_bound(run.summary):
         return None
-    evidence = f"an operation waits {duration(time.ns)} for PD, {format_time_fraction(time)}"
+    evidence = f"an operation waits {format_latency(time.ns)} for PD, {format_time_fraction(time)}"
     advice = "Check the CPU of PD's leader and the network to it"
     return Finding("slow_timestamps", "Slow timestamps", evidence, advice, time.ns)
 
@@ -259,11 +259,11 @@ def detect_slow_store(run: PhaseMetrics) -> Finding | None:
     if excess < 0.8 * NOTABLE_FRACTION:
         return None
     served, usual = run.requests_by_store[store], run.expected_latency_ns(store)
-    evidence = f"{format_stores(run, [store])} takes {duration(served.mean_ns)} for a request"
+    evidence = f"{format_stores(run, [store])} takes {format_latency(served.mean_ns)} for a request"
     if usual:
-        evidence += f", the others {duration(usual)}"
+        evidence += f", the others {format_latency(usual)}"
     if served.latencies is not None and served.stalled_ns > NOTABLE_FRACTION * served.mean_ns:
-        evidence += f"; it stalls for up to {duration(served.latencies.max_ns)}"
+        evidence += f"; it stalls for up to {format_latency(served.latencies.max_ns)}"
     advice = "Check its machine for pauses, CPU limits, its disk and its network"
     ns = excess * (run.service_ns - run.time_in("scenario", "timestamps").ns)
     return Finding("slow_store", "Slow store", evidence, advice, ns, (store,))
@@ -282,7 +282,7 @@ def detect_saturated_host(run: PhaseMetrics) -> Finding | None:
     evidence = f"{hosts[0].used:.1f} of {hosts[0].cores:g} cores are busy on "
     evidence += f"{'the machine of ' * (len(hosts) == 1)}{format_stores(run, stores)}"
     if queued := run.time_in(*_QUEUE_STAGES).ns:
-        evidence += f"; an operation waits {duration(queued)} for threads"
+        evidence += f"; an operation waits {format_latency(queued)} for threads"
     advice = "Give each store a machine of its own" if len(hosts[0].stores) > 1 else "Add cores or stores"
     return Finding(
         "full_host", "Stores' CPU", evidence, advice, ns * _inherent_load_fraction(run, stores), tuple(stores)
@@ -312,7 +312,7 @@ def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:
         if time.fraction * share < NOTABLE_FRACTION:
             continue
         used, size = max((store.rate(f"cpu.{name}"), pool_size(store, name)) for store in full)
-        threads = f" with {counted(size, 'thread')}" if size else ""
+        threads = f" with {format_count(size, 'thread')}" if size else ""
         evidence = f"it uses {used:.1f} cores{threads} on {format_stores(run, stores)}, and takes up to {format_time_fraction(time)}"
         advice = f"Raise {pool.setting}" if pool.setting else "An embedded store has only one; measure a real TiKV"
         if used < SATURATION_THRESHOLD * size:
@@ -397,7 +397,7 @@ def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
         worst = max(growing, key=lambda store: store.points[-1].debt_bytes)
         first, last = worst.figures.get("first_debt", 0.0) / _MIB, worst.points[-1].debt_bytes / _MIB
         evidence.append(
-            f"data that waits for compaction grew from {first:,.0f} to {last:,.0f} MiB in {seconds(worst.seconds)} on "
+            f"data that waits for compaction grew from {first:,.0f} to {last:,.0f} MiB in {format_seconds(worst.seconds)} on "
             f"{format_stores(run, [worst.id])}, so this throughput will not last"
         )
     if not evidence:

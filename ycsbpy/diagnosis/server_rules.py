@@ -25,7 +25,7 @@ from ycsbpy.measure.diagnosis import (
 from ycsbpy.measure.problems import BUSY_MACHINE, ProblemKind, has_problem
 from ycsbpy.measure.silences import has_outage
 from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY
-from ycsbpy.wording import counted, duration
+from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -123,7 +123,7 @@ def server_event_findings(counters: ServerCounters) -> tuple[Finding, ...]:
             advice = "That has ended its sessions, but the records are in the stores; see its log, and repeat the run"
         found.append(Finding(RESTART_RULE, "Server restarted", evidence, advice))
     if evicted := round(counters.of("evictions")):
-        evidence = f"the server evicted {counted(evicted, 'key')} to stay below its memory limit"
+        evidence = f"the server evicted {format_count(evicted, 'key')} to stay below its memory limit"
         found.append(
             Finding(
                 EVICTIONS_RULE, "Keys evicted", evidence, "Unless eviction is intended, give the server more memory"
@@ -131,9 +131,9 @@ def server_event_findings(counters: ServerCounters) -> tuple[Finding, ...]:
         )
     if counters.ddl_jobs:
         job, *others = sorted(counters.ddl_jobs, key=lambda job: job.from_wall_ns - job.until_wall_ns)
-        evidence = f"{job.name} ran for {duration(job.until_wall_ns - job.from_wall_ns)} of this phase"
+        evidence = f"{job.name} ran for {format_latency(job.until_wall_ns - job.from_wall_ns)} of this phase"
         if others:
-            evidence += f", beside {counted(len(others), 'shorter job')}"
+            evidence += f", beside {format_count(len(others), 'shorter job')}"
         advice = "Unless that is the experiment, repeat the run when ADMIN SHOW DDL JOBS lists no running job"
         found.append(Finding("ddl_job", "Schema change", evidence, advice))
     return tuple(found)

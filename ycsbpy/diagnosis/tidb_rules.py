@@ -21,7 +21,7 @@ from ycsbpy.diagnosis.work_rules import is_slow, rows_per_call
 from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES, TIDB_STORE_WAIT_PARTS, Finding
 from ycsbpy.measure.store_facts import host_of
 from ycsbpy.measure.waits import Activity
-from ycsbpy.wording import counted, duration
+from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -82,7 +82,7 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Cause
         time.fraction < NOTABLE_FRACTION / 2 and not may_be_hidden
     ):
         return None
-    evidence = f"TiDB waits {duration(each_ns)} for a timestamp from PD"
+    evidence = f"TiDB waits {format_latency(each_ns)} for a timestamp from PD"
     if time.fraction >= NOTABLE_FRACTION / 2:
         evidence += f", which explains {format_time_fraction(time)}"
     advice = "Check the CPU of PD's leader, the network to it, and whether TiDB lacks cores"
@@ -158,7 +158,7 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
     is_small = counters.of("written_keys") <= _SMALL_COMMIT_KEYS * commits
     if time.fraction < NOTABLE_FRACTION or not is_small or each_ns < _SLOW_COMMIT_NS * _threshold_factor(server):
         return None
-    evidence = f"a commit waits {duration(each_ns)} for them, which explains {format_time_fraction(time)}"
+    evidence = f"a commit waits {format_latency(each_ns)} for them, which explains {format_time_fraction(time)}"
     test = "The stores' metrics show which" if server.run.stores else "--pd shows which"
     advice = format_possible_causes("slow disks", "one slow store", "a hot Region", "too little CPU", test=test)
     return Finding(SLOW_STORES, "Slow stores", evidence, advice, time.ns)
@@ -170,7 +170,7 @@ def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Cause
     ns = server.spent_ns(call, *busy)
     if ns < NOTABLE_FRACTION * call.operation_ns or not is_slow(server, call, ns / _SLOW_STATEMENT_FACTOR):
         return None
-    evidence = f"{call.name} takes {duration(ns / call.counts.count)} in TiDB and its reads from the stores"
+    evidence = f"{call.name} takes {format_latency(ns / call.counts.count)} in TiDB and its reads from the stores"
     causes = ["a costly function, sort or join"] * bool(call.text) + ["too few cores in TiDB", "a slow store or PD"]
     if _LOCKING_STATEMENT.search(call.text or call.operation):
         causes.insert(0, "a lock whose holder does not commit")
@@ -224,8 +224,8 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
             and (worst is None or share * run.service_ns > worst.explains_ns)
         ):
             evidence = (
-                f"TiDB waits {duration(seen_ns / count)} for a request to {rules.format_stores(run, [store.id])}, and would "
-                f"wait {duration(usual_ns / count)} for the others"
+                f"TiDB waits {format_latency(seen_ns / count)} for a request to {rules.format_stores(run, [store.id])}, and would "
+                f"wait {format_latency(usual_ns / count)} for the others"
             )
             advice = "Check its machine for pauses, CPU limits, its disk and its network"
             worst = Finding("slow_store", "Slow store", evidence, advice, share * run.service_ns, (store.id,))
@@ -272,7 +272,9 @@ def _detect_hot_store(server: ServerMetrics) -> Finding | None:
     advice = "Avoid ascending keys (insertorder=hashed, AUTO_RANDOM), also in indexes"
     leaders = counters.regions[-1].leaders if counters.regions else {}
     if leaders:
-        evidence += f", and leads {leaders.get(store, 0):,} of the tables' {counted(sum(leaders.values()), 'Region')}"
+        evidence += (
+            f", and leads {leaders.get(store, 0):,} of the tables' {format_count(sum(leaders.values()), 'Region')}"
+        )
     if leaders.get(store, 0) >= _HOTSPOT_FRACTION * sum(leaders.values()):
         advice = "Split and scatter the table (load --pre-split, SPLIT TABLE), and avoid ascending keys"
     return Finding("hot_region", "Hot Region", evidence, advice, time.ns * share * (1 - 1 / len(writes)), (store,))

@@ -20,7 +20,7 @@ from ycsbpy.diagnosis.causes import (
 from ycsbpy.diagnosis.server_time import timed_sync_ns
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import ACTIVITY_LABELS, LOCK_ACTIVITIES, Activity
-from ycsbpy.wording import counted, duration
+from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
     from ycsbpy.diagnosis.figures import LatencyComponent
@@ -72,7 +72,7 @@ def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Cause | No
     wait_ns = _wait_per_commit_ns(server, operation, "log")
     if wait_ns < 2 * server.slow_sync_ns + 4 * sync_ns:
         return None
-    evidence = f"a commit waits {duration(wait_ns)} for the log, which explains {format_time_fraction(time)}"
+    evidence = f"a commit waits {format_latency(wait_ns)} for the log, which explains {format_time_fraction(time)}"
     if sync_ns:
         advice = format_possible_causes(
             "a delay for group commits", "a second log", test="The log's own syncs are quick"
@@ -91,7 +91,7 @@ def detect_slow_replicas(server: ServerMetrics, operation: Breakdown) -> Cause |
         return None
     whom = "a replica" if server.setup.copies > 1 else "a replica or the log"
     share = format_time_fraction(_latency_component(server, operation, "replicas"))
-    evidence = f"a commit waits {duration(wait_ns)} for {whom}, which explains {share}"
+    evidence = f"a commit waits {format_latency(wait_ns)} for {whom}, which explains {share}"
     advice = "Check the replicas' disks and the network to them, or wait for fewer replicas"
     return Cause(Finding("slow_replicas", "Slow replica", evidence, advice))
 
@@ -137,7 +137,7 @@ def detect_exhausted_pooler(server: ServerMetrics, _: Breakdown) -> Cause | None
     if not waits.has_pooler or not waits.samples or sessions > _MAJORITY_FRACTION * run.in_flight:
         return None
     queued = min(run.summary.clients, round(run.in_flight)) - sessions
-    evidence = f"about {queued:,} of {run.summary.clients:,} clients wait for its {counted(sessions, 'session')}"
+    evidence = f"about {queued:,} of {run.summary.clients:,} clients wait for its {format_count(sessions, 'session')}"
     advice = "Give it more sessions (default_pool_size) if the server has room, or use fewer clients"
     if waits.seconds_in(*LOCK_ACTIVITIES) >= NOTABLE_FRACTION * sessions * run.summary.seconds:
         evidence += ", which wait for locks"

@@ -23,7 +23,7 @@ from ycsbpy.measure.statement_groups import wildcard_table_name
 from ycsbpy.measure.statement_words import TRUNCATION_SUFFIX, normalize_statement
 from ycsbpy.measure.waits import Activity
 from ycsbpy.ops import READING_KINDS
-from ycsbpy.wording import duration
+from ycsbpy.wording import format_latency
 
 if TYPE_CHECKING:
     from ycsbpy.diagnosis.calls import CallProfile
@@ -262,7 +262,7 @@ def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> Cause |
     ):  # it may need them all
         return None
     evidence = f"the server scans the whole collection {_single_table(call)}".strip()
-    evidence += f" for each call, which takes {duration(ns / call.counts.count)}"
+    evidence += f" for each call, which takes {format_latency(ns / call.counts.count)}"
     return Cause(Finding("full_scan", "Full scan", evidence, _full_scan_advice(call)), call)
 
 
@@ -335,7 +335,7 @@ def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Cause 
     ns = server.spent_ns(call, *_WORK_ACTIVITIES)
     if server.commands or not is_slow(server, call, ns):
         return None
-    each = duration(ns / call.counts.count)
+    each = format_latency(ns / call.counts.count)
     evidence = (
         f"the server works on {call.name} for {each}{_describe_spills(server, call)}{_describe_triggers(server, call)}"
     )
@@ -359,7 +359,7 @@ def report_sleep(server: ServerMetrics, operation: Breakdown) -> Cause:
     """Report a statement that sleeps in the server, directly or in a trigger or function."""
     call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, Activity.SLEEP))
     each_ns = server.spent_ns(call, Activity.SLEEP) / call.counts.count
-    evidence = f"{call.name} sleeps in the server for {duration(each_ns)}"
+    evidence = f"{call.name} sleeps in the server for {format_latency(each_ns)}"
     advice = "Remove the sleep, unless it is intended"
     if "sleep" not in call.text.lower():
         advice = "Look for the sleep in the triggers and functions that it runs"
@@ -385,7 +385,7 @@ def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Caus
     if "server" in operation.parts_ns:
         causes = ["the server's own work", *["its disk or replicas"] * _is_write(call), "locks", *causes[::2]]
     evidence = (
-        f"{call.name} takes {duration(ns / call.counts.count)} more than the round trip and all that was measured"
+        f"{call.name} takes {format_latency(ns / call.counts.count)} more than the round trip and all that was measured"
     )
     advice = format_possible_causes(*causes, test="Compare with --threads 1, and with a run on the server's machine")
     return Cause(Finding(UNEXPLAINED_TIME, "Unexplained time", evidence, advice), call)
@@ -397,9 +397,7 @@ def _describe_stalls(server: ServerMetrics, operation: Breakdown) -> str:
     if series is None:
         return ""
     share = stalled_ns(series.service.coarse(), series.service.value_at_percentile(10)) / series.service.sum_ns
-    text = (
-        f"{operation.operation} stalls for up to {duration(series.service.max_ns)}, which takes {share:.0%} of its time"
-    )
+    text = f"{operation.operation} stalls for up to {format_latency(series.service.max_ns)}, which takes {share:.0%} of its time"
     return text if share >= _MIN_STALL_FRACTION else ""
 
 
@@ -424,12 +422,12 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Cause | 
     )
     if not (load >= _NOTABLE_LOAD or is_own_time) or (mean_ns < _SLOW_COMMAND_NS and load < _MAJORITY_FRACTION):
         return None
-    evidence = f"{name} takes Redis {duration(mean_ns)} each time, and all other commands wait meanwhile"
+    evidence = f"{name} takes Redis {format_latency(mean_ns)} each time, and all other commands wait meanwhile"
     advice = _ADVICE_BY_COMMAND.get(name, "Let it handle less at a time")
     if call is None and is_driver_command(server, name):
         advice = "Use smaller values, or fewer fields (fieldlength, fieldcount)"
     elif call is None:
-        evidence = f"{name} takes Redis {duration(mean_ns)} each time, and fills {load:.0%} of its time"
+        evidence = f"{name} takes Redis {format_latency(mean_ns)} each time, and fills {load:.0%} of its time"
         advice = "No operation of this run sends it; find the client or script that does with SLOWLOG GET"
     return Cause(
         Finding("slow_command", "Slow command", evidence, advice), call, load if load >= _NOTABLE_LOAD else 0.0

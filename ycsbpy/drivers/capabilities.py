@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.plugin_members import has_method, has_value
+from ycsbpy.plugin_members import has_attribute_of_type, overrides_method
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
@@ -191,13 +191,13 @@ def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
     """Return the capabilities of a driver or driver class."""
     flags: dict[str, Any] = {}
     for name, kind in _DRIVER_FLAG_TYPES.items():
-        flags[name] = getattr(driver if has_value(driver, name, kind) else _DEFAULT_CAPABILITIES, name)
+        flags[name] = getattr(driver if has_attribute_of_type(driver, name, kind) else _DEFAULT_CAPABILITIES, name)
     return replace(
         getattr(driver, "_ycsbpy_capabilities", _DEFAULT_CAPABILITIES),
-        has_catalog=has_method(driver, Driver, "catalog") or bool(driver.needs_tikv),
-        has_access=has_method(driver, Driver, "access"),
-        expects_clients=has_method(driver, Driver, "expect_clients"),
-        finds_unreachable=has_method(driver, Driver, "unreachable_stores"),
+        has_catalog=overrides_method(driver, Driver, "catalog") or bool(driver.needs_tikv),
+        has_access=overrides_method(driver, Driver, "access"),
+        expects_clients=overrides_method(driver, Driver, "expect_clients"),
+        finds_unreachable=overrides_method(driver, Driver, "unreachable_stores"),
         **flags,
     )
 
@@ -205,7 +205,7 @@ def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
 def catalog_of(driver: DriverBase, config: Config, known: Callable[[], Sequence[str]] = tuple) -> Catalog | None:
     """Return an open driver's catalog, or ``None``. ``known`` supplies the metadata names to look up if the catalog
     cannot list them."""
-    if has_method(driver, Driver, "catalog") and hasattr(own := driver.catalog(), "write_note"):
+    if overrides_method(driver, Driver, "catalog") and hasattr(own := driver.catalog(), "write_note"):
         return own
     if not driver.needs_tikv:
         return None
@@ -221,12 +221,12 @@ def engine_adapter_of(driver: DriverBase) -> EngineAdapter | None:
 
 def unwrapped(driver: DriverBase) -> DriverBase:
     """Return the underlying driver of a wrapper, or else the driver itself."""
-    return driver.unwrapped if has_value(driver, "unwrapped", DriverBase) else driver
+    return driver.unwrapped if has_attribute_of_type(driver, "unwrapped", DriverBase) else driver
 
 
 def modifies_in_two_calls(driver: DriverBase) -> bool:
     """Return whether the driver implements a read-modify-write as a separate read and update."""
-    if has_value(driver, "modifies_in_two_calls", int):
+    if has_attribute_of_type(driver, "modifies_in_two_calls", int):
         return driver.modifies_in_two_calls
     own = inspect.getattr_static(driver, "read_modify_write")
     return own in (Driver.read_modify_write, SyncDriver.read_modify_write)

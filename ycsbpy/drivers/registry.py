@@ -21,13 +21,13 @@ from ycsbpy.config import PROPERTY_TABLE, TikvSettings
 from ycsbpy.config.go_ycsb import ONLY_IN_GO_YCSB
 from ycsbpy.config.unknown_names import ForeignProperty
 from ycsbpy.config.values import Kind
-from ycsbpy.deprecated import OLD_DRIVERS, current_driver
+from ycsbpy.deprecated import OLD_DRIVERS, current_driver_name
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import database_hint
 from ycsbpy.drivers.server_names import SERVER_DRIVERS, SERVERS, missing_library_message, missing_packages_message
 from ycsbpy.errors import DriverError, NotSupportedError, UsageError, did_you_mean
-from ycsbpy.garbage import before_foreign_code
+from ycsbpy.garbage import restore_gc_for_user_code
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -85,7 +85,7 @@ def driver_names() -> list[str]:
 def driver_class(name: str) -> type[DriverBase]:
     """Return the driver of that name. Raises ``UsageError`` if there is none, ``DriverError`` if it cannot be
     imported."""
-    name = current_driver(name)
+    name = current_driver_name(name)
     if name in _BUILT_IN_DRIVERS:
         return _built_in_class(name, _BUILT_IN_DRIVERS[name])
     entries = _entry_points().get(name, [])
@@ -103,7 +103,7 @@ def driver_class(name: str) -> type[DriverBase]:
     if len(entries) > 1:
         packages = ", ".join(sorted(_package_of(entry) for entry in entries))
         raise DriverError(f'driver "{name}" is declared by several packages: {packages}')
-    before_foreign_code()
+    restore_gc_for_user_code()
     return _load_driver_class(name, _package_of(entries[0]), entries[0].load)
 
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import RunError
 from ycsbpy.processes import reaper
 from ycsbpy.processes.child import ProcessSupervisor
-from ycsbpy.wording import seconds
+from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
     from ycsbpy.experiment.plan import Before, SweepRun
@@ -42,7 +42,7 @@ async def run_before_hook(command: Before, run: SweepRun, pd: str, timeout_s: fl
         try:
             code = await asyncio.to_thread(process.wait, timeout_s)
         except subprocess.TimeoutExpired:
-            raise RunError(f"--before did not end within {seconds(timeout_s)} (--before-timeout)") from None
+            raise RunError(f"--before did not end within {format_seconds(timeout_s)} (--before-timeout)") from None
         finally:
             _kill_if_running(process)
     if code:

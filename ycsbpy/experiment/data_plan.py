@@ -24,7 +24,7 @@ from ycsbpy.report.variants import variant_name
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.model_identity import CHECKSUM_PROPERTY
 from ycsbpy.tables.description import Manifest
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -118,7 +118,7 @@ class DataPlan:
         for case, count in loads.items():
             sizes[_count_load_records(self.with_table_size(case, case.config))] += count
         texts = (
-            f"{counted(count, 'load')} of {size:,} records" if size else counted(count, "load")
+            f"{format_count(count, 'load')} of {size:,} records" if size else format_count(count, "load")
             for size, count in sizes.items()
         )
         text = ", ".join(texts)

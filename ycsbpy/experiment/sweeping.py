@@ -29,7 +29,7 @@ from ycsbpy.report.files import write_with_fallback
 from ycsbpy.report.sweep_result import SweepResult
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.wording import seconds
+from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -98,7 +98,11 @@ class _SweepRunner:
         for done, run in enumerate(left):
             if self._stop.reason or not (self._viable_groups or self._has_report):
                 break
-            rest = f" (about {seconds((time.monotonic() - began) / done * (len(left) - done))} left)" if done else ""
+            rest = (
+                f" (about {format_seconds((time.monotonic() - began) / done * (len(left) - done))} left)"
+                if done
+                else ""
+            )
             self._notify(f"[{total - len(left) + done + 1}/{total}] {run.case.name}{rest}")
             await self._run(run)
             is_needed = any(index > done and key[case] == key[run.case] for case, index in last_use.items())

@@ -13,7 +13,7 @@ from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import LoadGenerator
 from ycsbpy.runner.pacing import due_times
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -153,7 +153,7 @@ class WorkerState:
         )
         details = ""
         if unknown := counts.accounting.unknown - reported.unknown:
-            details += f"; it may have sent {counted(unknown, 'more operation')}, whose outcome is unknown"
+            details += f"; it may have sent {format_count(unknown, 'more operation')}, whose outcome is unknown"
         if not metrics.are_complete and plan.operations is None and plan.shard_target is None:
             details += "; the operations of its last second are missing"
         if dropped := counts.accounting.dropped:

@@ -30,7 +30,7 @@ from ycsbpy.report.document import non_problem_warnings, revise_document
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, find_problems
 from ycsbpy.runner.stop import INTERRUPT, MISTAKE, NO_PROGRESS
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -244,7 +244,7 @@ def _merge_problems(problems: Mapping[Shard, Iterable[Problem]]) -> Iterable[Pro
         (shard, problem), *others = group.items()
         if len(set(group.values())) > 1 and problem.kind != ProblemKind.DELAYED_BY_PYTHON:
             yield replace(
-                problem, text=f"shard {shard}: {problem.text}; similar in {counted(len(others), 'other shard')}"
+                problem, text=f"shard {shard}: {problem.text}; similar in {format_count(len(others), 'other shard')}"
             )
         elif len(group) < len(problems):
             yield replace(problem, text=f"shard {', '.join(map(str, group))}: {problem.text}")

@@ -19,7 +19,7 @@ from ycsbpy.report.document import non_problem_warnings, revise_document
 from ycsbpy.runner.native_choice import engine_unsupported_reason
 from ycsbpy.runner.processes import max_auto_processes, useful_processes
 from ycsbpy.scenario.workers_property import AUTO, WORKERS_PROPERTY, workers_setting
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from contextlib import AsyncExitStack
@@ -148,7 +148,7 @@ class _WorkerLauncher:
         what, max_workers = min(limits.items(), key=lambda limit: limit[1])
         if max_workers < count:
             running.warn(
-                f"--workers {self.workers_spec}: uses {max_workers} of {count}, because of only {counted(max_workers, what)}"
+                f"--workers {self.workers_spec}: uses {max_workers} of {count}, because of only {format_count(max_workers, what)}"
             )
         return min(max_workers, count)
 

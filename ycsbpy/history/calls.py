@@ -67,7 +67,7 @@ def write_call(
 ) -> None:
     """Append a call to a history. ``kind`` is ``read`` or ``write``."""
     line: dict[str, object] = {"kind": kind, "key": key.decode("utf-8", "backslashreplace"), "value": value}
-    line |= {"began_ns": began_ns, "ended_ns": ended_ns, "outcome": outcome.name.lower(), **_FORMAT.marker}
+    line |= {"began_ns": began_ns, "ended_ns": ended_ns, "outcome": outcome.name.lower(), **_FORMAT.version_field}
     file.write(json.dumps(line) + "\n")
 
 
@@ -93,7 +93,7 @@ def _parse_calls(lines: Iterator[tuple[int, str]], name: str) -> tuple[list[Hist
         members = None
         try:
             members = parse_json_object(line)
-            _FORMAT.version_of(members, f"{name}:{number}")
+            _FORMAT.check_version(members, f"{name}:{number}")
             if str(members.get("kind")).lower() == "end":
                 for later, _ in lines:
                     raise UsageError(f"{name}:{later}: the history ends before this line; check each history by itself")

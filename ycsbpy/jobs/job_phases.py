@@ -31,7 +31,7 @@ from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
 from ycsbpy.tables.load_proof import IdempotencyGuard, why_batch_log_is_unreliable
 from ycsbpy.tables.refill import can_detect_lost_records, plan_repair
 from ycsbpy.tables.which_life import lifecycle_for
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
@@ -122,7 +122,7 @@ async def _preload(
     """Load the records that a run needs, without measuring the load."""
     load = workload._ycsbpy_for_load()  # noqa: SLF001  ours
     plan = with_load_steps(plan, load)
-    running.notify(f"loading {counted(plan.count or 0, 'record')} first, unmeasured")
+    running.notify(f"loading {format_count(plan.count or 0, 'record')} first, unmeasured")
     async with steps_in_order(running, load):
         await _run_unmeasured(running, plan, load, driver, clock)
     if not running.stop.reason:

@@ -16,7 +16,7 @@ from ycsbpy.report.files import is_stream
 from ycsbpy.report.unfinished import JournalFolder, journal_path_prefixes
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, find_problems
-from ycsbpy.wording import seconds
+from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -151,7 +151,7 @@ def _summary_of_killed_run(plan: PhasePlan, counts: PhaseCounts) -> Summary:
         due = plan.shard.local_count(times.due_before(max(0, counts.elapsed_ns - _START_GRACE_NS)))
         counts = replace(counts, scheduled_ns=counts.elapsed_ns)
     phase = plan.summary(counts.finalize_aborted(planned=plan.operations, due=due))
-    text = f"killed after {seconds(phase.seconds)} or more; later operations are missing"
+    text = f"killed after {format_seconds(phase.seconds)} or more; later operations are missing"
     if plan.slos:
         text += ", and SLOs are not evaluated"
     incomplete = make_problem(ProblemKind.INCOMPLETE, text, RunError.exit_code)

@@ -13,7 +13,7 @@ from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
 from ycsbpy.tables.load_in_steps import StepCheckpointer
 from ycsbpy.tables.outage import retry_after_outage
 from ycsbpy.tables.which_life import lifecycle_for
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -56,7 +56,7 @@ async def _advance_steps(running: RunningJob, load: ScenarioLoad, order: StepOrd
     try:
         for kind, size in zip(load.kinds, load.sizes, strict=True):
             if running.job.command == "load":
-                running.notify(f"{size.name}: {counted(size.records, 'record')} …")
+                running.notify(f"{size.name}: {format_count(size.records, 'record')} …")
             is_complete = await order.run_step(kind)
             if kind == load.kinds[-1]:
                 return
@@ -105,7 +105,9 @@ async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table 
         """Try once to finish the load. Raises ``ClusterError`` if a retry is safe."""
         servers_lost = 0 if checkpointer is None else checkpointer.failover_watch.servers_lost
         if isinstance(checkpointer, StepCheckpointer) and (gone := await checkpointer.rewind_to_lost_batches()):
-            text = f"{counted(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
+            text = (
+                f"{format_count(gone, 'acknowledged record')} of the load cannot be found; load --resume continues it"
+            )
             return _incomplete_load_problem(running, text)
         try:
             await lifecycle.finish_load(driver, table, running.notify)

@@ -14,7 +14,7 @@ from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.errors import ClusterError, DataIntegrityError, Interrupted, RunError, UsageError
 from ycsbpy.formats import Format
 from ycsbpy.report.files import replace_atomically, write_with_fallback
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
@@ -77,7 +77,7 @@ def workload_from_write_logs(
 def _check_version(log: str) -> None:
     with suppress(OSError), Path(log).open("rb", buffering=0) as file:
         if first_line := re.match(rb"ycsbpy acks (\d+)\n", file.read(16)):
-            Format("log of writes").version_of({"version": int(first_line[1])}, log)
+            Format("log of writes").check_version({"version": int(first_line[1])}, log)
 
 
 class RecordMismatch(NamedTuple):
@@ -107,17 +107,17 @@ class StrictResult(NamedTuple):
         """Raise ``DataIntegrityError`` if a record is wrong, ``Interrupted`` if the command was interrupted, and
         ``ClusterError`` if one of the ``count`` records could not be read."""
         if self.wrong:
-            wrong = f"{counted(len(self.wrong), 'record')} {'is' if len(self.wrong) == 1 else 'are'}"
+            wrong = f"{format_count(len(self.wrong), 'record')} {'is' if len(self.wrong) == 1 else 'are'}"
             raise DataIntegrityError(f"data: {wrong} not as acknowledged; the first: {self.wrong[0]}")
         if not document.phases:
             raise Interrupted("interrupted before the first record was read")
         phase = document.phases[-1]
         read = phase.accounting.ok + phase.accounting.not_found
         if phase.stopped_by == "interrupt":
-            raise Interrupted(f"interrupted after {read:,} of {counted(count, 'record')}, all as acknowledged")
+            raise Interrupted(f"interrupted after {read:,} of {format_count(count, 'record')}, all as acknowledged")
         if read != count:
             first = f": {phase.errors[0].error}" if phase.errors else ""
-            raise ClusterError(f"{counted(count - read, 'record')} could not be read{first}")
+            raise ClusterError(f"{format_count(count - read, 'record')} could not be read{first}")
 
 
 def strict_result(data: StrictData) -> StrictResult:

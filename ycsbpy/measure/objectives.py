@@ -15,7 +15,7 @@ from ycsbpy.errors import ObjectiveMissed, UsageError, did_you_mean
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.series_names import is_successful, kind_of
 from ycsbpy.ops import KIND_NAMES, TOTAL
-from ycsbpy.wording import duration
+from ycsbpy.wording import format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -247,7 +247,7 @@ class Objective:
         elif self.figure == "rate":
             text = f"throughput was {value:,.0f} ops/s"
         else:
-            text = f"{self.name} was {duration(value)}"
+            text = f"{self.name} was {format_latency(value)}"
         if met:
             return f"{text}, {'above' if self.figure == 'rate' else 'within'} {limit}"
         if not self.limit or self.figure == "errors" or self.of_target:

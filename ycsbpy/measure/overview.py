@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.ops import TOTAL
-from ycsbpy.wording import clock, counted, duration
+from ycsbpy.wording import format_clock, format_count, format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -70,7 +70,7 @@ class Glance:
 
     def time(self, ns: int) -> str:
         """Format a latency, such as ``4.8 ms``, or a dash if no operation succeeded."""
-        return duration(ns) if self.count else "-"
+        return format_latency(ns) if self.count else "-"
 
     def text(self, gap: str = ", ", *, aligned: bool = False) -> str:
         """Format the metrics, as in ``1,900 ops/s, p50 4.8 ms, p99 65 ms, 0 errors``."""
@@ -80,7 +80,7 @@ class Glance:
 
     def line(self, at_s: float) -> str:
         """Format the metrics as a log line that begins with the elapsed time."""
-        return f"{clock(at_s):>7}  {self.text('   ', aligned=True)}"
+        return f"{format_clock(at_s):>7}  {self.text('   ', aligned=True)}"
 
 
 class HeadlineMetric(NamedTuple):
@@ -102,7 +102,7 @@ def headline_metrics(glance: Glance) -> list[HeadlineMetric]:
         HeadlineMetric("", f"{glance.rate:,.0f}", f" {glance.unit}/s", 9),
         HeadlineMetric("p50 ", glance.time(glance.p50_ns), width=6),
         HeadlineMetric("p99 ", glance.time(glance.p99_ns), width=6),
-        HeadlineMetric("", counted(glance.failed, "error"), tone="bad" if glance.failed else "plain"),
+        HeadlineMetric("", format_count(glance.failed, "error"), tone="bad" if glance.failed else "plain"),
     ]
     if glance.not_found:
         metrics.append(HeadlineMetric("", f"{glance.not_found:,} not found", tone="warn"))

@@ -11,7 +11,7 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.window_index import FAILURE_SUFFIXES, index_windows
 from ycsbpy.ops import TOTAL
-from ycsbpy.wording import counted, seconds
+from ycsbpy.wording import format_count, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -93,7 +93,7 @@ def _stopped_servers_text(probes: Sequence[LivenessProbe], when: str) -> str:
         return f"the server stopped responding {when}"
     if not silent:
         return f"at least one of the {servers} servers stopped responding {when}"
-    others = counted(servers - len(silent), "other server")
+    others = format_count(servers - len(silent), "other server")
     return f"operations got no response {when}; {', '.join(silent)} stopped responding, while {others} responded"
 
 
@@ -108,7 +108,7 @@ def _format_stall_times(stalls: Sequence[_Stall]) -> str:
     if first.has_ended:
         text += f", for at least {_format_seconds(first.duration_ns)}"
     if len(stalls) > 1:
-        text += f", and {counted(len(stalls) - 1, 'more time')}, last after about {_format_seconds(last.start_ns)}"
+        text += f", and {format_count(len(stalls) - 1, 'more time')}, last after about {_format_seconds(last.start_ns)}"
     if not last.has_ended:
         text += ", until the end"
     return text
@@ -148,7 +148,7 @@ def total_stall_ns(summary: Summary) -> int:
 
 def _format_seconds(ns: int) -> str:
     whole = round(ns / NS_PER_SECOND)
-    return f"{whole} s" if whole < 60 else seconds(whole)
+    return f"{whole} s" if whole < 60 else format_seconds(whole)
 
 
 def _find_stalls(summary: Summary) -> list[_Stall]:

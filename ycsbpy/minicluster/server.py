@@ -17,7 +17,7 @@ from importlib import metadata
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.garbage import collect_as_usual, collect_seldom
+from ycsbpy.garbage import restore_gc_threshold, suppress_gc
 from ycsbpy.minicluster.lifecycle import OwnerPipes, Server, run
 
 if TYPE_CHECKING:
@@ -28,11 +28,11 @@ __all__ = ["main"]
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run one process; return its exit status."""
-    collect_seldom()
+    suppress_gc()
     arguments = _parser().parse_args(argv)
     pipes = OwnerPipes(arguments.owner_fd, arguments.ready_fd)
     server = _pd(arguments) if arguments.role == "pd" else _store(arguments)
-    collect_as_usual()
+    restore_gc_threshold()
     return run(server, pipes)
 
 

@@ -6,7 +6,7 @@ import time
 from typing import TYPE_CHECKING
 
 from ycsbpy.observe.pd_http import PdHttp
-from ycsbpy.wording import seconds
+from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -26,5 +26,5 @@ def clock_warnings(endpoints: Sequence[str], tls: TlsFiles | None) -> list[str]:
     ahead_s = time.time() - pd.date.timestamp() - 0.5  # PD sends whole seconds
     if abs(ahead_s) < MAX_CLOCK_SKEW_S:
         return []
-    difference = f"{seconds(abs(ahead_s))} {'ahead of' if ahead_s > 0 else 'behind'} PD's"
+    difference = f"{format_seconds(abs(ahead_s))} {'ahead of' if ahead_s > 0 else 'behind'} PD's"
     return [f"this machine's clock is {difference}; use NTP, because --log and --start-at need clocks that agree"]

@@ -22,7 +22,7 @@ from ycsbpy.measure.mistakes import filter_script_errors
 from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_COMPLETE_TEXT, measure_recovery
 from ycsbpy.ops import Outcome
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -211,10 +211,10 @@ class ChangeDetector:
         pairs = [(before[region_id], region) for region_id, region in now.items() if region_id in before]
         new, gone = now.keys() - before.keys(), before.keys() - now.keys()
         if new:
-            text = f"{counted(len(before), 'Region')} split into {len(before) + len(new)}"
+            text = f"{format_count(len(before), 'Region')} split into {len(before) + len(new)}"
             events.append(ClusterEvent(now_ns, "split", text, region_id=_single_id(new)))
         if gone:
-            text = f"{counted(len(gone), 'Region')} merged into others"
+            text = f"{format_count(len(gone), 'Region')} merged into others"
             events.append(ClusterEvent(now_ns, "merge", text, region_id=_single_id(gone)))
         moves = {new.id: (old.leader, new.leader) for old, new in pairs if new.leader and old.leader != new.leader}
         events += _leader_events(moves, now_ns)
@@ -241,7 +241,7 @@ class ChangeDetector:
         if bool(before) == bool(self._under_replicated):
             return []
         text = (
-            f"{counted(self._under_replicated, 'Region')} without all replicas"
+            f"{format_count(self._under_replicated, 'Region')} without all replicas"
             if self._under_replicated
             else REPLICAS_COMPLETE_TEXT
         )

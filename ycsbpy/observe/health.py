@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.observe.packed import PackedSequence
 from ycsbpy.observe.placement import rules_by_range
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -156,7 +156,7 @@ def with_reads(verdict: Verdict, reads: LeaderReads, snapshot: Snapshot) -> Verd
     ]
     warnings = verdict.warnings
     if reads.without_key:
-        unread = counted(reads.without_key, "Region")
+        unread = format_count(reads.without_key, "Region")
         warnings += (f"the leaders of {unread} were not checked, because TiKV accepts no key there",)
     return replace(verdict, findings=tuple(findings), warnings=warnings, reads=reads)
 
@@ -257,7 +257,7 @@ def _region_problems(region: RegionFacts, snapshot: Snapshot) -> Iterator[tuple[
     voters = [peer for peer in peers if peer.role == "Voter"]
     wanted = snapshot.max_replicas or len(voters)
     if len(voters) < wanted:
-        yield "missing peer", f"{len(voters)} of {counted(wanted, 'voter')}"
+        yield "missing peer", f"{len(voters)} of {format_count(wanted, 'voter')}"
     elif len(voters) > wanted:
         yield "extra peer", f"{len(voters)} voters instead of {wanted}"
     if any(peer.role in ("IncomingVoter", "DemotingVoter") for peer in peers):
@@ -286,7 +286,7 @@ def _repair_hints(snapshot: Snapshot) -> Iterator[str]:
     """Yield possible reasons why PD has not repaired the replication yet."""
     up = [store for store in snapshot.tikv_stores if store.up]
     if len(up) < snapshot.max_replicas:
-        have = f"{counted(len(up), 'store')} Up, and max-replicas is {snapshot.max_replicas}"
+        have = f"{format_count(len(up), 'store')} Up, and max-replicas is {snapshot.max_replicas}"
         yield f"{have}: start more stores or lower max-replicas"
     for store in snapshot.tikv_stores:
         if not store.up:
@@ -306,7 +306,7 @@ def _is_scheduling_halted(snapshot: Snapshot) -> bool:
 def _operator_hints(snapshot: Snapshot) -> Iterator[str]:
     if snapshot.operators:
         first = snapshot.operators[0].partition(" (")[0]
-        yield f"PD is working on it: {counted(len(snapshot.operators), 'operator')}, the first is {first}"
+        yield f"PD is working on it: {format_count(len(snapshot.operators), 'operator')}, the first is {first}"
 
 
 def _format_key(key: bytes) -> str:
@@ -339,7 +339,9 @@ def balance(snapshot: Snapshot, *, new_stores: Collection[int] = (), tolerance: 
     findings = [*base.findings, *_new_store_problems(snapshot, new_stores)]
     findings += [Finding("scheduling is off", text) for text in _scheduling_blockers(snapshot)]
     if snapshot.operators:
-        findings.append(Finding("operators running", f"PD is running {counted(len(snapshot.operators), 'operator')}"))
+        findings.append(
+            Finding("operators running", f"PD is running {format_count(len(snapshot.operators), 'operator')}")
+        )
     if tolerance is not None and spreads["regions"].share > tolerance:
         worst = spreads["regions"]
         findings.append(
@@ -393,7 +395,7 @@ def _low_space_hints(snapshot: Snapshot, stores: list[StoreFacts]) -> Iterator[s
         if snapshot.schedule.get("region-score-formula-version") != "v1":
             limit, setting = "50 GiB, or low-space-ratio", f"set region-score-formula-version to v1 and {setting}"
         yield (
-            f"PD balances free disk space instead of Regions, because that of {counted(count, 'store')} is below its "
+            f"PD balances free disk space instead of Regions, because that of {format_count(count, 'store')} is below its "
             f"limit ({limit}): free some space, or {setting}"
         )
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.snapshot import StoreFacts, stores_of
 from ycsbpy.observe.thinned import DownsampledList
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -173,7 +173,7 @@ class Timeline:
             words = last.text.rpartition(" ")[0]
             self._events[self._events.index(last)] = replace(last, text=f"{words} {after.regions}")
         else:
-            self._add_event(Event(after.at_s, "split", f"{counted(before, 'Region')} split into {after.regions}"))
+            self._add_event(Event(after.at_s, "split", f"{format_count(before, 'Region')} split into {after.regions}"))
         self._last_split_s = after.at_s
 
     def _detect_balance_end(self, before: Sample, after: Sample) -> None:
@@ -192,7 +192,7 @@ class Timeline:
                 self._idle_since = after.at_s
             elif after.at_s - self._idle_since >= BALANCE_IDLE_S:
                 empty = sum(store._lacks_regions for store in after.stores)  # noqa: SLF001  ours
-                remark = f", with {counted(empty, 'store')} still empty" if empty else ""
+                remark = f", with {format_count(empty, 'store')} still empty" if empty else ""
                 self._add_event(Event(self._idle_since, "balance", f"PD has stopped moving Regions{remark}"))
                 self._is_balancing, self._idle_since = False, None
 

@@ -10,7 +10,7 @@ from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.statement_groups import sum_statement_groups
 from ycsbpy.report.topics import DetailTitle
 from ycsbpy.report.why import shown_breakdowns
-from ycsbpy.wording import counted, duration, per_second
+from ycsbpy.wording import format_count, format_latency, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -47,7 +47,7 @@ def call_lines(summary: Summary) -> list[tuple[str, str]]:
             lines.append((DetailTitle.CALLS, f"{name}: {remarks}"))
     for name, counts in sorted(summary.calls.items()):
         if outcomes := ", ".join(f"{count:,} x {outcome}" for outcome, count in sorted(counts.expected.items())):
-            operations = counted(summary.by_kind[name].done if name in summary.by_kind else 0, "operation")
+            operations = format_count(summary.by_kind[name].done if name in summary.by_kind else 0, "operation")
             lines.append((DetailTitle.EXPECTED, f"{name}: {outcomes} in {operations}"))
     for name, counts in sorted(summary.calls.items()):
         events = [f"{count:,} x {event}" for event, count in _events_by_count(counts)]
@@ -83,7 +83,7 @@ def call_rows(summary: Summary) -> list[list[str]]:
     for title in _TRAFFIC_TITLES.values():
         if any(title in flow for flow in flows):
             columns[title] = [flow.get(title, "-") for flow in flows]
-    columns["scenario time, mean"] = [duration(_mean_scenario_time_ns(summary, name)) for name in names]
+    columns["scenario time, mean"] = [format_latency(_mean_scenario_time_ns(summary, name)) for name in names]
     return [list(columns), *map(list, zip(*columns.values(), strict=True))]
 
 
@@ -105,7 +105,7 @@ def statement_rows(summary: Summary) -> list[list[str]]:
     for name, counts in sorted(summary.calls.items()):
         whole_ns = sum(each.sum_ns for each in counts.statements.values())
         for text, each in sum_statement_groups(counts.statements).items():
-            times = [duration(each.sum_ns / max(1, each.count)), duration(each.max_ns)]
+            times = [format_latency(each.sum_ns / max(1, each.count)), format_latency(each.max_ns)]
             share = f"{each.sum_ns / max(1, whole_ns):.0%}"
             rows.append([name, printable(text, 400), f"{each.count:,}", f"{each.failed:,}", *times, share])
     if not rows:
@@ -152,7 +152,7 @@ def _traffic_cells(counts: CallCounts, seconds: float) -> dict[str, str]:
         if name == "hit_ratio":  # rounded down, so that only a run without a miss has 100 %
             cells[_HIT_RATIO] = f"{1000 * counts.keys_found // (counts.keys_found + counts.keys_absent) / 10:.1f}%"
         elif value >= _NOTABLE_MB_S:
-            cells[_TRAFFIC_TITLES[name]] = per_second(value)
+            cells[_TRAFFIC_TITLES[name]] = format_rate(value)
     return cells
 
 
@@ -160,10 +160,10 @@ def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
     if counts.finds_nothing and counts.bytes_written and summary.phase != "load":  # without writes, it is a problem
         yield "no query returned a row" if reads_rows(counts) else "no read found its key"
     if counts.lost_swaps > _NOTABLE_CONFLICT_FRACTION * counts.swaps > 0:
-        yield f"{counts.lost_swaps / counts.swaps:.0%} of {counted(counts.swaps, 'swap')} found another value"
+        yield f"{counts.lost_swaps / counts.swaps:.0%} of {format_count(counts.swaps, 'swap')} found another value"
     if counts.repeated_transactions > _NOTABLE_CONFLICT_FRACTION * first_attempts(counts):
-        times = counted(counts.repeated_transactions, "time")
-        yield f"{counted(first_attempts(counts), 'transaction')}, retried {times} after conflicts"
+        times = format_count(counts.repeated_transactions, "time")
+        yield f"{format_count(first_attempts(counts), 'transaction')}, retried {times} after conflicts"
     if OTHER_STATEMENTS in counts.statements:
         yield "hundreds of different statements; pass values as parameters ($1), not with an f-string"
     service_ns = sum(one.service.sum_ns for key, one in summary.series.items() if kind_of(key) == name)
@@ -174,7 +174,7 @@ def _remarks(summary: Summary, name: str, counts: CallCounts) -> Iterator[str]:
         and counts.own_ns >= _NOTABLE_SCENARIO_TIME_FRACTION * service_ns
         and not is_explained
     ):
-        yield f"{duration(scenario_ns)} of each are the scenario's own code or sleep"
+        yield f"{format_latency(scenario_ns)} of each are the scenario's own code or sleep"
 
 
 def _mean_scenario_time_ns(summary: Summary, name: str) -> float:

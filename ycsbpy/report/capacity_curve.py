@@ -9,7 +9,7 @@ from ycsbpy.measure.capacity import Limit
 from ycsbpy.report.text_table import format_titled_lines, wrap_text
 from ycsbpy.report.why import diagnosis_lines
 from ycsbpy.report.write_cost import describe_durability, has_writes, setup_of
-from ycsbpy.wording import counted, duration
+from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -59,7 +59,7 @@ def describe_capacity(capacity: Capacity) -> list[str]:
     if not capacity.rate:
         return [f"No {'tested rate met' if capacity.limit is Limit.INTERRUPT else 'rate meets'} {objectives}."]
     rate = f"{rounded_rate(capacity.rate)} operations per second"
-    clients = counted(capacity.clients, "client")
+    clients = format_count(capacity.clients, "client")
     if capacity.high is None:
         ended = "at --max-rate" if capacity.limit is Limit.MAX_RATE else "before it reached the limit"
         return [f"At least {rate} meet {objectives}.", f"The search ended {ended}; {clients}."]
@@ -98,7 +98,7 @@ def _draw_latency_curve(capacity: Capacity) -> list[str]:
     lines = [] if capacity.kind == "TOTAL" else [f"{'':13}latencies of {capacity.kind}"]
     lines.append(f"{'ops/s':>11}  {'p50':>7}  {objective.figure:>7}  {'late':>6}  {scale.title}")
     for point in shown:
-        latencies = (duration(point.percentiles_ns[each]) for each in (50.0, rank))
+        latencies = (format_latency(point.percentiles_ns[each]) for each in (50.0, rank))
         p50, high = (f"{text:>7}" for text in latencies)
         missed = "" if point.met else "  missed"
         bar = scale.bar(point.percentiles_ns[rank])
@@ -118,7 +118,7 @@ class _LogScale:
         self._start = math.log(min(*latencies, limit_ns) / 2)
         self._width = math.log(max(*latencies, limit_ns)) - self._start
         self._limit = self._bar_length(limit_ns)
-        self.title = f"{'':{self._limit}}│ {duration(limit_ns)}"
+        self.title = f"{'':{self._limit}}│ {format_latency(limit_ns)}"
 
     def bar(self, latency_ns: float) -> str:
         """Draw a latency as a bar, followed by the limit's marker if the bar does not cover it."""

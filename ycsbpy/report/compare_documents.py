@@ -30,7 +30,7 @@ from ycsbpy.report.statement_changes import RunGroupCalls, describe_largest_chan
 from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.report.write_cost import differing_server_settings, durability_mismatch_warning, has_writes, setup_of
 from ycsbpy.statistics.comparison import EQUIVALENCE_MARGIN, THROUGHPUT_SIGNIFICANCE, Speed, compare, significance_level
-from ycsbpy.wording import per_second, seconds
+from ycsbpy.wording import format_rate, format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -277,7 +277,7 @@ def _missed_target_problems(old: Sequence[NamedDocument], new: Sequence[NamedDoc
     for each in new:
         target = each.run.target
         if target and each.missed_target and all(run.kept_up_with(target) for run in old):
-            rates = f"{per_second(each.run.throughput)} of {per_second(target)} per second"
+            rates = f"{format_rate(each.run.throughput)} of {format_rate(target)} per second"
             text = f"{each.name} did not keep up with the target ({rates})"
             yield make_problem(ProblemKind.GOT_SLOWER, text, ObjectiveMissed.exit_code)
 
@@ -418,4 +418,4 @@ def _advice_for_inconclusive(
             yield f"{row.name} varies so much that even 5 runs of each build could miss a change below {least}"
     shortest = min(each.run.seconds for each in (*old, *new))
     if shortest < 0.9 * _RECOMMENDED_DURATION_S and row.name != CAPACITY:
-        yield f"the shortest run took {seconds(shortest)}; runs of 2 minutes show more (--duration 2m)"
+        yield f"the shortest run took {format_seconds(shortest)}; runs of 2 minutes show more (--duration 2m)"

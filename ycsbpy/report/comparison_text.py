@@ -12,7 +12,7 @@ from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.report.comparison_rows import change_text, format_max_change, interval_text, verdict_text
 from ycsbpy.report.text_table import table_lines, wrap_text
 from ycsbpy.statistics.comparison import Speed
-from ycsbpy.wording import duration, per_second
+from ycsbpy.wording import format_latency, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -150,9 +150,9 @@ def comparison_cells(row: ComparisonRow) -> Sequence[str]:
     An unproven change is left blank, because readers would quote it.
     """
     change = row.change
-    old, new = duration(change.old), duration(change.new)
+    old, new = format_latency(change.old), format_latency(change.new)
     if row.unit != "ns":
-        old, new = (per_second(value) + row.unit.removeprefix("1") for value in (change.old, change.new))
+        old, new = (format_rate(value) + row.unit.removeprefix("1") for value in (change.old, change.new))
     is_proven = change.speed in (Speed.SLOWER, Speed.FASTER)
     proven_change = change_text(change.change) if is_proven else ""
     return (

@@ -18,7 +18,7 @@ from ycsbpy.report.table_regions import store_lines
 from ycsbpy.report.topics import DetailTitle
 from ycsbpy.report.why import is_too_short
 from ycsbpy.report.write_cost import describe_durability, has_writes, layout_text, setup_of
-from ycsbpy.wording import counted, duration, per_second, seconds
+from ycsbpy.wording import format_count, format_latency, format_rate, format_seconds
 
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Accounting, Summary
@@ -39,11 +39,11 @@ def phase_details(summary: Summary, show: Latency = Latency.BOTH) -> list[tuple[
         lines.insert(0, ("Overall", overall))
     if (reads := summary.by_kind.get("READ")) and reads.not_found > _NEGLIGIBLE_MISS_RATIO * reads.ok:
         completed = reads.ok + reads.not_found
-        found = f"{reads.ok:,} of {counted(completed, 'read')} found a record"
+        found = f"{reads.ok:,} of {format_count(completed, 'read')} found a record"
         lines.append(("Hit ratio", f"{reads.ok / completed:.1%}: {found}"))
     lines += [(DetailTitle.ERRORS, error_text(error)) for error in summary.errors]
     if summary.integrity_violations:
-        wrong = counted(summary.integrity_violations, "read")
+        wrong = format_count(summary.integrity_violations, "read")
         lines.append(("Wrong data", f"{wrong} returned wrong data, first: {summary.integrity_example}"))
     lines += traffic_lines(summary)
     lines += call_lines(summary)
@@ -73,7 +73,7 @@ def _shard_lines(summary: Summary) -> list[tuple[str, str]]:
     if len(generators) < 2:
         return [("Shard", one.text) for one in generators]
     hosts, rates = {one.host for one in generators}, [one.throughput for one in generators]
-    text = f"{len(generators)} on {generators[0].host if len(hosts) == 1 else counted(len(hosts), 'host')}"
+    text = f"{len(generators)} on {generators[0].host if len(hosts) == 1 else format_count(len(hosts), 'host')}"
     text += f": {min(rates):,.0f} to {max(rates):,.0f} ops/s each"
     text += f", {sum(one.cpu for one in generators):.2f} CPUs in all"
     if limited := [one for one in generators if one.load is not None and one.load.is_limit]:
@@ -90,8 +90,8 @@ def overall_text(summary: Summary, show: Latency = Latency.BOTH) -> str:
     glance = summary.glance(service=show is Latency.OP)
     if not glance.count:
         return ""
-    parts = [f"{per_second(value)} {THROUGHPUT_TITLES[name]}" for name, value in sql_throughputs(summary).items()]
-    return ", ".join([*parts, f"mean {duration(glance.mean_ns)}", f"p95 {duration(glance.p95_ns)}"])
+    parts = [f"{format_rate(value)} {THROUGHPUT_TITLES[name]}" for name, value in sql_throughputs(summary).items()]
+    return ", ".join([*parts, f"mean {format_latency(glance.mean_ns)}", f"p95 {format_latency(glance.p95_ns)}"])
 
 
 def document_details(document: Document) -> list[tuple[str, str]]:
@@ -151,7 +151,7 @@ def _operations_text(summary: Summary) -> str:
     count = f"{done.done:,}"
     if done.planned > done.done:  # the outcomes add up to the first number
         count = f"{done.planned:,} planned, {count} ended"
-    text = f"{count} in {seconds(summary.seconds)} by {counted(summary.clients, 'client')}"
+    text = f"{count} in {format_seconds(summary.seconds)} by {format_count(summary.clients, 'client')}"
     if summary.records_by_kind or summary.batch > 1:
         text += f", each a batch of up to {summary.batch:,} records"
     if summary.stopped_by:
@@ -185,12 +185,12 @@ def _latency_text(summary: Summary, show: Latency) -> str:
     if show is Latency.INTENDED or series is None:
         return text
     sent = LatencyStats.of(series.service).percentiles_ns
-    return f"{text}; from sending it: p50 {duration(sent[50.0])}, p99 {duration(sent[99.0])}"
+    return f"{text}; from sending it: p50 {format_latency(sent[50.0])}, p99 {format_latency(sent[99.0])}"
 
 
 def _target_text(summary: Summary, average: float) -> str:
     rates = [rate for _, rate in summary.targets]
-    return f"{per_second(min(rates))} to {per_second(max(rates))}" if rates else per_second(average)
+    return f"{format_rate(min(rates))} to {format_rate(max(rates))}" if rates else format_rate(average)
 
 
 def _client_text(summary: Summary) -> str:
@@ -201,7 +201,7 @@ def _client_text(summary: Summary) -> str:
             parts.append("which limited the throughput")
     unreported = summary.accounting.unknown - sum(ended.unknown for ended in summary.by_kind.values())
     if (done := summary.accounting.done - unreported) and summary.cpu_ns:
-        parts.append(f"{duration(summary.cpu_ns / done)} of CPU time per operation")
+        parts.append(f"{format_latency(summary.cpu_ns / done)} of CPU time per operation")
     if summary.engine == "native":
         parts.append("in the native engine")
     elif summary.why_python:

@@ -258,7 +258,7 @@ def to_json(document: Document, *, windows: bool = True) -> dict[str, Any]:
         headlines=[str(problem) for problem in document.headlines],
     )
     del data["private"]
-    return {**_FORMAT.marker, "tool": "ycsbpy", **data}
+    return {**_FORMAT.version_field, "tool": "ycsbpy", **data}
 
 
 def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Document:
@@ -266,7 +266,7 @@ def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Docume
     ``where`` if its schema is not known."""
     if from_json_value(dict, data).get("tool") != "ycsbpy":
         raise InvalidFieldError('lacks "tool": "ycsbpy"')
-    schema = _FORMAT.version_of(data, where)
+    schema = _FORMAT.check_version(data, where)
     for name, value in from_json_value(dict, data.get("environment", {}), "environment").items():
         from_json_value(_ENVIRONMENT_FIELD_TYPES.get(name, Any), value, "environment", name)
     for name, text in from_json_value(dict[str, str], data.get("config"), "config").items():

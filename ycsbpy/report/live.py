@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TextIO
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.load_steps import operations_to_records
-from ycsbpy.wording import clock, counted, duration
+from ycsbpy.wording import format_clock, format_count, format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -120,13 +120,13 @@ def format_progress(progress: Progress) -> str:
         parts += [f"{rate:,.0f}{target} {now.unit}/s", f"p99 {now.time(now.p99_ns)}"]
         if now.not_found:
             parts.append(f"{now.not_found:,} not found")
-    parts.append(counted(progress.errors, "error"))
+    parts.append(format_count(progress.errors, "error"))
     parts += [
         f"✗ {verdict.objective}" for verdict in progress.objectives if verdict.value is not None and not verdict.met
     ]
     left = _seconds_left(progress)
     if left is not None:
-        parts.append(f"{clock(left)} left")
+        parts.append(f"{format_clock(left)} left")
     return "   ".join(parts)
 
 
@@ -139,7 +139,7 @@ def stores_line(progress: Progress) -> str:
     parts = []
     for store_id, part in window.stores.items():
         p99_ns = part.service.value_at_percentile(99)
-        text = f"{part.service.total / window.seconds:,.0f}/s p99 {duration(p99_ns) if p99_ns else '-'}"
+        text = f"{part.service.total / window.seconds:,.0f}/s p99 {format_latency(p99_ns) if p99_ns else '-'}"
         if part.failed:
             text += f" {part.failed:,} retried or failed"
         parts.append(

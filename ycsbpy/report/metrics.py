@@ -202,7 +202,9 @@ async def serve_metrics(metrics: PrometheusMetrics, host: str, port: int) -> Asy
     registry = CollectorRegistry()
     registry.register(metrics)
 
-    shown = webserver.pages({"/metrics": lambda _: webserver.Response(generate_latest(registry), CONTENT_TYPE_LATEST)})
+    shown = webserver.page_router(
+        {"/metrics": lambda _: webserver.Response(generate_latest(registry), CONTENT_TYPE_LATEST)}
+    )
     try:
         listener = webserver.listen(host, port)
     except OSError as error:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.report.topics import DetailTitle
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
@@ -23,7 +23,7 @@ def plan_cache_lines(summary: Summary) -> list[tuple[str, str]]:
     worst, *others = counters.low_plan_cache
     text = f'{worst.hit_rate:.0%} hits in {worst.executions:,} executions of "{printable(worst.statement, 120)}"'
     if others:
-        text += f", and a low hit rate for {counted(len(others), 'more statement')}"
+        text += f", and a low hit rate for {format_count(len(others), 'more statement')}"
     hint = "If the cache is too small for all statements, raise it: -p mysql.session.tidb_session_plan_cache_size=1000"
     if worst.reason:
         hint = f"TiDB does not cache its plan: {worst.reason}"

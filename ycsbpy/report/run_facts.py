@@ -15,7 +15,7 @@ from ycsbpy.report.topics import DetailTitle
 from ycsbpy.report.unused_settings import unused_settings
 from ycsbpy.report.why import describe_measurement_gap
 from ycsbpy.report.write_cost import has_writes, setup_of
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -83,7 +83,7 @@ def client_setup(document: Document) -> list[tuple[str, str]]:
     environment = document.environment
     if not environment:  # users may strip private details, such as the host name
         return []
-    cpus = counted(environment["cpus"], "CPU") if "cpus" in environment else ""
+    cpus = format_count(environment["cpus"], "CPU") if "cpus" in environment else ""
     versions = {"Python": environment.get("python"), **environment.get("versions", {})}
     return [
         (DetailTitle.DRIVER, document.driver.get("name", "")),

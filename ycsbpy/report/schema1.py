@@ -15,7 +15,7 @@ from ycsbpy.measure.problems import (
     make_problem,
     worst_first,
 )
-from ycsbpy.wording import per_second
+from ycsbpy.wording import format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -70,5 +70,5 @@ def _phase_problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]
         if late_s > max(_MAX_LAG_S, _MAX_LAG_FRACTION * phase.seconds):
             yield make_problem(
                 ProblemKind.TARGET_MISSED,
-                f"{per_second(records / phase.seconds)} of {per_second(phase.target)} per second",
+                f"{format_rate(records / phase.seconds)} of {format_rate(phase.target)} per second",
             )

@@ -19,7 +19,7 @@ from ycsbpy.report.chart import sparkline
 from ycsbpy.report.details import phase_details, stop_reason
 from ycsbpy.report.stages import stage_lines
 from ycsbpy.report.why import diagnosis_lines
-from ycsbpy.wording import seconds
+from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -107,7 +107,7 @@ def _console(**options: Any) -> Console:
 def _finished_line(summary: Summary) -> Text:
     word = {"load": "Load", "run": "Run", "warmup": "Warm-up"}[summary.phase]
     reason = f" ({stop_reason(summary)})" if summary.stopped_by else ""
-    return Text("✓ ", "bold green").append(f"{word} finished in {seconds(summary.seconds)}{reason}", "bold")
+    return Text("✓ ", "bold green").append(f"{word} finished in {format_seconds(summary.seconds)}{reason}", "bold")
 
 
 def _metrics_line(glance: Glance) -> Text:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.stage_figures import compute_stage_metrics
 from ycsbpy.report.text_table import table_lines
-from ycsbpy.wording import clock, per_second
+from ycsbpy.wording import format_clock, format_rate
 
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
@@ -22,9 +22,9 @@ def stage_rows(summary: Summary, *, service: bool = False) -> list[list[str]]:
     rows = [["Stage", "until", "mean target", "ops/s", "p50", "p99", "errors", "not found"]]
     for stage in stages:
         total = stage.total
-        rates = per_second(stage.target), per_second(total.rate)
+        rates = format_rate(stage.target), format_rate(total.rate)
         metrics = total.time(total.p50_ns), total.time(total.p99_ns), f"{total.failed:,}", f"{total.not_found:,}"
-        rows.append([str(stage.number), clock(round(stage.end_s)), *rates, *metrics])
+        rows.append([str(stage.number), format_clock(round(stage.end_s)), *rates, *metrics])
     if any(stage.total.not_found for stage in stages):
         return rows
     return [row[:-1] for row in rows]  # without the column "not found"

@@ -10,7 +10,7 @@ from ycsbpy.measure.diagnosis import dominant_call_of
 from ycsbpy.measure.statement_groups import sum_statement_groups
 from ycsbpy.measure.statement_words import legacy_statement_name
 from ycsbpy.measure.windows import added
-from ycsbpy.wording import duration
+from ycsbpy.wording import format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -96,5 +96,5 @@ def _time_text(side: RunGroupCalls, text: str, both: Sequence[RunGroupCalls]) ->
     frequencies = [
         each.timed_statements[text].count / each.operations for each in both if text in each.timed_statements
     ]
-    mean = duration(counts.sum_ns / max(1, counts.count))
+    mean = format_latency(counts.sum_ns / max(1, counts.count))
     return f"{counts.count / side.operations:.3g} x {mean}" if max(frequencies) > 1.25 * min(frequencies) else mean

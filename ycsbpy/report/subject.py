@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 from ycsbpy.workload.registry import CORE_NAMES
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ class Subject(NamedTuple):
         clients = document.everything.get("threadcount", "")
         if document.capacity is not None or not clients.isdecimal():  # a capacity search varies the clients
             return cls(work, database, "")
-        return cls(work, database, counted(int(clients), "client"))
+        return cls(work, database, format_count(int(clients), "client"))
 
 
 def subject_text(subjects: Iterable[Subject]) -> str:
@@ -67,7 +67,7 @@ def join_names(names: Iterable[str], noun: str) -> str:
     """Join names as ``a, b and c``, or return their count with ``noun`` if there are too many."""
     *first, last = dict.fromkeys(names)
     if len(first) >= _MAX_NAMES_SHOWN:
-        return counted(len(first) + 1, noun)
+        return format_count(len(first) + 1, noun)
     return f"{', '.join(first)} and {last}" if first else last
 
 

@@ -44,7 +44,7 @@ from ycsbpy.report.variants import SERVER_VARIABLE, Point, Variant, format_metri
 from ycsbpy.report.winner import WinnerDecision, limited_by_client, pick_winners, ranking_metric
 from ycsbpy.report.write_cost import describe_durability, differing_server_settings, durability_mismatch_warning
 from ycsbpy.statistics.comparison import RATE, Speed, compare
-from ycsbpy.wording import counted, duration, per_second
+from ycsbpy.wording import format_count, format_latency, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
@@ -205,14 +205,16 @@ class SweepResult:
 
     def _problems(self) -> Iterator[Problem]:
         if missing := sum(variant.missing for variant in self.variants):
-            text = f"{len(self.points)} of {counted(len(self.points) + missing, 'run')} ended"
+            text = f"{len(self.points)} of {format_count(len(self.points) + missing, 'run')} ended"
             yield make_problem(ProblemKind.UNFINISHED, f"{text}; the same command continues", Interrupted.exit_code)
         warned: dict[str, dict[str, Problem]] = {}
         for row in self.rows:
             for failure in worst_first(row.failures)[:1]:
                 yield replace(failure, title=f"{row.name}: {failure.title}")
             if not row.failures and (errors := sum(point.errors for point in row.points)):
-                yield Problem(row.name, f"{counted(errors, 'operation')} failed", kind=ProblemKind.OPERATIONS_FAILED)
+                yield Problem(
+                    row.name, f"{format_count(errors, 'operation')} failed", kind=ProblemKind.OPERATIONS_FAILED
+                )
             for warning in (warning for point in row.points for warning in point.warnings):
                 warned.setdefault(warning.kind, {})[row.name] = warning
         for found in warned.values():
@@ -364,7 +366,7 @@ def traffic_by_variant(rows: Sequence[Variant]) -> list[tuple[str, str]]:
 def _bottlenecks_text(rows: Sequence[Variant]) -> str:
     """Count the variants that had each bottleneck; empty if nothing was measured."""
     counts = Counter(row.limit for row in rows if row.limit)
-    text = "; ".join(f"{limit} ({counted(count, 'variant')})" for limit, count in counts.most_common())
+    text = "; ".join(f"{limit} ({format_count(count, 'variant')})" for limit, count in counts.most_common())
     return text and f"Limited by: {text}"
 
 
@@ -415,8 +417,8 @@ def _cells(row: Variant) -> list[str]:
     width = f"±{max(half, 0.01):.0%}" if half < 1 else "±?"
     if rate.low and math.isinf(half):
         width = "or more"
-    latencies = (duration(row.figures[metric].value) for metric in ("p50", "p99"))
-    return [name, runs, per_second(rate.value), width, *latencies, state]
+    latencies = (format_latency(row.figures[metric].value) for metric in ("p50", "p99"))
+    return [name, runs, format_rate(rate.value), width, *latencies, state]
 
 
 def _variant_columns(row: Variant) -> dict[str, object]:

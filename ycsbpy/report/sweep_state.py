@@ -58,7 +58,7 @@ class SweepState:
         """Read the state in a sweep's folder. Raises ``UsageError``."""
         path = str(folder / STATE_FILE)
         data = read_json(path, 16 * MIB)
-        _FORMAT.version_of(data if isinstance(data, dict) else {}, path)
+        _FORMAT.check_version(data if isinstance(data, dict) else {}, path)
         try:
             state: SweepState = from_json_value(cls, data)
         except (ValueError, TypeError, KeyError) as error:
@@ -69,7 +69,7 @@ class SweepState:
 
     def write(self, folder: Path) -> None:
         """Write the state into a sweep's folder. Raises ``RunError``."""
-        text = json.dumps({**_FORMAT.marker, **to_json_value(self)}, indent=1)
+        text = json.dumps({**_FORMAT.version_field, **to_json_value(self)}, indent=1)
         write_whole(str(folder / STATE_FILE), [text, "\n"], private=False)
 
     def table_name(self, table: OwnTable) -> str:

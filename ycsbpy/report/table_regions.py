@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.server_facts import TIDB_STORE_SETTING
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -38,7 +38,7 @@ def store_lines(summary: Summary) -> list[tuple[str, str]]:
     names = (
         f"stores {_join_with_slashes(stores)}"
         if 1 < len(stores) <= _MAX_STORES_LISTED
-        else f"the {counted(len(stores), 'store')}"
+        else f"the {format_count(len(stores), 'store')}"
     )
     text = f"{sum(last.leaders.values()):,}; on {names}: {_format_distribution(last, stores)}"
     if _format_distribution(first, stores) != _format_distribution(last, stores):

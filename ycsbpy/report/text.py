@@ -14,7 +14,7 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.summary import with_inner
 from ycsbpy.report.styles import as_go_ycsb_names, format_rows, series_rows
-from ycsbpy.wording import go_duration
+from ycsbpy.wording import format_go_duration
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -54,7 +54,7 @@ def interval_lines(
 def finished_banner(summary: Summary) -> list[str]:
     """Return go-ycsb's closing banner, ``Run finished, takes …``. As in go-ycsb, a load is also called a run."""
     word = "Warm-up" if summary.phase == "warmup" else "Run"
-    return [SEPARATOR_LINE, f"{word} finished, takes {go_duration(summary.elapsed_ns)}"]
+    return [SEPARATOR_LINE, f"{word} finished, takes {format_go_duration(summary.elapsed_ns)}"]
 
 
 def summary_table(summary: Summary, show: Latency, settings: OutputSettings = _DEFAULT_SETTINGS) -> list[str]:

@@ -27,7 +27,7 @@ from ycsbpy.measure.known_fields import from_json_value
 from ycsbpy.measure.windows import Window, WindowLog, window_json_lines
 from ycsbpy.report.document import read_document, write_document
 from ycsbpy.report.files import write_with_fallback
-from ycsbpy.wording import seconds
+from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -123,7 +123,7 @@ def recover_report(name: str, notify: Callable[[str], None]) -> str:
     earlier = f"; {name} is of an earlier run" if target != str(path) and Path(name).is_file() else ""
     phase = document.phases[-1]
     if phase.stopped_by == "kill":
-        notify(f"incomplete: recovered {seconds(phase.seconds)} of a killed run as {target}{earlier}")
+        notify(f"incomplete: recovered {format_seconds(phase.seconds)} of a killed run as {target}{earlier}")
     else:
         notify(f"recovered the result of a {document.command} whose output was lost as {target}{earlier}")
     return target

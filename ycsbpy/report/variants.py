@@ -20,7 +20,7 @@ from ycsbpy.report.run_facts import RunInfo
 from ycsbpy.report.subject import Subject
 from ycsbpy.report.why import is_too_short
 from ycsbpy.statistics.comparison import RATE, combine_estimates
-from ycsbpy.wording import duration, per_second
+from ycsbpy.wording import format_latency, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -197,7 +197,7 @@ class Variant:
 
 def format_metric(name: str, value: float) -> str:
     """Format the value of a throughput or a latency for a table."""
-    return per_second(value) if name == RATE or name in THROUGHPUT_TITLES else duration(value)
+    return format_rate(value) if name == RATE or name in THROUGHPUT_TITLES else format_latency(value)
 
 
 def has_changed_statements(variants: Sequence[Variant]) -> bool:

@@ -23,7 +23,7 @@ from ycsbpy.measure.diagnosis import (
 from ycsbpy.measure.problems import PROBLEM_KIND_BY_RULE, ProblemKind, has_problem
 from ycsbpy.measure.silences import total_stall_ns
 from ycsbpy.ops import TOTAL
-from ycsbpy.wording import duration, per_second
+from ycsbpy.wording import format_latency, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -161,7 +161,7 @@ def describe_latency_breakdown(summary: Summary) -> DiagnosisIntro:
     if diagnosis is None or not shown:
         return DiagnosisIntro("")
     # A capacity search diagnoses the step that overloaded the database.
-    rate = "" if diagnosis.rate == summary.throughput else f" at {per_second(diagnosis.rate)} ops/s"
+    rate = "" if diagnosis.rate == summary.throughput else f" at {format_rate(diagnosis.rate)} ops/s"
     times, endings = ". ".join(_format_breakdown(each, rate) for each in shown), [diagnosis.ruled_out]
     is_scenario_time = any(each.of("scenario") > each.mean_ns / 2 for each in shown)
     if summary.accounting.ok and not (diagnosis.findings or is_scenario_time or total_stall_ns(summary)):
@@ -206,7 +206,7 @@ def _format_call_name(call: DominantCall, *, is_one_word: bool) -> str:
 def _format_breakdown(breakdown: Breakdown, rate: str) -> str:
     """Describe an operation's mean latency and its largest parts in one sentence."""
     name = "An operation" if breakdown.operation == TOTAL else breakdown.operation
-    text = f"{name} takes {duration(breakdown.mean_ns)} on average{rate}"
+    text = f"{name} takes {format_latency(breakdown.mean_ns)} on average{rate}"
     if _sum_parts_ns(breakdown, _ALL_UNATTRIBUTED_PARTS) >= (
         1 - _MIN_SHOWN_FRACTION / 2
     ) * breakdown.mean_ns and not breakdown.of("unexplained"):
@@ -230,7 +230,7 @@ def _format_part_group(breakdown: Breakdown, group: str) -> str:
         _sum_parts_ns(breakdown, _LATENCY_PART_GROUPS[group]),
         max(_LATENCY_PART_GROUPS[group], key=breakdown.of),
     )
-    text = f"{duration(ns)} {'unexplained' if largest == 'rest' and breakdown.of('network') else group}"
+    text = f"{format_latency(ns)} {'unexplained' if largest == 'rest' and breakdown.of('network') else group}"
     if largest not in _WAIT_PHRASES or breakdown.of(largest) < ns / 2:
         return text
     return (

@@ -30,7 +30,7 @@ from ycsbpy.measure.silences import total_stall_ns
 from ycsbpy.measure.skipped_records import skipped_records
 from ycsbpy.ops import READING_KINDS, TOTAL
 from ycsbpy.runner.contention import describe_contention
-from ycsbpy.wording import counted, duration, per_second
+from ycsbpy.wording import format_count, format_latency, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -183,15 +183,13 @@ class ClientCountCheck:
         batch = records_per_call(self._current_summary()) if plan.steps else plan.batch
         rate = highest / batch
         enough = (
-            f"{per_second(highest * shards)} per second need {clients_needed(rate, service_ns) * shards:,} (--threads)"
+            f"{format_rate(highest * shards)} per second need {clients_needed(rate, service_ns) * shards:,} (--threads)"
         )
         if rate * service_ns > plan.clients * NS_PER_SECOND:
             reach = _format_max_rate(plan.clients * shards, service_ns, batch)
             return make_problem(ProblemKind.TOO_FEW_CLIENTS, f"{reach}; {enough}")
         if plan.arrival_seed is not None and plan.clients < clients_needed(rate, service_ns):
-            text = (
-                f"at {duration(service_ns)} per operation, there will not always be a free client for random arrivals"
-            )
+            text = f"at {format_latency(service_ns)} per operation, there will not always be a free client for random arrivals"
             return make_problem(ProblemKind.FEW_CLIENTS, f"{text}; {enough}")
         return None
 
@@ -222,9 +220,9 @@ def _needs_diagnosis(summary: Summary) -> bool:
 
 
 def _format_max_rate(clients: int, service_ns: float, batch: float) -> str:
-    max_rate = per_second(clients * batch * NS_PER_SECOND / service_ns)
+    max_rate = format_rate(clients * batch * NS_PER_SECOND / service_ns)
     unit = "per operation" if batch == 1 else f"per batch of {batch:,.0f}"
-    return f"{counted(clients, 'client')} at {duration(service_ns)} {unit} can reach {max_rate} per second"
+    return f"{format_count(clients, 'client')} at {format_latency(service_ns)} {unit} can reach {max_rate} per second"
 
 
 def _may_queue(summary: Summary, stores: int, *, has_headroom: bool | None) -> bool:

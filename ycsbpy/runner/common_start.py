@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.wording import seconds
+from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -72,4 +72,4 @@ class CommonStart:
 def format_start_time(wall_ns: int) -> str:
     """Format the start time of the first phase for the user, in the local time zone."""
     wall_s = wall_ns / NS_PER_SECOND
-    return f"begins at {datetime.fromtimestamp(wall_s, UTC).astimezone():%F %T %Z}, in {seconds(wall_s - time.time())}"
+    return f"begins at {datetime.fromtimestamp(wall_s, UTC).astimezone():%F %T %Z}, in {format_seconds(wall_s - time.time())}"

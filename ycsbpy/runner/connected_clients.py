@@ -14,7 +14,7 @@ from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.measure.long_work import report_elapsed_time
 from ycsbpy.runner.blocking import run_to_completion
 from ycsbpy.runner.native_choice import check_python_allowed, engine_unsupported_reason
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
@@ -85,7 +85,7 @@ async def connected_clients(
     reason = engine_unsupported_reason(driver, workload, plan)
     async with AsyncExitStack() as stack:
         with report_elapsed_time(
-            notify, f"connecting {counted(plan.all_clients or plan.clients, 'client')}:", _FIRST_PROGRESS_DELAY_S
+            notify, f"connecting {format_count(plan.all_clients or plan.clients, 'client')}:", _FIRST_PROGRESS_DELAY_S
         ):
             if adapter is not None and not reason:
                 reason = await _connect_engine(clients, adapter, sinks, stack, prefill=prefill)

@@ -9,7 +9,7 @@ from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.measure.call_counts import CallCounts, first_attempts
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.ops import TOTAL
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
@@ -69,7 +69,7 @@ def conflict_costs(summary: Summary) -> list[ConflictCost]:
             (counts.repeated_transactions, attempts, "transaction attempt", "had a conflict and were retried"),
         ):
             if lost >= max(_MIN_CONFLICTS, _MIN_CONFLICT_FRACTION * tried):
-                text = f"{lost / tried:.0%} of {name}'s {counted(tried, what)} {ending}"
+                text = f"{lost / tried:.0%} of {name}'s {format_count(tried, what)} {ending}"
                 found.append(ConflictCost(name, calls_ns * lost / tried, text))
     return sorted(found, key=lambda lost: -lost.wasted_ns)
 

@@ -17,7 +17,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, unwrapped
 from ycsbpy.drivers.connection_log import connection_log, use_connection_log
-from ycsbpy.garbage import collect_as_usual
+from ycsbpy.garbage import restore_gc_threshold
 from ycsbpy.measure.collector import Collector
 from ycsbpy.measure.load_steps import RecordDeltaCounter, mean_batch_sizes
 from ycsbpy.measure.phase_counts import PhaseCounts
@@ -94,7 +94,7 @@ async def run_phase(
             observer.problem(connections.cache_warning)
         engine = clients.engine
         counting_engine = engine or await clients.start_serving_engine()
-        collect_as_usual()
+        restore_gc_threshold()
         origin_ns, late_ns = await _wait_for_start(start, plan, clock, stop, engine)
         in_engine = engine is not None
         state = PhaseState(plan, clients.workload, driver, clock, stop, sinks, in_engine=in_engine, origin_ns=origin_ns)

@@ -22,7 +22,7 @@ from ycsbpy.runner.run_problems import (
     suspected_script_errors,
 )
 from ycsbpy.runner.stop import INTERRUPT, MISSING_RECORDS, MISTAKE, NO_PROGRESS
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -218,6 +218,6 @@ class _StoreOutages:
 
 def _unreachable_problem(store: LostStore, now_ns: int, verb: str) -> Problem:
     seconds = max(0, now_ns - store.since_ns) / NS_PER_SECOND
-    operations = f"{counted(store.operations, 'operation')} affected"
+    operations = f"{format_count(store.operations, 'operation')} affected"
     text = f"store {store.store_id} at {store.address} {verb} unreachable for {seconds:.0f} s; {operations}"
     return make_problem(ProblemKind.STORE_UNREACHABLE, text)

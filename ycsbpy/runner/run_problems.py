@@ -40,7 +40,7 @@ from ycsbpy.runner.calls import INTERRUPTED
 from ycsbpy.runner.client_estimate import has_slow_writes, is_unsteady, records_per_call, too_few_clients
 from ycsbpy.runner.contention import describe_contention
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT, MISTAKE, NO_PROGRESS
-from ycsbpy.wording import counted, duration, per_second
+from ycsbpy.wording import format_count, format_latency, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -409,8 +409,8 @@ def missed_target_problem(summary: Summary, cause: ProblemCause, reason: str) ->
     """Build the problem for a missed target rate. ``reason`` explains the ``cause`` to the user."""
     unsuccessful = _reported_counts(summary).done - summary.accounting.ok
     reached = (summary.records + unsuccessful * records_per_call(summary)) / summary.seconds
-    target = f"{per_second(summary.target or 0)} per second{' on average' if summary.targets else ''}"
-    return make_problem(ProblemKind.TARGET_MISSED, f"{per_second(reached)} of {target}; {reason}", cause=cause)
+    target = f"{format_rate(summary.target or 0)} per second{' on average' if summary.targets else ''}"
+    return make_problem(ProblemKind.TARGET_MISSED, f"{format_rate(reached)} of {target}; {reason}", cause=cause)
 
 
 def _find_missed_target(summary: Summary, seen: Sequence[Problem] = ()) -> Problem | None:
@@ -506,9 +506,9 @@ def _blame_clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCount
         return ProblemCause.FEW_CLIENTS, reason
     if summary.findings and summary.findings[0].rule in CALL_RULES:
         return ProblemCause.CLUSTER, f'the calls were the bottleneck: see "{summary.findings[0].title}" under "Why"'
-    mean = duration(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
+    mean = format_latency(sum(counts.sum_ns for counts in latencies) / sum(counts.total for counts in latencies))
     if summary.findings or is_unsteady(summary):
-        slowest = duration(max(counts.max_ns for counts in latencies))
+        slowest = format_latency(max(counts.max_ns for counts in latencies))
         return (
             ProblemCause.CLUSTER,
             f"the cluster was the bottleneck: operations took {mean} on average and up to {slowest}",
@@ -516,9 +516,9 @@ def _blame_clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCount
     if has_slow_writes(summary):
         reason = f"operations took {mean} on average, mostly in writes, and it is not known what these waited for"
         return ProblemCause.UNKNOWN, reason
-    fastest = duration(min(counts.min_ns for counts in latencies if counts.total))
+    fastest = format_latency(min(counts.min_ns for counts in latencies if counts.total))
     return ProblemCause.UNKNOWN, (
-        f"operations took {mean} on average with {counted(summary.clients, 'client')}, and the fastest {fastest}, so "
+        f"operations took {mean} on average with {format_count(summary.clients, 'client')}, and the fastest {fastest}, so "
         "they may queue in the cluster; ycsbpy capacity finds its limit"
     )
 

@@ -12,7 +12,7 @@ from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.rehearsal import ALL_APIS, DryRun, may_need_server
 from ycsbpy.scenario.steps import table_names
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -63,7 +63,7 @@ def dry_run_lines(
     in_memory = [one for _, operations in loaded for one in operations if one.number is not None]
     if "run" in commands and any(one.written for one in in_memory):
         planned = len(records) - int(config.has_after_load)
-        yield f"data     in memory, with {len(in_memory):,} of {counted(planned, 'record')}"
+        yield f"data     in memory, with {len(in_memory):,} of {format_count(planned, 'record')}"
     if "run" in commands:
         shown += [(dry_run.simulate_hook(step), "once before the run") for step in scenario._writing_before_run_steps]  # noqa: SLF001
         for number, name in _example_operations(workload):
@@ -116,7 +116,7 @@ def _header_lines(scenario: Scenario, config: LoadConfig, workload: Workload, ca
         yield f"-p       {name}={config.everything()[name]}  {parameter.meaning}".rstrip()
     if config.has_sequential_steps:
         for step, numbers in config.numbered_steps():
-            yield f"step     {step.name}, {counted(len(numbers), 'record')}"
+            yield f"step     {step.name}, {format_count(len(numbers), 'record')}"
     if scenario.checks:
         yield f"checks   {', '.join(scenario.checks)}"
     for name, step in scenario.operations.items():
@@ -162,7 +162,7 @@ def _operation_lines(operation: SimulatedOperation) -> Iterator[str]:
             else:
                 yield f"{'':14}{line}"
     if len(operation.calls) > _SHOWN_CALLS:
-        yield f"  and {counted(len(operation.calls) - _SHOWN_CALLS, 'more call')}"
+        yield f"  and {format_count(len(operation.calls) - _SHOWN_CALLS, 'more call')}"
     if operation.needs_server:
         yield "  what follows depends on the server's responses"
     if operation.result.outcome:
@@ -188,7 +188,7 @@ def _call_lines(call: RecordedCall) -> list[str]:
             end_text = _format_key(end) if end else "the end"
             lines = [
                 f"from {_format_key(start)}",
-                f"to {end_text}, limit {limit} -> {counted(len(call.response), 'key')}",
+                f"to {end_text}, limit {limit} -> {format_count(len(call.response), 'key')}",
             ]
         case "compare_and_swap", (key, old, new):
             is_swapped, _ = call.response
@@ -267,4 +267,4 @@ def _format_value(value: bytes | None) -> str:
     if value is None:
         return "absent"
     is_short_text = len(value) <= _SHOWN_VALUE_BYTES and value.isascii() and value.decode().isprintable()
-    return _format_key(value) if is_short_text else counted(len(value), "byte")
+    return _format_key(value) if is_short_text else format_count(len(value), "byte")

@@ -16,7 +16,7 @@ from ycsbpy.config.masking import safe_data
 from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS, builtin_scenario_paths
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError, YcsbpyError
-from ycsbpy.garbage import before_foreign_code
+from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.own_modules import ScenarioModules
 
@@ -121,7 +121,7 @@ def _execute_script(file: str, source: bytes) -> _LoadedScript:
     path = Path(file)
     module, modules = ModuleType(f"scenario_{Script(file, source).checksum}"), ScenarioModules(path.parent)
     module.__file__ = file
-    before_foreign_code()
+    restore_gc_for_user_code()
     loading = _is_loading.set(True)
     try:
         code = compile(source, file, "exec", dont_inherit=True, optimize=0)  # checks need assert

@@ -65,7 +65,7 @@ class CreatedObjects:
         """Parse the entry, or return ``None`` if it is invalid. Raises ``NotSupportedError`` for a newer version."""
         try:
             stored = json.loads(text)
-            FORMAT.version_of(stored, f"table {printable(table)}")
+            FORMAT.check_version(stored, f"table {printable(table)}")
             return cls(
                 tables={name: str(identity) for name, identity in stored["tables"].items()},
                 objects=tuple(map(parse_object, stored.get("objects", ()))),
@@ -97,7 +97,7 @@ class CreatedObjects:
             "planned_tables": self.planned_tables if self.stage is SchemaStage.BEGUN else (),
             "planned_properties": self.planned_properties,
         }
-        return json.dumps(FORMAT.marker | members)
+        return json.dumps(FORMAT.version_field | members)
 
 
 def parse_object(stored: Mapping[str, object]) -> DatabaseObject:

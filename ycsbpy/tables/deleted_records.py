@@ -26,7 +26,7 @@ from ycsbpy.tables.insert_position import (
 )
 from ycsbpy.tables.suspects import merge_ranges
 from ycsbpy.tables.users import call_every_second, table_writers
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload, known_gaps, next_to_delete, records_of
 
 if TYPE_CHECKING:
@@ -82,7 +82,7 @@ class DeletedRanges:
         count = sum(len(range(max(one.start, records.start), min(one.stop, records.stop))) for one in self.in_doubt)
         if not count:
             return ""
-        return f"a run that was killed, or still runs, may have deleted {counted(count, 'record')}, now in doubt"
+        return f"a run that was killed, or still runs, may have deleted {format_count(count, 'record')}, now in doubt"
 
 
 class _UnfinishedRun(NamedTuple):
@@ -216,7 +216,7 @@ class _DeleteTracker:
             self._earlier_deletes, confirmed=_join_ranges((*self._earlier_deletes.confirmed, loaded, inserted))
         )
         entry = {
-            **FORMAT.marker,
+            **FORMAT.version_field,
             "oldest": end,  # the only key that earlier releases read
             "done": [[part.start, part.stop] for part in now.confirmed],
             "doubtful": [[part.start, part.stop] for part in now.in_doubt],

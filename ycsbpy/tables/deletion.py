@@ -20,7 +20,7 @@ from ycsbpy.tables.description import CREATED_OBJECTS_ENTRY, DROP_MARKER, Manife
 from ycsbpy.tables.own_records import RecordRecognizer
 from ycsbpy.tables.users import Heartbeat, TableWriter, keep_heartbeat
 from ycsbpy.tables.which_life import lifecycle_for
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
@@ -68,11 +68,11 @@ class Dropped:
         elif self.is_whole:
             line = f"dropped the table {table}"
         elif self.deleted or self.was_described:
-            line = f"dropped the table {table}: {counted(self.deleted, 'key')}"
+            line = f"dropped the table {table}: {format_count(self.deleted, 'key')}"
         if self.was_described:
             line += " and dropped its manifest" if self._is_emptied else " and its manifest"
         if self.kept:
-            line += f"\nkept {counted(self.kept, 'key')} of another table or application (--all-keys deletes them)"
+            line += f"\nkept {format_count(self.kept, 'key')} of another table or application (--all-keys deletes them)"
             line += f"\nthe first: {repr(self.example[:60])[1:]}"
         return "\n".join([line, *self.remarks])
 
@@ -164,7 +164,7 @@ class TableDropper:
         After an interruption, the marker explains the missing records, and the manifest still identifies the keys.
         """
         table, was_interrupted = self._table, DROP_MARKER in self._table.metadata
-        await table.write(DROP_MARKER, json.dumps(FORMAT.marker))
+        await table.write(DROP_MARKER, json.dumps(FORMAT.version_field))
         self._is_untouched = False
         try:
             self.result.remarks = await self._lifecycle.drop(table, self)
@@ -210,7 +210,7 @@ class TableDropper:
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> None:
         if self._checked_records:
-            self._report_progress(f"checked {counted(self._checked_records, 'record')} (--all-keys skips this) …")
+            self._report_progress(f"checked {format_count(self._checked_records, 'record')} (--all-keys skips this) …")
         others = [key for key in keys if not self._owns_key(key)]
         for at in range(0, len(others), _READ_BATCH_SIZE):
             for key, row in (await rows(others[at : at + _READ_BATCH_SIZE])).items():
@@ -240,7 +240,7 @@ class TableDropper:
             raise _FirstBatchCounted(sum(found))
         result = self.result
         if result.deleted:
-            self._report_progress(f"deleted {counted(result.deleted, 'key')} …")
+            self._report_progress(f"deleted {format_count(result.deleted, 'key')} …")
         chosen, others = list(keys), list[bytes]()
         if not self.all_keys and not all(map(self._owns_key, keys)):
             await self._discover_operation_keys()

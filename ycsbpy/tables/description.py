@@ -170,7 +170,7 @@ class Manifest:
         """Parse a manifest, or return ``None`` if it is invalid. Raises ``NotSupportedError`` for a newer version."""
         try:
             stored = json.loads(text)
-            FORMAT.version_of(stored, f"table {printable(table)}")
+            FORMAT.check_version(stored, f"table {printable(table)}")
             usual = {name: str(stored[name]) for name in _RECORD_PROPERTIES}
             more = {name: str(value) for name, value in stored.get("more", {}).items()}
             return cls(
@@ -198,7 +198,7 @@ class Manifest:
         more = dict(self.properties)
         usual = {name: more.pop(name) for name in _RECORD_PROPERTIES}
         parameters = {"more": more, "schema": self.schema_parameters}
-        return json.dumps({**FORMAT.marker, **usual, **parameters, **self.load_properties, **info, **signs})
+        return json.dumps({**FORMAT.version_field, **usual, **parameters, **self.load_properties, **info, **signs})
 
     @property
     def is_scenario(self) -> bool:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 __all__ = ["record_load_end", "record_run_end", "record_run_start"]
 
-_MARKER_JSON = json.dumps(Format("note of emptied tables", key="format").marker)
+_MARKER_JSON = json.dumps(Format("note of emptied tables", key="format").version_field)
 _CHECK_TIMEOUT_S = 5.0
 
 

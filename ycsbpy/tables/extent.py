@@ -17,7 +17,7 @@ from ycsbpy.tables.description import DROP_MARKER, is_explicit
 from ycsbpy.tables.insert_position import first_existing_record, first_unused_record, records_exist
 from ycsbpy.tables.inserted_records import narrow_insert_gaps, read_insert_gaps
 from ycsbpy.tables.loaded_records import are_misses_allowed
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 from ycsbpy.workload.core import CoreWorkload, known_gaps, on_records, records_of
 from ycsbpy.workload.gaps import Gaps
 from ycsbpy.workload.registry import make_workload
@@ -74,7 +74,7 @@ def _format_gaps(gaps: Gaps) -> str:
     if not gaps:
         return ""
     if all(gap.is_exact for gap in gaps):
-        subject = f"{counted(gaps.size, 'record')} {'is' if gaps.size == 1 else 'are'}"
+        subject = f"{format_count(gaps.size, 'record')} {'is' if gaps.size == 1 else 'are'}"
         return f"{subject} in doubt and left out: no insert was acknowledged"
     return f"{gaps.size:,} records are left out: inserts among them were not acknowledged"
 
@@ -131,7 +131,7 @@ async def adapt_to_remaining_records(
         report(make_problem(ProblemKind.RECORDS_IN_DOUBT, doubt))
     lost = sum(map(known_gaps(workload).count_outside, deleted.remaining(range(wanted.start, records.start))))
     if lost and table is not None and table.uses_metadata:
-        text = f"the oldest {counted(lost, 'record')} of {table} cannot be found, and no run has recorded such deletes"
+        text = f"the oldest {format_count(lost, 'record')} of {table} cannot be found, and no run has recorded such deletes"
         is_allowed = are_misses_allowed(job, lost, lost + len(records))
         report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
     if records == wanted:

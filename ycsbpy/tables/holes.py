@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.tables.insert_position import SAMPLE_SIZE, records_exist
 from ycsbpy.tables.suspects import merge_ranges
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -107,7 +107,7 @@ class LostRecords:
 
     def __str__(self) -> str:
         first, last = self.ranges[0].start, self.ranges[-1][-1]
-        count = counted(self.missing, "acknowledged record")
+        count = format_count(self.missing, "acknowledged record")
         text = f"{count} is gone" if self.missing == 1 else f"{count} are gone"
         span = f"number {first:,}" if first == last else f"between the numbers {first:,} and {last:,}"
         return f"{text} ({span})" if self.is_exact else f"at least {text} ({span})"

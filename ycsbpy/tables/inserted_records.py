@@ -78,7 +78,7 @@ def _serialize(entry: _InsertsEntry) -> str:
         numbers = [gap.start - previous_stop, len(gap.records)]
         gaps.append(numbers if gap.is_exact else [*numbers, gap.max_missing])
         previous_stop = gap.stop
-    stored: dict[str, Any] = {**FORMAT.marker, "end": entry.end, "gaps": gaps, "rest": None}
+    stored: dict[str, Any] = {**FORMAT.version_field, "end": entry.end, "gaps": gaps, "rest": None}
     if entry.pending is not None:
         stored["rest"] = {**entry.pending._asdict(), "numbering": entry.pending.numbering._asdict()}
     return json.dumps(stored, separators=(",", ":"))

@@ -62,7 +62,7 @@ class KeptObjectStore:
     def _parse(self, text: str) -> KeptObjects:
         try:
             stored = json.loads(text)
-            FORMAT.version_of(stored, f"scenario {printable(self._scenario)}")
+            FORMAT.check_version(stored, f"scenario {printable(self._scenario)}")
             return {parse_object(each): KeepReason[each["reason"]] for each in stored["objects"]}
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
             return {}
@@ -71,7 +71,7 @@ class KeptObjectStore:
         if self._may_write and entries != await self.read():
             if objects := [{**each._asdict(), "reason": reason.name} for each, reason in entries.items()]:
                 await self._catalog.write_note(
-                    self._metadata_table, _ENTRY_NAME, json.dumps({**FORMAT.marker, "objects": objects})
+                    self._metadata_table, _ENTRY_NAME, json.dumps({**FORMAT.version_field, "objects": objects})
                 )
             else:
                 await self._catalog.delete_note(self._metadata_table, _ENTRY_NAME)

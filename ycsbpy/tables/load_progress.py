@@ -63,7 +63,7 @@ def _parse_checkpoint(config: Config, name: str, text: str, loaded_with: Mapping
             own = LoadPart.from_config(config)._replace(first=first, next=behind)
             possible = [own, own._replace(end=own.recordcount, shard=0, shards=1, batch=1)]
         else:
-            FORMAT.version_of(stored, f"table {printable(config.text('table'))}")
+            FORMAT.check_version(stored, f"table {printable(config.text('table'))}")
             possible = [LoadPart(*(int(stored[field]) for field in LoadPart._fields))]
             if (
                 stored.get("after")
@@ -273,7 +273,7 @@ class Checkpointer(NullObserver):
             part = part._replace(next=min(part.next, end))
             await self._delete_checkpoints_beyond(end)
         suspects = self.failover_watch.suspects.before(part.next)  # --resume writes the later records anyway
-        checkpoint = {**FORMAT.marker, **part._asdict(), **suspects.to_checkpoint(), **self._extra_fields()}
+        checkpoint = {**FORMAT.version_field, **part._asdict(), **suspects.to_checkpoint(), **self._extra_fields()}
         if self.is_unverifiable and self._ended_cleanly and end is None:
             checkpoint["exact"] = True
         return json.dumps(checkpoint)

@@ -88,7 +88,7 @@ class Table:
             return None
         if not isinstance(stored, dict):
             return None
-        kind.version_of(stored, f"table {printable(self.name)}")
+        kind.check_version(stored, f"table {printable(self.name)}")
         return stored
 
     async def write(self, name: str, text: str) -> str:

@@ -188,7 +188,7 @@ class Heartbeat:
     async def write(self) -> None:
         stamp, began_s = time.time(), time.monotonic()
         self._unacknowledged.add(stamp)
-        entry = {**FORMAT.marker, **asdict(replace(self._writer, written_s=stamp))}
+        entry = {**FORMAT.version_field, **asdict(replace(self._writer, written_s=stamp))}
         if not await self._table.write(self.name, json.dumps(entry)):
             self._unacknowledged.discard(stamp)
             self._acknowledged, self._renewed_s = stamp, began_s

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.drivers.base import Driver
 from ycsbpy.errors import NotSupportedError, PropertyError, UsageError
 from ycsbpy.ops import Operation, OpKind, Phase
-from ycsbpy.plugin_members import has_method
+from ycsbpy.plugin_members import overrides_method
 from ycsbpy.workload.core import CoreWorkload
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ class ClosedEconomy(CoreWorkload):
     def own_calls(self, driver: DriverBase, phase: Phase) -> Mapping[int, Callable[[Operation], Awaitable[Result]]]:
         if not isinstance(driver, Driver):
             raise NotSupportedError(f"closedeconomy: {driver.name} cannot change two records together")
-        change = driver.change if has_method(driver, Driver, "change") else partial(Driver.change, driver)
+        change = driver.change if overrides_method(driver, Driver, "change") else partial(Driver.change, driver)
         return {OpKind.READ_MODIFY_WRITE: lambda operation: change(self.table, *self.transfer(operation))}
 
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:

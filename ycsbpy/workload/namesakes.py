@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy._native.workload import OperationSource, StrictData
 from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import Phase
-from ycsbpy.plugin_members import has_method, has_value
+from ycsbpy.plugin_members import has_attribute_of_type, overrides_method
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.given_table import keep_given_table
 from ycsbpy.workload.key_order import KeyOrder
@@ -61,7 +61,7 @@ def hide_name_collisions(workload: Workload) -> Workload:
 
 def settings_of(workload: Workload) -> WorkloadSettings | None:
     """Return a workload's ``settings`` attribute if it is a ``WorkloadSettings``, or else ``None``."""
-    if not has_value(workload, "settings", WorkloadSettings):
+    if not has_attribute_of_type(workload, "settings", WorkloadSettings):
         return None
     settings: WorkloadSettings = workload.settings  # type: ignore[attr-defined]
     return settings
@@ -69,8 +69,8 @@ def settings_of(workload: Workload) -> WorkloadSettings | None:
 
 def _is_valid_override(workload: Workload, name: str) -> bool:
     if name in _VALUES:
-        return has_value(workload, name, _VALUES[name])
-    if not has_method(workload, Workload, name):
+        return has_attribute_of_type(workload, name, _VALUES[name])
+    if not overrides_method(workload, Workload, name):
         return False
     method = getattr(workload, name)
     if name not in _METHOD_RETURN_TYPES or _is_defined_by_ycsbpy(method):

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import Config
 from ycsbpy.errors import UsageError, did_you_mean
-from ycsbpy.garbage import before_foreign_code
+from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.given_table import workload_of_class
 from ycsbpy.workload.namesakes import hide_name_collisions
@@ -113,7 +113,7 @@ def _current_folder() -> Iterator[None]:
 def _load(name: str, origin: str) -> type[Workload]:
     if name.endswith(".py"):
         raise UsageError(f"{origin}: workload: a scenario is not a property; write ycsbpy run {name}")
-    before_foreign_code()
+    restore_gc_for_user_code()
     workload: object
     try:
         if ":" in name:

@@ -19,7 +19,7 @@ from contextlib import closing
 from typing import ClassVar
 
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 __all__ = ["AbandonedCall", "CallCanceller", "CannotCancelError", "duplicate_socket"]
 
@@ -99,9 +99,7 @@ class CallCanceller:
         count, example, self._failed, self._last_failed = self._failed, self._last_failed, 0, None
         if example is None:
             return None
-        what = (
-            f"{counted(count, 'call')} that ycsbpy has given up may still run, or hold locks, on {example.server_label}"
-        )
+        what = f"{format_count(count, 'call')} that ycsbpy has given up may still run, or hold locks, on {example.server_label}"
         return make_problem(ProblemKind.NOT_CANCELLED, f"{what}: {example.why_running}; {example.advice}")
 
     async def _give_up(self) -> None:

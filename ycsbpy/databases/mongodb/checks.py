@@ -9,7 +9,7 @@ from ycsbpy.databases.mongodb.databases import granted_actions
 from ycsbpy.databases.mongodb.write_concern import is_router
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import NotSupportedError, UsageError
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
@@ -98,7 +98,7 @@ def check_capped_size(intent: JobIntent, layout: CollectionLayout) -> None:
     has_too_many = 0 < layout.options.get("max", 0) < records
     has_too_much = is_constant and layout.options.get("size", 0) < records * intent.max_record_bytes
     if intent.loads and intent.max_record_bytes and (has_too_many or has_too_much):
-        raise UsageError(f"{problem}, so it cannot hold {counted(records, 'record')}; choose another with --table")
+        raise UsageError(f"{problem}, so it cannot hold {format_count(records, 'record')}; choose another with --table")
     if "INSERT" in intent.operations:
         intent.warn(f"{problem}: when it is full, MongoDB deletes the oldest records")
 

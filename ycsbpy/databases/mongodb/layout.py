@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.databases.mongodb.databases import first_batch
 from ycsbpy.databases.mongodb.write_concern import is_router
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -53,8 +53,8 @@ class CollectionLayout:
         """The size limit as text, such as ``capped at 4,096 bytes and 10 records``. Empty if there is no limit."""
         if not self.options.get("capped"):
             return ""
-        cap = f"capped at {counted(int(self.options.get('size', 0)), 'byte')}"
-        return f"{cap} and {counted(int(self.options['max']), 'record')}" if self.options.get("max") else cap
+        cap = f"capped at {format_count(int(self.options.get('size', 0)), 'byte')}"
+        return f"{cap} and {format_count(int(self.options['max']), 'record')}" if self.options.get("max") else cap
 
     def __str__(self) -> str:
         parts = [self.placement, self.cap_text]
@@ -101,4 +101,4 @@ async def _describe_sharding(run_command: RunCommand, database: str, table: str)
         return _NOT_SHARDED
     key = [f"a hashed {name}" if kind == "hashed" else name for name, kind in entry.get("key", {}).items()]
     text = f"sharded by {' and '.join(key)}" if key else "sharded"
-    return f"{text}, on {counted(len(statistics['shards']), 'shard')}" if "shards" in statistics else text
+    return f"{text}, on {format_count(len(statistics['shards']), 'shard')}" if "shards" in statistics else text

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 
 from ycsbpy.databases.sql.layout import TableDesign
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 __all__ = ["NONCLUSTERED", "parse_table_design"]
 
@@ -54,4 +54,4 @@ def _describe_partitions(clause: str) -> str:
     method = re.split(r"[\s(]", clause.removeprefix("LINEAR "))[0].lower()
     number = re.search(r"\bPARTITIONS (\d+)", clause)
     count = int(number[1]) if number else len(re.findall(r"\bPARTITION ", clause))
-    return f"{counted(max(1, count), 'partition')} by {method}"
+    return f"{format_count(max(1, count), 'partition')} by {method}"

@@ -7,7 +7,7 @@ import json
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.sql.layout import TableDesign
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -60,9 +60,9 @@ async def read_table_design(connection: SqlConnection, table: str) -> TableDesig
 
 def _describe_features(info: Mapping[str, Any]) -> Iterator[str]:
     if info["partitioning"]:
-        yield f"{counted(info['children'], 'partition')} by {_PARTITIONING[info['partitioning']]}"
+        yield f"{format_count(info['children'], 'partition')} by {_PARTITIONING[info['partitioning']]}"
     elif info["children"]:
-        yield counted(info["children"], "child table")
+        yield format_count(info["children"], "child table")
     yield from (f"the index {name}" for name in info["indexes"])
     yield from dict.fromkeys(info["options"])
     yield from (f"the {kind} {info[kind]}" for kind in ("tablespace", "access method") if info[kind])

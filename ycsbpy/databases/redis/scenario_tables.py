@@ -15,7 +15,7 @@ from ycsbpy.databases.redis.layouts import metadata_key
 from ycsbpy.databases.redis.repeatable import is_idempotent
 from ycsbpy.drivers.own_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Callable, Sequence
@@ -64,7 +64,7 @@ class RedisPrefixes(ScenarioTableManager):
                 deleted += len(keys)
                 if monotonic() - notified_s >= PROGRESS_INTERVAL_S:
                     notified_s = monotonic()
-                    notify(f"deleted {counted(deleted, 'key')} so far, now with the prefix {printable(name)} …")
+                    notify(f"deleted {format_count(deleted, 'key')} so far, now with the prefix {printable(name)} …")
 
     async def drop_statement(self, names: Sequence[str]) -> str:
         patterns = (json.dumps(re.sub(r"([][*?\\])", r"\\\1", name) + "*", ensure_ascii=False) for name in names)

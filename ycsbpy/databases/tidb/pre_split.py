@@ -15,7 +15,7 @@ from ycsbpy.databases.mysql.design import NONCLUSTERED
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.jobs.job_checks import job_intent
 from ycsbpy.tables.which_life import lifecycle_for
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 from ycsbpy.workload.boundaries import (
     SCATTER_S,
     USUAL_STORES,
@@ -161,7 +161,7 @@ def _split_clauses(layout: TableLayout, keys: Sequence[bytes], records: int) -> 
 
 def _describe_split(regions: Sequence[_Region], planned: int, what: str = "the table") -> str:
     """Describe the Regions that exist after the split, in one line."""
-    made = counted(len(regions), "Region") + (f" instead of {planned:,}" if len(regions) < planned else "")
+    made = format_count(len(regions), "Region") + (f" instead of {planned:,}" if len(regions) < planned else "")
     if moving := sum(region.is_moving for region in regions):
         return f"split {what} into {made}; PD is still distributing {moving:,} of them"
-    return f"split {what} into {made}, with leaders on {counted(len({each.store for each in regions}), 'store')}"
+    return f"split {what} into {made}, with leaders on {format_count(len({each.store for each in regions}), 'store')}"

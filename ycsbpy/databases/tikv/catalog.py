@@ -22,7 +22,7 @@ from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.errors import ClusterError, PropertyError
 from ycsbpy.ops import Outcome
-from ycsbpy.plugin_members import has_value
+from ycsbpy.plugin_members import has_attribute_of_type
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -160,7 +160,7 @@ class TikvCatalog(Catalog):
         raise ClusterError(": ".join(filter(None, (result.error, result.detail))))
 
     def _settings(self) -> TikvSettings:
-        if not has_value(self._driver, "settings", TikvSettings):
+        if not has_attribute_of_type(self._driver, "settings", TikvSettings):
             return TikvSettings.from_config(self._config)
         settings: TikvSettings = self._driver.settings  # type: ignore[union-attr]
         return settings

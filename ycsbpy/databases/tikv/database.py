@@ -23,7 +23,7 @@ from ycsbpy.jobs.opening import open_driver
 from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.observe.clock_check import clock_warnings
 from ycsbpy.ops import Phase
-from ycsbpy.plugin_members import has_value
+from ycsbpy.plugin_members import has_attribute_of_type
 from ycsbpy.workload.namesakes import settings_of
 
 if TYPE_CHECKING:
@@ -54,7 +54,7 @@ class TikvDatabase(Database):
         """If the ``given`` driver has TiKV settings, they override the properties, which may name another cluster or
         none."""
         super().__init__(choice, config, given)
-        if given is not None and has_value(given, "settings", TikvSettings):
+        if given is not None and has_attribute_of_type(given, "settings", TikvSettings):
             settings = given.settings  # type: ignore[union-attr]
         self._explicit_settings = settings
         self.tikv = self._explicit_settings or choice.tikv or TikvSettings.from_config(config)

@@ -19,7 +19,7 @@ from ycsbpy.measure.progress import NullObserver, ObserverGroup
 from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.stop import LOW_DISK
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Mapping, Sequence
@@ -191,7 +191,7 @@ def _too_large_message(watch: DiskWatch, disks: Sequence[Disk], tikv: TikvSettin
     usable = sum(min(size, each) for each in free)  # a store holds at most one replica of each record
     if size * replicas <= usable:
         return ""
-    needed = f"about {_format_size(size * replicas)} ({counted(replicas, 'replica')} of {_format_size(size)})"
+    needed = f"about {_format_size(size * replicas)} ({format_count(replicas, 'replica')} of {_format_size(size)})"
     fullest = disks[free.index(min(free))]
     example = f"{_format_free_space(fullest)}, and {watch.describe_min_free(fullest)}"
     return f"this load needs {needed}, but the stores have only {_format_size(usable)} for it: {example}"

@@ -20,7 +20,7 @@ from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.region_calls import connect
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import debugpb_pb2 as debugpb
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -52,7 +52,7 @@ async def reclaim_space(
     """
     lines = []
     if (deleted.keys - deleted.keys_with_versions) * max(value_bytes, _TOMBSTONE_COST_BYTES) >= _MIN_COMPACTION_BYTES:
-        waiting = f"compacting the table's range on {counted(len(deleted.stores), 'store')} …"
+        waiting = f"compacting the table's range on {format_count(len(deleted.stores), 'store')} …"
         timer = asyncio.get_running_loop().call_later(_NOTIFY_AFTER_S, notify, waiting)
         try:
             failures = await _compact(deleted, settings)
@@ -64,12 +64,12 @@ async def reclaim_space(
     if deleted.keys_with_versions:
         reason = "API V2 keeps them" if settings.type == "raw" else "other keys or locks were between them"
         lines.append(
-            f"the old versions of {counted(deleted.keys_with_versions, 'key')} stay on the disks ({reason}) "
+            f"the old versions of {format_count(deleted.keys_with_versions, 'key')} stay on the disks ({reason}) "
             "until TiDB or another client advances the GC safe point"
         )
     if deleted.keys and deleted.regions > 1:
         line = (
-            f"{counted(deleted.regions, 'Region')} stay until PD merges them: by default an hour after their split "
+            f"{format_count(deleted.regions, 'Region')} stay until PD merges them: by default an hour after their split "
             "(schedule.split-merge-interval), on playgrounds never"
         )
         if settings.type == "raw" and settings.apiversion != "V2":
@@ -102,7 +102,7 @@ def _compaction_notices(failures: dict[int, str]) -> list[str]:
             lines.append(f"store {store} keeps the table's space ({failure}); tikv-ctl compact frees it")
     if done := sum(not failure for failure in failures.values()):
         lines.append(
-            f"compacted the table's range on {counted(done, 'store')}; "
+            f"compacted the table's range on {format_count(done, 'store')}; "
             "Raft logs stay up to raft-engine.purge-threshold, and write-ahead logs until other data are flushed"
         )
     return lines

@@ -17,7 +17,7 @@ from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.blocking import run_to_completion
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 from ycsbpy.workload.boundaries import SCATTER_S, check_load_keys, region_boundaries, suggested_regions
 
 if TYPE_CHECKING:
@@ -55,10 +55,8 @@ async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) 
         keys = region_boundaries(workload, regions or suggested_regions(workload, stores))
         first, *boundaries = (driver.codec.key(record_key(workload.table, key)) for key in (b"", *keys))
         if stores < (replicas := answer_or(lambda: wanted_voters(pd), 0)):
-            made = counted(_split_by_operators(directory, pd, driver.codec, boundaries) + 1, "Region")
-            return (
-                f"split the table into {made}; PD moves none, with {counted(stores, 'store')} for {replicas} replicas"
-            )
+            made = format_count(_split_by_operators(directory, pd, driver.codec, boundaries) + 1, "Region")
+            return f"split the table into {made}; PD moves none, with {format_count(stores, 'store')} for {replicas} replicas"
         return split_and_scatter(directory, first, boundaries)
 
     try:
@@ -123,9 +121,9 @@ def split_and_scatter(
     moving = regions
     while moving := directory.changing(moving):
         if time.monotonic() > deadline:
-            return f"PD is still distributing {len(moving):,} of {counted(len(regions), 'Region')} of the table"
+            return f"PD is still distributing {len(moving):,} of {format_count(len(regions), 'Region')} of the table"
         sleep(_POLL_INTERVAL_S)
     planned = len(boundaries) + 1
     only = f" instead of {planned:,} (PD does not split Regions that lack replicas)" if len(regions) < planned else ""
     result = "but PD refused to move some of them" if refused else "distributed over the stores"
-    return f"split the table into {counted(len(regions), 'Region')}{only}, {result}"
+    return f"split the table into {format_count(len(regions), 'Region')}{only}, {result}"

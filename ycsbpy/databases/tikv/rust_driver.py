@@ -67,7 +67,7 @@ from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS
 from ycsbpy.drivers.access import CONFLICT_ERRORS, Access, Pair, WriteOverlay
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.ops import Outcome
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Container, Iterable, Iterator, Mapping, Sequence
@@ -383,7 +383,7 @@ class _Transaction:
         stored = dict(pairs)
         lost = sum(stored.get(key) != value for key, value in self._written.items())
         if lost:
-            raise UnconfirmedCommit(f"{lost} of {counted(len(self._written), 'written record')} cannot be found")
+            raise UnconfirmedCommit(f"{lost} of {format_count(len(self._written), 'written record')} cannot be found")
 
     async def rollback(self) -> None:
         with contextlib.suppress(Exception):

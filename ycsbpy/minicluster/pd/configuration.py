@@ -10,7 +10,7 @@ import re
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from ycsbpy.minicluster.pd.httpjson import plain
-from ycsbpy.wording import go_duration
+from ycsbpy.wording import format_go_duration
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -53,7 +53,7 @@ def parse_duration(text: str) -> float:
 
 def duration_text(seconds: float) -> str:
     """Seconds as Go prints them: ``30m0s``, ``100ms``."""
-    return go_duration(round(seconds * 1e9))
+    return format_go_duration(round(seconds * 1e9))
 
 
 def _flag(value: Any) -> bool:

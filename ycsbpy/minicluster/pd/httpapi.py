@@ -22,7 +22,7 @@ from ycsbpy.minicluster.pd.httpschedule import schedule_routes
 from ycsbpy.minicluster.pd.httpstores import store_routes
 from ycsbpy.minicluster.pd.metrics import exposition
 from ycsbpy.minicluster.pd.state import PdError
-from ycsbpy.webserver import Handler, Request, Response, Route, routed
+from ycsbpy.webserver import Handler, Request, Response, Route, make_router
 
 if TYPE_CHECKING:
     from ycsbpy.minicluster.pd.components import Pd
@@ -37,7 +37,7 @@ def handler(pd: Pd) -> Handler:
     """The handler of all requests to a PD."""
     # In the paths of routes, {name} stands for one part.
     routes = [(method, re.sub(r"\{(\w+)\}", r"(?P<\1>[^/]+)", path), answer) for method, path, answer in _routes(pd)]
-    choose = routed(routes, "404 page not found\n", "")
+    choose = make_router(routes, "404 page not found\n", "")
 
     async def converted(request: Request) -> Response:
         try:

@@ -71,7 +71,7 @@ class _Hot:
     def _wanted(self, request: Request) -> set[int]:
         """The stores that are asked for, all of them if none is."""
         wanted: set[int] = set()
-        for text in request.values("store_id"):
+        for text in request.query_values("store_id"):
             store_id = number(text)
             if store_id is None:
                 raise RequestError(f"invalid store id: {text}")

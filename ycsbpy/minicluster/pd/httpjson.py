@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.minicluster.model import Peer, Role, Store
-from ycsbpy.wording import go_duration
+from ycsbpy.wording import format_go_duration
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -185,7 +185,7 @@ def _store_status(info: StoreInfo, load: StoreLoad, region_score: float, leader_
     status["start_ts"] = timestamp(started_ns)
     status["last_heartbeat_ts"] = timestamp(info.meta.last_heartbeat)
     if info.meta.last_heartbeat > started_ns:
-        status["uptime"] = go_duration(info.meta.last_heartbeat - started_ns)
+        status["uptime"] = format_go_duration(info.meta.last_heartbeat - started_ns)
     return status
 
 

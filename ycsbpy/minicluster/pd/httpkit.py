@@ -98,9 +98,9 @@ def flagged(request: Request, name: str) -> bool:
 
 def path_number(request: Request, name: str, what: str) -> int:
     """A number in the path. Raises ``RequestError``."""
-    found = number(request.parts[name])
+    found = number(request.path_parameters[name])
     if found is None:
-        raise RequestError(f"invalid {what} id {request.parts[name]!r}")
+        raise RequestError(f"invalid {what} id {request.path_parameters[name]!r}")
     return found
 
 

@@ -54,7 +54,7 @@ class _Marks:
 
     def remove_safe_point(self, request: Request) -> Response:
         try:
-            self._state.gc.remove(request.parts["service"])
+            self._state.gc.remove(request.path_parameters["service"])
         except GcPointsError as error:
             raise RequestError(str(error), 500) from None
         return json_response("Delete service GC safepoint successfully.")

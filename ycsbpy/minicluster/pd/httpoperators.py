@@ -32,7 +32,7 @@ from ycsbpy.minicluster.placement.operators import (
     split,
     transfer_leader,
 )
-from ycsbpy.wording import go_duration
+from ycsbpy.wording import format_go_duration
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -78,7 +78,7 @@ def _describe(operator: Operator) -> str:
     )
     if operator.status is Status.RUNNING:
         return text
-    took = go_duration(operator.finished_ns - operator.created_ns)
+    took = format_go_duration(operator.finished_ns - operator.created_ns)
     return f"{text} {ENDINGS[operator.status]} (finishAt:{_go_time(operator.finished_ns)}, duration:{took})"
 
 
@@ -100,7 +100,7 @@ class _Operators:
         self._running = pd.coordinator.operators
 
     def all(self, request: Request) -> Response:
-        kinds = request.values("kind")
+        kinds = request.query_values("kind")
         unknown = [kind for kind in kinds if kind not in (*KINDS, "waiting")]
         if unknown:
             raise RequestError(f"unknown operator kind {unknown[0]!r}")

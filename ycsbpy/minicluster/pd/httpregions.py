@@ -176,9 +176,9 @@ class _Regions:
         return handler
 
     def check(self, request: Request) -> Response:
-        test = region_problems(self._pd).get(request.parts["what"])
+        test = region_problems(self._pd).get(request.path_parameters["what"])
         if test is None:
-            raise RequestError(f"unknown check {request.parts['what']!r}", 404)
+            raise RequestError(f"unknown check {request.path_parameters['what']!r}", 404)
         return self._list(info for info in self._state.regions if test(info))
 
     # ---- sums ----

@@ -75,7 +75,7 @@ class _Schedule:
         return json_response("The scheduler is removed.")
 
     def pause(self, request: Request) -> Response:
-        name = request.parts["name"]
+        name = request.path_parameters["name"]
         if name != "all":
             self._known(request)
         delay = amount(json_body(request).get("delay"))
@@ -105,7 +105,7 @@ class _Schedule:
         return Response("not implements")
 
     def _known(self, request: Request) -> str:
-        name = request.parts["name"]
+        name = request.path_parameters["name"]
         if name not in SCHEDULERS or name in self._pd.configuration.schedule.removed_schedulers:
             raise RequestError("[PD:scheduler:ErrSchedulerNotFound]scheduler not found", 404)
         return name
@@ -165,10 +165,10 @@ class _Schedule:
         return rule | ({"location_labels": list(schedule.location_labels)} if schedule.location_labels else {})
 
     def rules(self, request: Request) -> Response:
-        return json_response([self._rule()] if request.parts.get("group", "pd") == "pd" else [])
+        return json_response([self._rule()] if request.path_parameters.get("group", "pd") == "pd" else [])
 
     def rule(self, request: Request) -> Response:
-        if (request.parts["group"], request.parts["id"]) != ("pd", "default"):
+        if (request.path_parameters["group"], request.path_parameters["id"]) != ("pd", "default"):
             raise RequestError("rule not found", 404)
         return json_response(self._rule())
 

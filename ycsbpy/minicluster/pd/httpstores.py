@@ -71,7 +71,7 @@ class _Stores:
     # ---- shown ----
 
     def all(self, request: Request) -> Response:
-        texts = request.values("state")
+        texts = request.query_values("state")
         wanted = {number(text) for text in texts}
         if None in wanted:
             raise RequestError(f"invalid state among {texts}: 0 is Up, 1 is Offline, 2 is Tombstone")
@@ -83,7 +83,7 @@ class _Stores:
         return self._answer(chosen)
 
     def in_state(self, request: Request) -> Response:
-        wanted = {name.lower() for name in request.values("state")}
+        wanted = {name.lower() for name in request.query_values("state")}
         unknown = wanted - {name.lower() for name in STATE_NAMES}
         if unknown:
             raise RequestError(f"unknown StoreState: {min(unknown)}")

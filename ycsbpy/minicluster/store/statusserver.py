@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.minicluster.store.timers import CALLS, LATCHES
 from ycsbpy.processes.cpus import usable_cpus
-from ycsbpy.webserver import Handler, Response, json_response, pages
+from ycsbpy.webserver import Handler, Response, json_response, page_router
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -53,7 +53,7 @@ def handler(node: StoreNode, release: str, config: Mapping[str, Any] | None = No
     """The handler of all requests to a store."""
     identity = node.identity
     status = {"version": release, "store_id": identity.store_id, "cluster_id": identity.cluster_id, "status": "ok"}
-    return pages(
+    return page_router(
         {
             "/status": lambda _: json_response(status),
             "/config": lambda _: json_response(config or {}),

@@ -26,7 +26,7 @@ from ycsbpy.report.stages import stage_rows
 from ycsbpy.report.subject import Subject, subject_text
 from ycsbpy.report.topics import DetailTitle
 from ycsbpy.report.write_cost import settings_text, setup_of
-from ycsbpy.wording import clock, counted, duration
+from ycsbpy.wording import format_clock, format_count, format_latency
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -64,7 +64,7 @@ def run_report(document: Document) -> str:
     if document.capacity is not None:
         title = describe_capacity(document.capacity)[0].rstrip(".")
     if document.proofs and (faults := sum(event.kind == "fault" for event in document.events)):
-        title = f"The cluster survived {counted(faults, 'fault')}: nothing was lost, and all checks passed"
+        title = f"The cluster survived {format_count(faults, 'fault')}: nothing was lost, and all checks passed"
     if problems:
         worst = problems[0]
         title = str(worst) if len(str(worst)) <= _MAX_HEADLINE_CHARS else worst.title
@@ -220,15 +220,15 @@ def _stores_section(summary: Summary) -> str:
     for colour, store in enumerate(sorted(totals)):
         counts = totals[store].service
         slow = len(p99) > 1 and p99[store] > _SLOW_STORE_FACTOR * usual
-        time, mean = duration(p99[store]), duration(counts.sum_ns / max(1, counts.total))
+        time, mean = format_latency(p99[store]), format_latency(counts.sum_ns / max(1, counts.total))
         rows.append([
             f'<span class="swatch c{colour % 8}"></span>{store}',
             escape(summary.stores.get(store, "")),
             f"{counts.total:,}",
             f'<b class="bad">{mean}</b>' if store in found else mean,
-            duration(counts.value_at_percentile(50.0)),
+            format_latency(counts.value_at_percentile(50.0)),
             f'<b class="bad">{time}</b>' if slow else time,
-            duration(counts.max_ns),
+            format_latency(counts.max_ns),
             f"{totals[store].failed:,}",
         ])  # fmt: skip
     head = ["Leader store", "Address", "Requests", "mean", "p50", "p99", "max", "failed"]
@@ -250,11 +250,11 @@ def _events_list(summary: Summary, events: Sequence[ClusterEvent]) -> str:
     if not events:
         return ""
     entries = [
-        f"<li><time>{clock(max(0, event.wall_ns - summary.started_wall_ns) / NS_PER_SECOND)}</time>"
+        f"<li><time>{format_clock(max(0, event.wall_ns - summary.started_wall_ns) / NS_PER_SECOND)}</time>"
         f"<span>{escape(event.text)}</span></li>"
         for event in events
     ]
-    count = counted(len(entries), "event")
+    count = format_count(len(entries), "event")
     listed = f'<ul class="events">{"".join(entries)}</ul>'
     tag = "<details open>" if len(entries) <= _MAX_EXPANDED_EVENTS else "<details>"
     return f"{tag}<summary>{count} in the cluster</summary>\n{listed}</details>"

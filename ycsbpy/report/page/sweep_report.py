@@ -22,7 +22,7 @@ from ycsbpy.report.variants import SERVER_VARIABLE, WORKLOAD_VARIABLE, Variant, 
 from ycsbpy.report.winner import ranking_metric
 from ycsbpy.report.write_cost import describe_acknowledgement, describe_durability, layout_text, settings_text
 from ycsbpy.statistics.comparison import RATE
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -57,14 +57,14 @@ class _VariantDot(NamedTuple):
 def sweep_report(result: SweepResult) -> str:
     """Render a sweep's result as a complete HTML page."""
     result = with_server_names(result)
-    size = counted(len(result.points), "run")
+    size = format_count(len(result.points), "run")
     if not result.is_trend:
-        size += f" of {counted(len(result.variants), 'variant')}"
+        size += f" of {format_count(len(result.variants), 'variant')}"
     subject, kind = _describe_sweep(result) or size, "bad" if result.exit_code else "good"
     lines = [("bad" if problem.exit_code else "warn", str(problem)) for problem in result.problems]
     headline, verdicts = subject, result.verdicts
     if failed := sum(bool(point.failure) for point in result.points):
-        headline = f"{failed} of {counted(len(result.points), 'run')} failed"
+        headline = f"{failed} of {format_count(len(result.points), 'run')} failed"
     elif result.exit_code:
         headline = "Unfinished sweep"
     elif len(verdicts) == 1 and len(verdicts[0]) <= _MAX_TITLE_CHARS:

@@ -16,7 +16,7 @@ from ycsbpy.report.chart import ChartLine, Panel, render_chart
 from ycsbpy.report.page.parts import table
 from ycsbpy.report.plan_cache import plan_cache_lines
 from ycsbpy.report.why import describe_latency_breakdown, describe_measurement_gap, shown_findings
-from ycsbpy.wording import clock, counted, duration, per_second
+from ycsbpy.wording import format_clock, format_count, format_latency, format_rate
 
 if TYPE_CHECKING:
     from ycsbpy.measure.diagnosis import Breakdown
@@ -84,8 +84,8 @@ def sessions_section(summary: Summary) -> str:
     caveat = "Only waits for locks are shown" if counters and counters.is_tidb else "Idle sessions are not shown"
     return (
         "<h2>Sessions</h2>\n"
-        f"<p class=soft>What the sessions of {counted(summary.clients, 'client')} did in the server, by "
-        f"{counted(waits.samples, 'sample')}. {caveat}.</p>\n{chart}"
+        f"<p class=soft>What the sessions of {format_count(summary.clients, 'client')} did in the server, by "
+        f"{format_count(waits.samples, 'sample')}. {caveat}.</p>\n{chart}"
     )
 
 
@@ -99,13 +99,13 @@ def _breakdown_bar(breakdown: Breakdown) -> str:
         share, name, style = ns / breakdown.mean_ns, escape(PARTS.get(part, part)), f"part-{escape(part)}"
         pieces.append(
             f'<rect class="{style}" x="{begin:.2%}" width="{share:.2%}" height="100%">'
-            f"<title>{name}: {duration(ns)}, {share:.0%}</title></rect>"
+            f"<title>{name}: {format_latency(ns)}, {share:.0%}</title></rect>"
         )
         if share >= _MIN_LEGEND_FRACTION:
-            names.append(f'<li><i class="swatch {style}"></i>{name} <b>{duration(ns)}</b></li>')
+            names.append(f'<li><i class="swatch {style}"></i>{name} <b>{format_latency(ns)}</b></li>')
         begin += share
     return (
-        f'<figure class="parts"><figcaption><b>{escape(breakdown.operation)}</b> {duration(breakdown.mean_ns)} on '
+        f'<figure class="parts"><figcaption><b>{escape(breakdown.operation)}</b> {format_latency(breakdown.mean_ns)} on '
         f'average</figcaption><svg aria-hidden="true">{"".join(pieces)}</svg><ul>{"".join(names)}</ul></figure>'
     )
 
@@ -137,12 +137,12 @@ def key_map_section(summary: Summary) -> str:
     hottest += [f"the key {key} got {share:.0%}" for key, share in keys.hot_keys[:1] if share * keys.samples >= 10]
     return (
         f"<h2>Requests by key range</h2>\n<p class=soft>Each row is a range of keys. The strongest colour is "
-        f"{per_second(max_rate)} requests per second. Of {counted(keys.samples, 'sampled request')}, "
+        f"{format_rate(max_rate)} requests per second. Of {format_count(keys.samples, 'sampled request')}, "
         f"{escape(', and '.join(hottest))}.</p>\n"
         f'<figure class="keymap"><svg height="{height}">{labels}</svg>'
         f'<svg class="cells" height="{height}" viewBox="0 0 {end_s:g} {rows}" preserveAspectRatio="none" role="img" '
         f'aria-label="Requests over key range and time">{cells}</svg>'
-        f"<figcaption><span>{clock(0)}</span><span>{clock(end_s)}</span></figcaption></figure>"
+        f"<figcaption><span>{format_clock(0)}</span><span>{format_clock(end_s)}</span></figcaption></figure>"
     )
 
 

@@ -54,7 +54,7 @@ def line_of(operation: Operation, due_ns: int | None) -> str:
         line["scan_length"] = operation.scan_length
     if operation.values is not None:
         line["values"] = {name: value.decode(errors="surrogateescape") for name, value in operation.values.items()}
-    return json.dumps(line | _FORMAT.marker)
+    return json.dumps(line | _FORMAT.version_field)
 
 
 class JsonLinesFormat(LineFormat):
@@ -84,7 +84,7 @@ class JsonLinesFormat(LineFormat):
     def _request(self, members: dict[str, Any], line: str, number: int) -> Request:
         version = members.get(_FORMAT.key, 1)
         if type(version) is not int or not 1 <= version <= _FORMAT.version:
-            version = _FORMAT.version_of(members, f"{self._file}:{number}")
+            version = _FORMAT.check_version(members, f"{self._file}:{number}")
         as_bytes = version == 1 and "number" in members and line.isascii()
         kind = choice_field(members, "kind", _KINDS)
         key = checked_key(_encoded(typed_field(members, "key", (str,), "a string"), as_bytes))

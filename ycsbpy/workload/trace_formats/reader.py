@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.input_files import MIB, file_name, numbered_lines
 from ycsbpy.errors import UsageError
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 from ycsbpy.workload.trace_formats.basic_db import BasicDb, is_basic_db
 from ycsbpy.workload.trace_formats.cache_csv import csv_format
 from ycsbpy.workload.trace_formats.own import JsonLinesFormat
@@ -51,7 +51,7 @@ class TraceReader:
         self._paths, self._table = paths, table
         self.name = file_name(paths[0])
         if len(paths) > 1:
-            self.name += f" and {counted(len(paths) - 1, 'more file')}"
+            self.name += f" and {format_count(len(paths) - 1, 'more file')}"
         self.first_unordered = ""
         """The location of the first out-of-order timestamp; empty if there is none so far."""
         self.is_at_end = False

@@ -168,7 +168,7 @@ def test_a_table_in_use_gets_no_note(loaded, monkeypatch):
 @on_all
 @pytest.mark.in_ci_with(server=[Etcd])
 def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loaded, monkeypatch):
-    killed = json.dumps({**users.FORMAT.marker, **asdict(users.TableWriter("drop", is_admitted=True))})
+    killed = json.dumps({**users.FORMAT.version_field, **asdict(users.TableWriter("drop", is_admitted=True))})
     config = make_config(loaded.properties, extra=driver_properties(loaded.database))
     query_table(loaded.database, config, None, lambda _, table: table.write("user-killed", killed), None)
     monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 0.1)

@@ -9,7 +9,7 @@ from ycsbpy.databases.sql.statements.parsing import PlaceholderContext, find_pla
 from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
 from ycsbpy.databases.sql.statements.scripts import split_script
 from ycsbpy.databases.sql.statements.shapes import StatementRewriter
-from ycsbpy.wording import counted
+from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -31,7 +31,7 @@ def validate_sql_call(syntax: Syntax, text: str, values: Sequence[object]) -> li
     placeholders = len(set(parse(text, syntax).order))
     if placeholders != len(values):
         raise TypeError(
-            f"the statement has {counted(placeholders, 'placeholder')}, but got {counted(len(values), 'value')}; "
+            f"the statement has {format_count(placeholders, 'placeholder')}, but got {format_count(len(values), 'value')}; "
             "write $1, $2 and so on, not ? or %s, and pass each value as an argument of its own"
         )
     for value in values:
