@@ -49,7 +49,7 @@ from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.workers_property import AUTO
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.given_table import borrowed_workload
+from ycsbpy.workload.given_table import override_table
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -368,7 +368,7 @@ class _ApiCall:
 
     def using_configured_table(self) -> AbstractContextManager[None]:
         workload = self.custom_workload
-        return nullcontext() if workload is None else borrowed_workload(workload, self.config())
+        return nullcontext() if workload is None else override_table(workload, self.config())
 
     def build_job(self, command: Command) -> Job:
         return build_job(command, self.database_name, self.config(), driver=self.driver, workload=self.custom_workload)

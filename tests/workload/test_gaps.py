@@ -5,15 +5,15 @@ from hypothesis import strategies as st
 
 from ycsbpy.config import make_config
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.workload.core import CoreWorkload, insert_results, known_gaps, on_records
-from ycsbpy.workload.gaps import Gap, Gaps
+from ycsbpy.workload.core import CoreWorkload, insert_tracker, known_gaps, with_record_range
+from ycsbpy.workload.gaps import RecordGap, RecordGaps
 
 NUMBERS = st.sets(st.integers(0, 60))
 RANGES = st.builds(range, st.integers(0, 70), st.integers(0, 70))
 
 
 def gaps_of(numbers):
-    return Gaps.of(Gap.of(range(number, number + 1)) for number in numbers)
+    return RecordGaps.coalesce(RecordGap.from_range(range(number, number + 1)) for number in numbers)
 
 
 def numbers_in(gaps):
@@ -56,7 +56,7 @@ def test_joined_gaps_excuse_no_more_records(numbers, count):
 
 @given(st.sets(st.integers(5, 59), max_size=50))
 def test_a_run_passes_the_records_that_are_left_out(numbers):
-    workload = on_records(workload_with(requestdistribution="sequential"), range(5, 60), gaps_of(numbers))
+    workload = with_record_range(workload_with(requestdistribution="sequential"), range(5, 60), gaps_of(numbers))
     expected = sorted(set(range(5, 60)) - numbers)
     assert reads(workload.with_inserts_from(70), 2 * len(expected)) == 2 * expected
     assert [workload.draw_as(OpKind.DELETE, Phase.RUN, 0).key_number for _ in expected] == expected
@@ -74,7 +74,7 @@ def test_a_workload_knows_its_failed_inserts(phases, shard):
             else:
                 failed.add(record)
         assert known_gaps(workload) == gaps_of(failed)
-        assert insert_results(workload).end == end
+        assert insert_tracker(workload).end == end
 
 
 def test_the_next_step_of_a_search_fills_the_last_gap_and_keeps_the_others():
@@ -84,7 +84,10 @@ def test_the_next_step_of_a_search_fills_the_last_gap_and_keeps_the_others():
     second = first.with_seed(2).with_inserts_from(15)
     insert(second, 3, ok=True)
     second.draw_as(OpKind.INSERT, Phase.RUN, 0)
-    assert list(known_gaps(first)) == [Gap.of(range(10, 12)), Gap.of(range(18, 19), is_exact=False)]
+    assert list(known_gaps(first)) == [
+        RecordGap.from_range(range(10, 12)),
+        RecordGap.from_range(range(18, 19), is_exact=False),
+    ]
 
 
 def test_reads_of_the_latest_records_avoid_a_long_outage():

@@ -17,7 +17,7 @@ from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.recorded_times import TraceSchedule
 from ycsbpy.testing import VirtualClock
 from ycsbpy.workload.core import CoreWorkload
-from ycsbpy.workload.trace import traced
+from ycsbpy.workload.trace import generate_trace_lines
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -33,7 +33,7 @@ MIX |= {"readmodifywriteproportion": 0.1, "deleteproportion": 0.1, "recordcount"
 def test_a_trace_contains_what_a_run_sends(tmp_path: Path) -> None:
     workload, same = (CoreWorkload.from_config(make_config(MIX), seed=5) for _ in range(2))
     file = tmp_path / "run.trace"
-    file.write_text("\n".join(traced(same, Phase.RUN, 20, 200)))
+    file.write_text("\n".join(generate_trace_lines(same, Phase.RUN, 20, 200)))
     with replay_job(file, "memory", make_config()) as job:
         assert job.settings.operations == 200
         replayed = [job.workload.draw(Phase.RUN, number) for number in range(200)]

@@ -19,7 +19,7 @@ from ycsbpy.config import make_config
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.bench import run_job
 from ycsbpy.ops import Operation, OpKind, Phase
-from ycsbpy.workload.trace_formats.own import line_of
+from ycsbpy.workload.trace_formats.own import format_trace_line
 from ycsbpy.workload.trace_formats.reader import TraceReader
 
 READ, UPDATE, INSERT, SCAN, _, DELETE = list(OpKind)[:6]
@@ -101,7 +101,9 @@ def test_text_is_utf8_but_lines_of_version_1_keep_their_bytes(read):
 @given(key=st.binary() | st.text().map(str.encode), value=st.binary())
 @pytest.mark.release
 def test_any_bytes_are_read_as_they_were_written(read, key, value):
-    assert read(line_of(Operation(0, INSERT, key, values={"f": value}), None)) == [(INSERT, key, {"f": value})]
+    assert read(format_trace_line(Operation(0, INSERT, key, values={"f": value}), None)) == [
+        (INSERT, key, {"f": value})
+    ]
 
 
 @pytest.mark.parametrize("text", [TWITTER, CACHELIB, BASIC, OWN], ids=["twitter", "cachelib", "basic", "own"])

@@ -32,8 +32,8 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.distinct_files import check_distinct, check_files, report_files
 from ycsbpy.report.files import write_whole
 from ycsbpy.wording import format_count, format_rate, format_seconds
-from ycsbpy.workload.boundaries import USUAL_STORES, region_boundaries, suggested_regions
-from ycsbpy.workload.explain import EARLIER_REGION_MIB, HOT, REGION_MIB, Explanation
+from ycsbpy.workload.boundaries import DEFAULT_STORE_COUNT, region_boundaries, suggested_regions
+from ycsbpy.workload.explain import HOT_KEY_COUNT, OLD_TIKV_REGION_MIB, REGION_MIB, Explanation
 
 if TYPE_CHECKING:
     from ycsbpy.config import Command
@@ -154,7 +154,7 @@ def _format_record_sizes(plan: Explanation, *, has_regions: bool) -> list[str]:
         record_bytes = plan.key_bytes + plan.row_bytes
         regions = (
             f"at least {plan.regions():,} of {REGION_MIB} MiB (TiKV 8.3 and later), "
-            f"{plan.regions(EARLIER_REGION_MIB):,} of {EARLIER_REGION_MIB} MiB (earlier versions)"
+            f"{plan.regions(OLD_TIKV_REGION_MIB):,} of {OLD_TIKV_REGION_MIB} MiB (earlier versions)"
         )
         lines += [
             f"row      {plan.row_bytes:,.0f} bytes, key {plan.key_bytes:,.0f} bytes, together {record_bytes:,.0f}",
@@ -173,7 +173,9 @@ def _split_keys(jobs: dict[Command, Job | UsageError], workload: Workload) -> li
     load = jobs.get("load")
     if not isinstance(load, Job) or not load.pre_splits or not (_is_tikv(load) or _may_be_tidb(load)):
         return []
-    return region_boundaries(workload, load.settings.pre_split or suggested_regions(workload, stores=USUAL_STORES))
+    return region_boundaries(
+        workload, load.settings.pre_split or suggested_regions(workload, stores=DEFAULT_STORE_COUNT)
+    )
 
 
 def _format_split_keys(boundaries: list[str]) -> list[str]:
@@ -214,7 +216,7 @@ def _format_operation_mix(plan: Explanation) -> list[str]:
     if plan.keys_drawn:
         lines.append(
             f"keys     {plan.keys_drawn:,} different keys; the most popular gets {plan.hottest_key_share:.1%} of the "
-            f"requests, the top {HOT} get {plan.hottest_keys_share:.1%}"
+            f"requests, the top {HOT_KEY_COUNT} get {plan.hottest_keys_share:.1%}"
         )
     if plan.scan_length:
         lines.append(f"scans    {plan.scan_length:,.1f} records on average")

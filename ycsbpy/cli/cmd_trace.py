@@ -24,7 +24,7 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.pacing import due_times
-from ycsbpy.workload.trace import traced
+from ycsbpy.workload.trace import generate_trace_lines
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -76,7 +76,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
             f"--from: the limit at this rate is {max_first}, because random times depend on all earlier ones"
         )
     size = job.config.integer("fieldcount") * job.config.integer("fieldlength")
-    for line in traced(
+    for line in generate_trace_lines(
         job.workload, _PHASES[phase], first, count, None if times is None else times.due_ns, echo.notify, size
     ):
         click.echo(line)

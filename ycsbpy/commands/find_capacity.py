@@ -46,7 +46,7 @@ from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
 from ycsbpy.tables.extent import workload_after_deletes
 from ycsbpy.tables.insert_position import first_unused_record
 from ycsbpy.wording import format_count, format_latency
-from ycsbpy.workload.given_table import keep_given_table
+from ycsbpy.workload.given_table import copy_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -380,12 +380,12 @@ class _StepRunner:
         workload = self._workload
         fresh = workload
         if workload.seed is not None:
-            fresh = keep_given_table(workload, workload.with_seed(workload.seed + self._steps_started))
+            fresh = copy_table_override(workload, workload.with_seed(workload.seed + self._steps_started))
         if self._driver is not None:
             fresh = await workload_after_deletes(self._driver, fresh, self._previous_workload)
             if fresh.appends_from:
                 free = await first_unused_record(self._driver, fresh, fresh.appends_from)
-                fresh = keep_given_table(workload, fresh.with_inserts_from(free))
+                fresh = copy_table_override(workload, fresh.with_inserts_from(free))
         self._previous_workload = fresh
         return fresh
 

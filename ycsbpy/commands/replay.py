@@ -31,7 +31,7 @@ from ycsbpy.runner.recorded_times import TraceSchedule
 from ycsbpy.runner.run_problems import is_client_bound, missed_target_problem
 from ycsbpy.wording import format_count, format_seconds
 from ycsbpy.workload.trace import ReplayWorkload
-from ycsbpy.workload.trace_formats.reader import FilePath, TraceReader, TraceStream, files_of
+from ycsbpy.workload.trace_formats.reader import FilePath, TraceReader, TraceStream, trace_paths
 from ycsbpy.workload.trace_store import TraceStore
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.data_limits import DataLimits
     from ycsbpy.jobs.job import Notify
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.workload.trace_formats.request import Request
+    from ycsbpy.workload.trace_formats.request import TraceRequest
 
 __all__ = ["replay_job"]
 
@@ -77,7 +77,7 @@ def replay_job(
     ``speed`` is a multiple of the recorded speed. ``preload`` first writes the records that the trace accesses before
     inserting them; ``keep_misses`` excludes those that were missing during recording. Raises ``UsageError``.
     """
-    files = files_of(trace)
+    files = trace_paths(trace)
     _validate_options(config, speed, keep_misses_without_preload=keep_misses and not preload)
     if not config.integer("recordcount"):
         config = config.with_value("recordcount", "1", "replay")  # not used, but a run must have records
@@ -165,7 +165,7 @@ def _fit_to_data_limits(store: TraceStore, config: Config, limits: DataLimits, d
 
 def _read_needed_operations(
     reader: TraceReader, limits: RunSettings | None, speed: float | None, notify: Notify
-) -> Iterator[Request]:
+) -> Iterator[TraceRequest]:
     """Yield only the trace operations that a run with these limits can reach, so that a trace may be of any length."""
     limit, last_at, beyond, notified_at = math.inf, math.inf, 0, time.monotonic()
     is_ending = False
@@ -203,7 +203,7 @@ def _recorded_schedule(reader: TraceReader, store: TraceStore, speed: float | No
     if speed is None or store.times()[0] is None:
         return None
     if reader.has_whole_seconds:
-        store.spread()
+        store.spread_within_seconds()
     recorded = store.times()
     if recorded[0] == recorded[store.count - 1]:
         return None
@@ -262,7 +262,7 @@ async def _run_replay(
             )
     reached = plan.shard.global_numbers(0, ended.done + ended.dropped)
     last = reached[-1] if reached else 0
-    if stream.error and last >= stream.before_error:
+    if stream.error and last >= stream.operations_before_error:
         text = f"{stream.error}; the replay went back to the first line there"
         problems.append(make_problem(ProblemKind.TRACE_DAMAGED, text, UsageError.exit_code))
     elif stream.error:  # the engine reads ahead

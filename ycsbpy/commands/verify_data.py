@@ -19,7 +19,7 @@ from ycsbpy.report.distinct_files import files_with_role
 from ycsbpy.tables.extent import ExpectedRecords
 from ycsbpy.tables.loaded_records import check_load_complete
 from ycsbpy.wording import format_count
-from ycsbpy.workload.gaps import Gaps
+from ycsbpy.workload.gaps import RecordGaps
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload, make_workload
 
 if TYPE_CHECKING:
@@ -123,7 +123,7 @@ def _merge_results(results: Sequence[Verification], remaining: ExpectedRecords) 
 def _verify_range(
     database: str,
     config: Config,
-    gaps: Gaps,
+    gaps: RecordGaps,
     execute_job: Callable[[Job], Document],
     logs: Sequence[str],
     driver: DriverBase | None,
@@ -132,7 +132,9 @@ def _verify_range(
         workload_from_write_logs(logs, _read_all_config(config), gaps) if logs else (None, _read_all_config(config))
     )
     settings = WorkloadSettings.from_config(config)
-    excluded = Gaps() if logs else gaps.within(range(settings.insertstart, settings.insertstart + settings.insertcount))
+    excluded = (
+        RecordGaps() if logs else gaps.within(range(settings.insertstart, settings.insertstart + settings.insertcount))
+    )
     count = settings.insertcount - excluded.size
     config = config.with_value("operationcount", str(count), "verify data")
     job = Job.from_config("run", database, config, driver=driver, workload=workload)

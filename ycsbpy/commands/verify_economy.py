@@ -11,7 +11,7 @@ from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, U
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.ops import Outcome
 from ycsbpy.tables.loaded_records import check_load_complete
-from ycsbpy.workload.closed_economy import BALANCE, balance_of
+from ycsbpy.workload.closed_economy import INITIAL_BALANCE, balance_of
 from ycsbpy.workload.registry import CLOSED_ECONOMY
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ async def verify_total_balance(database: str, config: Config, notify: Callable[[
             raise DataIntegrityError(str(error)) from None
     if len(balances) != accounts:
         raise DataIntegrityError(f"there should be {accounts:,} accounts, but there are {len(balances):,}")
-    expected, total = accounts * BALANCE, sum(balances)
+    expected, total = accounts * INITIAL_BALANCE, sum(balances)
     if total == expected:
         return f"{accounts:,} accounts have {total:,} together, as at the start (anomaly score 0)"
     wrong = abs(total - expected)

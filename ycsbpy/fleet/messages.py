@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
-    from ycsbpy.workload.gaps import Gaps
+    from ycsbpy.workload.gaps import RecordGaps
 
 
 def pack(message: ToWorker | ToParent) -> bytes:
@@ -68,7 +68,7 @@ class JobSpec:
     main_module_classes: Mapping[str, object]
     """The classes that properties name as ``__main__:NAME``."""
     existing_data: bool
-    skipped_records: Gaps
+    skipped_records: RecordGaps
     is_search: bool
 
 

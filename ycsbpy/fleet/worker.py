@@ -27,8 +27,8 @@ from ycsbpy.runner.common_start import CommonStart
 from ycsbpy.runner.phase_runner import run_in_process
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
 from ycsbpy.tables.insert_position import first_unused_record
-from ycsbpy.workload.core import CoreWorkload, insert_results
-from ycsbpy.workload.given_table import keep_given_table
+from ycsbpy.workload.core import CoreWorkload, insert_tracker
+from ycsbpy.workload.given_table import copy_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -150,9 +150,9 @@ class Worker:
             local_free = await first_unused_record(request.driver, last, workload.appends_from)
             free = max(filter(None, await self._start.all_gather(local_free)))
             if isinstance(last, CoreWorkload):
-                insert_results(last).give_up_before(free)
-        fresh = workload if step.seed is None else keep_given_table(workload, workload.with_seed(step.seed))
-        return keep_given_table(workload, fresh.with_inserts_from(free)) if free else fresh
+                insert_tracker(last).mark_unsent_before(free)
+        fresh = workload if step.seed is None else copy_table_override(workload, workload.with_seed(step.seed))
+        return copy_table_override(workload, fresh.with_inserts_from(free)) if free else fresh
 
 
 def _unpack_job(assignment: messages.AssignShard) -> messages.JobSpec:

@@ -21,7 +21,7 @@ from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner, Search, run_in_process
 from ycsbpy.tables.which_life import lifecycle_for
-from ycsbpy.workload.gaps import Gaps
+from ycsbpy.workload.gaps import RecordGaps
 from ycsbpy.workload.given_table import table_warnings
 from ycsbpy.workload.namesakes import hide_name_collisions, settings_of
 from ycsbpy.workload.registry import ConfigWithWorkload, make_workload
@@ -107,7 +107,7 @@ class Job:
     inputs: tuple[NamedFile, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
     deferred_config: DeferredConfig | None = None
-    skipped_records: Gaps = field(default_factory=Gaps)
+    skipped_records: RecordGaps = field(default_factory=RecordGaps)
     """The records that a verification skips, because their inserts were never acknowledged."""
 
     @classmethod

@@ -86,7 +86,7 @@ def _with_load_retries(plan: PhasePlan, job: Job) -> PhasePlan:
 
 def with_load_steps(plan: PhasePlan, workload: Workload) -> PhasePlan:
     """Return the plan with the workload's load steps and their total record count, if the workload has steps."""
-    if (steps := workload._ycsbpy_steps) is None:  # noqa: SLF001  ours
+    if (steps := workload._ycsbpy_load_steps) is None:  # noqa: SLF001  ours
         return plan
     return replace(plan, steps=steps, count=sum(step.records for step in steps))
 

@@ -27,8 +27,8 @@ from ycsbpy.tables.load_parts import LoadPart
 from ycsbpy.tables.loaded_records import check_records, lacks_all_records
 from ycsbpy.tables.users import TableWriter, check_no_conflicting_writer, check_not_dropped
 from ycsbpy.tables.which_life import lifecycle_for, open_table
-from ycsbpy.workload.core import CoreWorkload, on_records, records_of
-from ycsbpy.workload.given_table import keep_given_table
+from ycsbpy.workload.core import CoreWorkload, initial_records, with_record_range
+from ycsbpy.workload.given_table import copy_table_override
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -179,10 +179,10 @@ async def _adapt_to_existing_records(running: RunningJob, driver: Driver | SyncD
             running.warnings.append(line)
             running.notify(line)
     elif job.skipped_records and isinstance(workload, CoreWorkload):
-        workload = on_records(workload, records_of(workload), job.skipped_records)
+        workload = with_record_range(workload, initial_records(workload), job.skipped_records)
     if job.config_describes_records and job.config.integer("recordcount") and job.config.value("insertcount") != 0:
         wanted = LoadPart.from_config(job.config)
-        records = records_of(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
+        records = initial_records(workload) if isinstance(workload, CoreWorkload) else range(wanted.first, wanted.end)
         await check_records(job, running.report_problem, driver, table, records)
         if table is not None and table.manifest is None:
             running.begins_empty = await lacks_all_records(job, driver, records)
@@ -209,7 +209,7 @@ async def _insert_after_existing(running: RunningJob, driver: Driver | SyncDrive
     )
     running.warnings.append(line)
     running.notify(line)
-    return keep_given_table(workload, workload.with_inserts_from(free))
+    return copy_table_override(workload, workload.with_inserts_from(free))
 
 
 def writer_info(job: Job) -> TableWriter:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.report.document import Document
     from ycsbpy.workload.base import Workload
-    from ycsbpy.workload.gaps import Gap
+    from ycsbpy.workload.gaps import RecordGap
 
 __all__ = ["RecordMismatch", "StrictResult", "save_write_log", "strict_result", "workload_from_write_logs"]
 
@@ -48,7 +48,7 @@ def save_write_log(workload: Workload, path: str, began_ns: int) -> list[str]:
 
 
 def workload_from_write_logs(
-    logs: Sequence[str], config: Config, gaps: Iterable[Gap] = ()
+    logs: Sequence[str], config: Config, gaps: Iterable[RecordGap] = ()
 ) -> tuple[CoreWorkload, Config]:
     """Return a workload that verifies the table against write logs, and a configuration that covers all logged records.
 

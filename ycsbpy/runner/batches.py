@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, OpKind, Outcome, Result
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.given_table import keep_given_table
+from ycsbpy.workload.given_table import copy_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -101,5 +101,5 @@ class BatchedWorkload(Workload):
         return ""
 
     def for_thread(self) -> BatchedWorkload:
-        copy = keep_given_table(self._workload, self._workload.for_thread())
+        copy = copy_table_override(self._workload, self._workload.for_thread())
         return BatchedWorkload(copy, self._size, self._count)

@@ -101,7 +101,7 @@ class PhaseState:
 
     def set_python_workload(self, workload: Workload) -> None:
         """Set the workload for clients in Python, wrapping it in batches if necessary."""
-        if self.plan.batch > 1 and workload._ycsbpy_steps is None:  # noqa: SLF001  steps form their own blocks
+        if self.plan.batch > 1 and workload._ycsbpy_load_steps is None:  # noqa: SLF001  steps form their own blocks
             check_batches(self.driver, workload)
             workload = BatchedWorkload(workload, self.plan.batch, self.plan.count)
         self.workload = workload

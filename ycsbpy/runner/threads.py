@@ -24,7 +24,7 @@ from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
 from ycsbpy.runner.python_delays import GilContentionWatch
 from ycsbpy.runner.read_modify_write import with_read_update_timing
 from ycsbpy.runner.stop import INTERRUPT
-from ycsbpy.workload.given_table import keep_given_table
+from ycsbpy.workload.given_table import copy_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -50,7 +50,7 @@ async def run_threads(phase: PhaseState) -> ClientsResult:
         with suppress(RuntimeError):  # the phase was cancelled, and its event loop is closed
             loop.call_soon_threadsafe(lambda: None if done.cancelled() else done.set_result(None))
 
-    copies = (keep_given_table(phase.workload, phase.workload.for_thread()) for _ in range(phase.plan.busy_clients))
+    copies = (copy_table_override(phase.workload, phase.workload.for_thread()) for _ in range(phase.plan.busy_clients))
     clients = [_ThreadClient(phase, workload) for workload in copies]
     shared = _SharedThreadState(phase, len(clients), all_ended)
     threads = [threading.Thread(target=client.run, args=(shared,), daemon=True) for client in clients]

@@ -95,7 +95,7 @@ class ScenarioLoad(ScenarioWorkload):
         self._tasks = self._plan_tasks()
         self._first_operations = [task.operations.start for task in self._tasks]
         self._by_kind = {task.kind: task for task in self._tasks}
-        self.sizes = self._ycsbpy_steps = tuple(
+        self.sizes = self._ycsbpy_load_steps = tuple(
             LoadStepSize(task.step.name, len(task.records), task.batch_size) for task in self._tasks
         )
         self._shard = shard = Shard.parse(config.text("shard")) if config.value("shard") else UNSHARDED

@@ -27,7 +27,7 @@ from ycsbpy.tables.insert_position import (
 from ycsbpy.tables.suspects import merge_ranges
 from ycsbpy.tables.users import call_every_second, table_writers
 from ycsbpy.wording import format_count
-from ycsbpy.workload.core import CoreWorkload, known_gaps, next_to_delete, records_of
+from ycsbpy.workload.core import CoreWorkload, initial_records, known_gaps, next_to_delete
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable
@@ -158,7 +158,7 @@ def _parse_number(value: object) -> int:
 
 async def _find_end_of_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, run: _UnfinishedRun) -> int:
     """Return the number after the last record that an unfinished run appears to have deleted."""
-    records = records_of(workload)
+    records = initial_records(workload)
     first = await first_existing_record(driver, workload, run.next, max(1, len(records)), search_beyond=True)
     if first is None:
         return records.stop
@@ -175,14 +175,14 @@ class _DeleteTracker:
 
     def __init__(self, table: Table, workload: CoreWorkload, before: DeletedRanges, in_flight: int) -> None:
         self._table, self._workload, self._earlier_deletes, self._in_flight = table, workload, before, in_flight
-        self._next_to_delete = records_of(workload).start
+        self._next_to_delete = initial_records(workload).start
         self._max_per_interval = 0
         """The maximum number of records that the run has deleted between two metadata updates."""
 
     def _advance(self) -> None:
         position = max(self._next_to_delete, next_to_delete(self._workload))
         if position == self._workload.settings.recordcount:  # without inserts, the records end here at the latest
-            position = max(self._next_to_delete, records_of(self._workload).stop)
+            position = max(self._next_to_delete, initial_records(self._workload).stop)
         self._next_to_delete, self._max_per_interval = (
             position,
             max(self._max_per_interval, position - self._next_to_delete),
@@ -190,7 +190,7 @@ class _DeleteTracker:
 
     async def renew(self) -> None:
         self._advance()
-        done = max(records_of(self._workload).start, self._next_to_delete - self._in_flight)
+        done = max(initial_records(self._workload).start, self._next_to_delete - self._in_flight)
         likely = min(MAX_COUNT, 2 * self._in_flight + _MAX_UNRECORDED_INTERVALS * self._max_per_interval)
         await self._write(done, _UnfinishedRun(done, self._in_flight, likely))
 
@@ -198,7 +198,7 @@ class _DeleteTracker:
         """Store the final deleted range. The last records are read first, as their deletes may have failed or not
         run."""
         self._advance()
-        first, done = records_of(self._workload).start, self._next_to_delete
+        first, done = initial_records(self._workload).start, self._next_to_delete
         with suppress(ClusterError, TimeoutError):
             async with asyncio.timeout(_FINAL_READ_TIMEOUT_S):
                 while last := range(done - 1, max(first, done - MIN_UNUSED_RECORDS) - 1, -1):
@@ -210,7 +210,7 @@ class _DeleteTracker:
         await self._write(done, None)
 
     async def _write(self, end: int, unfinished: _UnfinishedRun | None) -> None:
-        records = records_of(self._workload)
+        records = initial_records(self._workload)
         loaded, inserted = range(records.start, min(end, records.stop)), range(self._workload.settings.recordcount, end)
         now = replace(
             self._earlier_deletes, confirmed=_join_ranges((*self._earlier_deletes.confirmed, loaded, inserted))

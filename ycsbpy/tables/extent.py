@@ -18,8 +18,8 @@ from ycsbpy.tables.insert_position import first_existing_record, first_unused_re
 from ycsbpy.tables.inserted_records import narrow_insert_gaps, read_insert_gaps
 from ycsbpy.tables.loaded_records import are_misses_allowed
 from ycsbpy.wording import format_count
-from ycsbpy.workload.core import CoreWorkload, known_gaps, on_records, records_of
-from ycsbpy.workload.gaps import Gaps
+from ycsbpy.workload.core import CoreWorkload, initial_records, known_gaps, with_record_range
+from ycsbpy.workload.gaps import RecordGaps
 from ycsbpy.workload.registry import make_workload
 
 if TYPE_CHECKING:
@@ -57,7 +57,7 @@ def _has_explicit_range(config: Config) -> bool:
     return is_explicit(config, "insertstart") or is_explicit(config, "insertcount")
 
 
-def _no_records_error(table: Table | None, deleted: DeletedRanges, wanted: range, gaps: Gaps) -> RunError:
+def _no_records_error(table: Table | None, deleted: DeletedRanges, wanted: range, gaps: RecordGaps) -> RunError:
     if gaps:
         reason = _format_gaps(gaps)
     elif not deleted:
@@ -69,7 +69,7 @@ def _no_records_error(table: Table | None, deleted: DeletedRanges, wanted: range
     return RunError(f"{table or 'the table'} has none of the records to work on: {reason}; load it first")
 
 
-def _format_gaps(gaps: Gaps) -> str:
+def _format_gaps(gaps: RecordGaps) -> str:
     """Return a message about the records skipped because of unacknowledged inserts; empty if there are none."""
     if not gaps:
         return ""
@@ -81,7 +81,7 @@ def _format_gaps(gaps: Gaps) -> str:
 
 async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges) -> range:
     """Shift the workload's record range to start at the first undeleted record, even if that record was lost."""
-    wanted = records_of(workload)
+    wanted = initial_records(workload)
     start = deleted.first_remaining(wanted.start)
     last = known_gaps(workload).only_exact().record_after(start, len(wanted) - 1)
     return range(start, min(last + 1, await first_unused_record(driver, workload, max(start, wanted.stop))))
@@ -94,7 +94,7 @@ async def _records_to_delete(
 
     If only unacknowledged inserts precede that record, the range includes them, so that they count as deleted too.
     """
-    wanted, has_range = records_of(workload), _has_explicit_range(config)
+    wanted, has_range = initial_records(workload), _has_explicit_range(config)
     start = deleted.first_remaining(wanted.start)
     oldest = await first_existing_record(driver, workload, start, len(wanted), search_beyond=not has_range)
     if oldest is None:
@@ -116,7 +116,7 @@ async def adapt_to_remaining_records(
     if not isinstance(workload, CoreWorkload):
         return workload, ""
     await read_insert_gaps(driver, table, workload)
-    records = wanted = records_of(workload)
+    records = wanted = initial_records(workload)
     deleted = DeletedRanges()
     if wanted and workload.native_source is not None:
         recorded = await read_deleted_ranges(driver, table, workload)
@@ -135,10 +135,10 @@ async def adapt_to_remaining_records(
         is_allowed = are_misses_allowed(job, lost, lost + len(records))
         report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
     if records == wanted:
-        remaining = on_records(workload, records, gaps) if gaps else workload
+        remaining = with_record_range(workload, records, gaps) if gaps else workload
         return remaining, ""
     line = f"earlier runs have changed the table, so this one begins with the records {records[0]:,} to {records[-1]:,}"
-    return on_records(workload, records, gaps), line
+    return with_record_range(workload, records, gaps), line
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,7 +152,7 @@ class ExpectedRecords:
     parts: Sequence[Config]
     in_doubt_message: str = ""
     suggests_data_loss: bool = False
-    gaps: Gaps = field(default_factory=Gaps)
+    gaps: RecordGaps = field(default_factory=RecordGaps)
 
 
 async def find_expected_records(
@@ -163,10 +163,10 @@ async def find_expected_records(
     Raises ``RunError`` if none is left.
     """
     workload = make_workload(config, 0)
-    if DROP_MARKER in table.metadata or not isinstance(workload, CoreWorkload) or not records_of(workload):
+    if DROP_MARKER in table.metadata or not isinstance(workload, CoreWorkload) or not initial_records(workload):
         return ExpectedRecords([config])
     await read_insert_gaps(driver, table, workload)
-    wanted, deleted = records_of(workload), await read_deleted_ranges(driver, table, workload)
+    wanted, deleted = initial_records(workload), await read_deleted_ranges(driver, table, workload)
     if _has_explicit_range(config) or not deleted:
         parts, doubt = deleted.remaining(wanted), deleted.in_doubt_message(wanted)
     else:
@@ -174,7 +174,7 @@ async def find_expected_records(
             deleted.remaining(await _records_after_deletes(driver, workload, deleted)),
             deleted.in_doubt_message(),
         )
-    gaps = Gaps()
+    gaps = RecordGaps()
     for part in parts:
         gaps |= await narrow_insert_gaps(driver, workload, part, notify=notify)
     if not (parts := [part for part in parts if gaps.count_outside(part)]):
@@ -205,8 +205,8 @@ async def workload_after_deletes(driver: Driver | SyncDriver, workload: Workload
     if not (isinstance(workload, CoreWorkload) and isinstance(previous, CoreWorkload) and has_deletes(workload)):
         return workload
     oldest = previous.source.oldest
-    records = range(oldest, await first_unused_record(driver, workload, max(oldest, records_of(previous).stop)))
+    records = range(oldest, await first_unused_record(driver, workload, max(oldest, initial_records(previous).stop)))
     gaps = await narrow_insert_gaps(driver, workload, records, _MAX_GAP_READS)
     if gaps.count_outside(records):
-        return on_records(workload, records, gaps)
+        return with_record_range(workload, records, gaps)
     raise RunError("the deletes have emptied the table; load more records, or insert as many as are deleted")

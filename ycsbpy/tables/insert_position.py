@@ -21,8 +21,8 @@ from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.runner.blocking import run_to_completion
-from ycsbpy.workload.core import CoreWorkload, insert_results, known_gaps
-from ycsbpy.workload.gaps import Gaps
+from ycsbpy.workload.core import CoreWorkload, insert_tracker, known_gaps
+from ycsbpy.workload.gaps import RecordGaps
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
@@ -63,7 +63,7 @@ async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, s
         return start
     free = start
     if isinstance(workload, CoreWorkload):
-        results = insert_results(workload)
+        results = insert_tracker(workload)
         results.update()
         free = max(start, results.end)
     while True:
@@ -143,7 +143,7 @@ async def sample_missing_fraction(
     Return ``None`` if the workload has no numbered records. Unacknowledged inserts are skipped unless ``include_gaps`` is
     set. Raises ``ClusterError`` if a read fails.
     """
-    gaps = Gaps() if include_gaps or numbers.step != 1 else known_gaps(workload).within(numbers)
+    gaps = RecordGaps() if include_gaps or numbers.step != 1 else known_gaps(workload).within(numbers)
     count = gaps.count_outside(numbers)
     offsets = {(count - 1) * step // (size - 1) for step in range(size) if count}
     sample = [gaps.record_after(numbers.start, offset * numbers.step) for offset in offsets]

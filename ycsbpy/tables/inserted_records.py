@@ -21,9 +21,9 @@ from ycsbpy.ops import OpKind
 from ycsbpy.tables.description import INSERTS_ENTRY
 from ycsbpy.tables.insert_position import first_unused_record, records_exist, sample_missing_fraction
 from ycsbpy.tables.users import call_every_second
-from ycsbpy.workload.core import CoreWorkload, begin_with_gaps, insert_results, records_of
-from ycsbpy.workload.gaps import Gap, Gaps
-from ycsbpy.workload.insert_results import MAX_GAPS, Numbering
+from ycsbpy.workload.core import CoreWorkload, initial_records, insert_tracker, reset_insert_tracking
+from ycsbpy.workload.gaps import RecordGap, RecordGaps
+from ycsbpy.workload.insert_results import MAX_GAPS, InsertNumbering
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable
@@ -52,14 +52,14 @@ class _PendingInserts(NamedTuple):
     insert: int
     record: int
     may_be_sent: bool
-    numbering: Numbering
+    numbering: InsertNumbering
 
 
 class _InsertsEntry(NamedTuple):
     """One shard's metadata entry about unacknowledged inserts. ``end`` is one past the last acknowledged record."""
 
     shard: int
-    gaps: Gaps
+    gaps: RecordGaps
     end: int
     pending: _PendingInserts | None
 
@@ -90,16 +90,16 @@ def _parse(shard: int, stored: dict[str, Any]) -> _InsertsEntry:
         start = stop + _parse_number(distance)
         stop = _parse_number(start + _parse_number(length))
         if max_missing:
-            gaps.append(Gap(start, stop, _parse_number(max_missing[0]), is_exact=False))
+            gaps.append(RecordGap(start, stop, _parse_number(max_missing[0]), is_exact=False))
         else:
-            gaps.append(Gap.of(range(start, stop)))
+            gaps.append(RecordGap.from_range(range(start, stop)))
     pending = None
     if (members := stored["rest"]) is not None:
-        numbering = Numbering(*(members["numbering"][name] for name in Numbering._fields))
+        numbering = InsertNumbering(*(members["numbering"][name] for name in InsertNumbering._fields))
         pending = _PendingInserts(
             _parse_number(members["insert"]), _parse_number(members["record"]), bool(members["may_be_sent"]), numbering
         )
-    return _InsertsEntry(shard, Gaps.of(gaps), _parse_number(stored["end"]), pending)
+    return _InsertsEntry(shard, RecordGaps.coalesce(gaps), _parse_number(stored["end"]), pending)
 
 
 def _parse_number(value: object) -> int:
@@ -117,15 +117,18 @@ def _read_entries(table: Table) -> list[_InsertsEntry]:
     return entries
 
 
-def _collect_gaps(entries: Iterable[_InsertsEntry], workload: CoreWorkload, end: int) -> Gaps:
+def _collect_gaps(entries: Iterable[_InsertsEntry], workload: CoreWorkload, end: int) -> RecordGaps:
     """Return the records below ``end`` whose inserts the metadata entries do not show as acknowledged."""
-    gaps: list[Gap] = []
+    gaps: list[RecordGap] = []
     for entry in entries:
         gaps += entry.gaps
         if entry.pending is not None and entry.pending.record < end:
             is_exact = not entry.pending.may_be_sent
-            gaps += (Gap.of(records, is_exact=is_exact) for records in _pending_records(entry.pending, workload, end))
-    return Gaps.of(gaps).within(range(end))
+            gaps += (
+                RecordGap.from_range(records, is_exact=is_exact)
+                for records in _pending_records(entry.pending, workload, end)
+            )
+    return RecordGaps.coalesce(gaps).within(range(end))
 
 
 def _pending_records(pending: _PendingInserts, workload: CoreWorkload, end: int) -> list[range]:
@@ -154,17 +157,17 @@ async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Wo
 
 async def read_insert_gaps(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> None:
     """Load the ranges of unacknowledged inserts from the metadata into the workload, so that lookups skip them."""
-    begin_with_gaps(workload, Gaps(), 0)
+    reset_insert_tracking(workload, RecordGaps(), 0)
     if table is None or not (entries := _read_entries(table)):
         return
     loaded = 0 if table.manifest is None else table.manifest.total_records  # a load has filled the gaps below
-    acknowledged_end = await end_of_inserts(driver, table, workload, loaded or records_of(workload).stop)
+    acknowledged_end = await end_of_inserts(driver, table, workload, loaded or initial_records(workload).stop)
     end = MAX_COUNT
     if rests := [
         entry.pending.record for entry in entries if entry.pending is not None and entry.pending.numbering.shards > 1
     ]:
         end = await first_unused_record(driver, workload, max(acknowledged_end, min(rests)))
-    begin_with_gaps(workload, _collect_gaps(entries, workload, end).without(range(loaded)), acknowledged_end)
+    reset_insert_tracking(workload, _collect_gaps(entries, workload, end).without(range(loaded)), acknowledged_end)
 
 
 async def narrow_insert_gaps(
@@ -173,15 +176,15 @@ async def narrow_insert_gaps(
     records: range,
     max_reads: int = MAX_COUNT,
     notify: Callable[[str], None] = lambda _: None,
-) -> Gaps:
+) -> RecordGaps:
     """Return the unacknowledged inserts among ``records``, narrowing inexact ranges by reading them.
 
     Only missing records stay in doubt. If more are missing than a range can explain, the excess is expected to exist,
     so that a later read reports the loss.
     """
-    known = insert_results(workload).all_gaps().within(records)
+    known = insert_tracker(workload).all_gaps().within(records)
     all_reads = min(max_reads, known.size - known.only_exact().size)
-    gaps: list[Gap] = []
+    gaps: list[RecordGap] = []
     reads, last_progress_s = 0, time.monotonic()
     for gap in known:
         if gap.is_exact:
@@ -198,12 +201,12 @@ async def narrow_insert_gaps(
             if time.monotonic() > last_progress_s + _PROGRESS_INTERVAL_S:
                 notify(f"looking for the records in doubt: {reads:,} of {all_reads:,} read")
                 last_progress_s = time.monotonic()
-        gaps.append(Gap.of(range(gap.start + len(to_read), gap.stop), is_exact=False))
-    return Gaps.of(gaps)
+        gaps.append(RecordGap.from_range(range(gap.start + len(to_read), gap.stop), is_exact=False))
+    return RecordGaps.coalesce(gaps)
 
 
-def _append_record(gaps: list[Gap], number: int) -> None:
-    gap = Gap.of(range(number, number + 1))
+def _append_record(gaps: list[RecordGap], number: int) -> None:
+    gap = RecordGap.from_range(range(number, number + 1))
     if gaps and gaps[-1].is_exact and gaps[-1].stop == number:
         gap = gaps.pop().join(gap)
     gaps.append(gap)
@@ -212,8 +215,8 @@ def _append_record(gaps: list[Gap], number: int) -> None:
 class _InsertTracker:
     """Stores one shard's unacknowledged inserts in the metadata, together with those inherited from earlier runs."""
 
-    def __init__(self, table: Table, workload: CoreWorkload, inherited: Gaps, end: int) -> None:
-        self._table, self._results = table, insert_results(workload)
+    def __init__(self, table: Table, workload: CoreWorkload, inherited: RecordGaps, end: int) -> None:
+        self._table, self._results = table, insert_tracker(workload)
         self._inherited_gaps, self._end = inherited, end
         self._name = _entry_name(workload.settings.shard)
 
@@ -225,7 +228,7 @@ class _InsertTracker:
         pending = None
         if may_be_sent or results.numbering.shards > 1:
             pending = _PendingInserts(
-                results.settled, results.record_of(results.settled), may_be_sent, results.numbering
+                results.settled, results.record_number(results.settled), may_be_sent, results.numbering
             )
         return _InsertsEntry(
             results.numbering.shard,
@@ -263,7 +266,7 @@ async def track_inserts(
     ):
         yield
         return
-    numbering = insert_results(workload).numbering
+    numbering = insert_tracker(workload).numbering
     inherited = [entry for entry in _read_entries(table) if entry.shard % numbering.shards == numbering.shard]
     end = numbering.firstinsert
     if inherited and not job.settings.insert_from_found:

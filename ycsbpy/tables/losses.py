@@ -13,7 +13,7 @@ from ycsbpy.runner.run_problems import non_insert_counts
 from ycsbpy.tables.deleted_records import has_deletes
 from ycsbpy.tables.insert_position import first_unused_record, sample_missing_fraction
 from ycsbpy.tables.loaded_records import are_misses_allowed
-from ycsbpy.workload.core import CoreWorkload, insert_results, next_to_delete, records_of
+from ycsbpy.workload.core import CoreWorkload, initial_records, insert_tracker, next_to_delete
 
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
@@ -65,7 +65,9 @@ async def _was_emptied(job: JobView, table: Table, workload: Workload, summary: 
 def _excess_deletes_problem(workload: CoreWorkload, summary: Summary) -> Problem | None:
     """Return a problem if the run kept deleting after no record was left. Many databases report that as a success."""
     inserted = max(workload.source.inserted, _records_in_operations(summary, OpKind.INSERT))
-    excess = _records_in_operations(summary, OpKind.DELETE) - summary.short_batch - len(records_of(workload)) - inserted
+    excess = (
+        _records_in_operations(summary, OpKind.DELETE) - summary.short_batch - len(initial_records(workload)) - inserted
+    )
     if excess <= 0:
         return None
     text = f"at least {excess:,} deletes had no record left to delete; load more records, or run fewer operations"
@@ -82,7 +84,7 @@ def _misses_from_failed_inserts(workload: CoreWorkload) -> int:
 
     Deletes do not skip such records, and other operations choose them if hardly any other record is left.
     """
-    results = insert_results(workload)
+    results = insert_tracker(workload)
     results.update()
     passed_gaps = results.current_job_gaps().within(range(next_to_delete(workload)))
     return workload.source.failed_insert_hits + sum(gap.max_missing for gap in passed_gaps)
@@ -102,7 +104,7 @@ async def _unexplained_misses(
         return None
     overtaken = _records_in_operations(summary, OpKind.DELETE) * (summary.clients - 1)
     if are_misses_allowed(job, misses - overtaken, ended.done):
-        oldest, end = next_to_delete(workload), records_of(workload).stop
+        oldest, end = next_to_delete(workload), initial_records(workload).stop
         may_have_unknown_gaps = bool(summary.errors) and job.settings.shard.count > 1  # those of the other shards
         if oldest >= end and not may_have_unknown_gaps:
             end = await first_unused_record(driver, workload, oldest)

@@ -79,7 +79,7 @@ class Workload(ABC):
     strict_data: StrictData | None = None
     """The verifier for ``dataintegrity=strict``, which stamps and logs the native engine's writes and checks its
     reads."""
-    _ycsbpy_steps: tuple[LoadStepSize, ...] | None = None
+    _ycsbpy_load_steps: tuple[LoadStepSize, ...] | None = None
     """The size of each load step, if the workload batches its records itself, as a scenario does."""
     _ycsbpy_sql_scenario: str = ""
     """The scenario's name if this workload is a scenario on an SQL server; otherwise empty."""

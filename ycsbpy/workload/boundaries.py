@@ -6,18 +6,25 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.properties import MAX_PRE_SPLIT
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.workload.explain import EARLIER_REGION_MIB
+from ycsbpy.workload.explain import OLD_TIKV_REGION_MIB
 
 if TYPE_CHECKING:
     from ycsbpy.workload.base import Workload
 
-__all__ = ["SCATTER_S", "USUAL_STORES", "check_load_keys", "region_boundaries", "regions_for_size", "suggested_regions"]
+__all__ = [
+    "DEFAULT_STORE_COUNT",
+    "SCATTER_TIMEOUT_S",
+    "check_load_keys",
+    "region_boundaries",
+    "regions_for_size",
+    "suggested_regions",
+]
 
-SCATTER_S = 60.0
+SCATTER_TIMEOUT_S = 60.0
 """How long a load waits until PD has distributed the Regions."""
-USUAL_STORES = 3
+DEFAULT_STORE_COUNT = 3
 """The store count to assume when the cluster cannot be queried."""
-_PER_STORE = 4
+_MIN_REGIONS_PER_STORE = 4
 """The minimum number of Regions per store. With several each, a difference of one hardly matters."""
 
 
@@ -34,8 +41,8 @@ def suggested_regions(workload: Workload, stores: int) -> int:
 
 def regions_for_size(table_bytes: int, stores: int) -> int:
     """Return how many Regions a table of this size would fill, but at least a few for each store."""
-    size = -(-table_bytes // (EARLIER_REGION_MIB << 20))
-    return min(MAX_PRE_SPLIT, max(size, _PER_STORE * stores))
+    size = -(-table_bytes // (OLD_TIKV_REGION_MIB << 20))
+    return min(MAX_PRE_SPLIT, max(size, _MIN_REGIONS_PER_STORE * stores))
 
 
 def region_boundaries(workload: Workload, regions: int) -> list[bytes]:

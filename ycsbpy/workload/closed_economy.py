@@ -25,9 +25,9 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.ops import Result, Row
 
-__all__ = ["BALANCE", "ClosedEconomy", "balance_of"]
+__all__ = ["INITIAL_BALANCE", "ClosedEconomy", "balance_of"]
 
-BALANCE = 1000
+INITIAL_BALANCE = 1000
 """The initial balance of each account."""
 
 _MAX_TRANSFER = 100
@@ -53,7 +53,7 @@ class ClosedEconomy(CoreWorkload):
         operation = super().draw(phase, number)
         if phase != Phase.LOAD:
             return operation
-        values = {self.settings.fieldnames[0]: b"%d" % BALANCE}
+        values = {self.settings.fieldnames[0]: b"%d" % INITIAL_BALANCE}
         return Operation(
             operation.number, operation.kind, operation.key, key_number=operation.key_number, values=values
         )
@@ -80,12 +80,12 @@ class ClosedEconomy(CoreWorkload):
         amount = rng.randint(1, _MAX_TRANSFER)
         field = self.settings.fieldnames[0]
 
-        def changed(rows: Sequence[Row]) -> Sequence[Row]:
+        def apply_transfer(rows: Sequence[Row]) -> Sequence[Row]:
             giver, taker = map(balance_of, rows)
             paid = min(giver, amount)
             return [{field: b"%d" % (giver - paid)}, {field: b"%d" % (taker + paid)}]
 
-        return [operation.key, self.key(other + (other >= operation.key_number))], changed
+        return [operation.key, self.key(other + (other >= operation.key_number))], apply_transfer
 
 
 def balance_of(row: Row) -> int:

@@ -103,7 +103,7 @@ class Keys:
         if records < 1:
             raise ValueError("there are no records to choose from")
         drawn = {"recordcount": records, "operationcount": count, "fieldlength": 1, "fieldcount": 1}
-        workload = _workload(seed, {**drawn, **Mix(read=1).properties(), **self.properties()})
+        workload = _make_workload(seed, {**drawn, **Mix(read=1).properties(), **self.properties()})
         return (workload.draw(Phase.RUN, number).key_number for number in range(count))
 
 
@@ -209,7 +209,7 @@ class Length:
 
     def draw(self, seed: int, count: int) -> Iterator[int]:
         """Sample ``count`` lengths. Raises ``PropertyError`` for invalid settings."""
-        workload = _workload(seed, {"recordcount": count, "fieldcount": 1, **self.of_values()})
+        workload = _make_workload(seed, {"recordcount": count, "fieldcount": 1, **self.of_values()})
         for number in range(count):
             values = workload.draw(Phase.LOAD, number).values
             assert values is not None
@@ -339,5 +339,5 @@ def compose(
     return made
 
 
-def _workload(seed: int, properties: Mapping[str, object]) -> CoreWorkload:
+def _make_workload(seed: int, properties: Mapping[str, object]) -> CoreWorkload:
     return CoreWorkload.from_config(make_config(properties), seed)

@@ -13,8 +13,8 @@ from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.explain import Explanation, explain
-from ycsbpy.workload.gaps import Gaps
-from ycsbpy.workload.insert_results import InsertResults, Numbering
+from ycsbpy.workload.gaps import RecordGaps
+from ycsbpy.workload.insert_results import InsertNumbering, InsertTracker
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -29,7 +29,7 @@ _LOAD, _INSERT, _OK = Phase.LOAD, OpKind.INSERT, Outcome.OK
 """Enum members cached for the hot path, because CPython 3.11 calls a function for each lookup."""
 _WRITER_BITS = 32
 _READ_ABSENT = "READ_ABSENT"
-_DONE_BY_ENGINE = ("draw", "draw_as", "completed", "check", "for_thread", "own_calls")
+_METHODS_BYPASSED_BY_ENGINE = ("draw", "draw_as", "completed", "check", "for_thread", "own_calls")
 """The methods that the native engine bypasses. If a subclass overrides one, the settings no longer describe the
 workload."""
 _SAMPLE_KEYS = 100_000
@@ -66,29 +66,29 @@ class CoreWorkload(Workload):
             self.kind_names = (*self.kind_names, _READ_ABSENT)
         self._deletes = settings.proportions[OpKind.DELETE] > 0
         self._follows_settings = all(
-            getattr(type(self), name) is getattr(CoreWorkload, name) for name in _DONE_BY_ENGINE
+            getattr(type(self), name) is getattr(CoreWorkload, name) for name in _METHODS_BYPASSED_BY_ENGINE
         )
         if self._follows_settings:
             self.finds_all = not self._deletes
             self.appends_from = settings.recordcount if settings.proportions[OpKind.INSERT] else 0
         self._ycsbpy_value_seed = 0
-        self._ycsbpy_left_out = Gaps()
+        self._ycsbpy_skipped_records = RecordGaps()
         """Records within the configured range that a run skips."""
-        self._ycsbpy_numbering = _numbering(settings, seed, 0)
+        self._ycsbpy_numbering = _insert_numbering(settings, seed, 0)
         self._use(_source or OperationSource(seed=seed, **settings.source_arguments()))
-        self._ycsbpy_results = InsertResults(self._source, self._ycsbpy_numbering)
+        self._ycsbpy_results = InsertTracker(self._source, self._ycsbpy_numbering)
 
     def _ycsbpy_copy(self, seed: int, first_insert: int) -> Self:
         """Return a copy that generates operations from the start, and shares this workload's record of insert
         results."""
-        other, left_out = copy(self), self._ycsbpy_left_out
+        other, skipped = copy(self), self._ycsbpy_skipped_records
         arguments = self.settings.source_arguments()
-        arguments["insertcount"] -= left_out.size
+        arguments["insertcount"] -= skipped.size
         source = OperationSource(
-            seed=seed, firstinsert=first_insert, gaps=[gap.records for gap in left_out], **arguments
+            seed=seed, firstinsert=first_insert, gaps=[gap.records for gap in skipped], **arguments
         )
-        other.seed, other._ycsbpy_numbering = seed, _numbering(self.settings, seed, first_insert)  # noqa: SLF001
-        self._ycsbpy_results.follow(source, other._ycsbpy_numbering)  # noqa: SLF001
+        other.seed, other._ycsbpy_numbering = seed, _insert_numbering(self.settings, seed, first_insert)  # noqa: SLF001
+        self._ycsbpy_results.switch_source(source, other._ycsbpy_numbering)  # noqa: SLF001
         return other._use(source)  # noqa: SLF001  of this class
 
     def _use(self, source: OperationSource) -> Self:
@@ -193,45 +193,45 @@ class CoreWorkload(Workload):
         return type(self)(self.settings, self.seed, _source=self._source.clone())
 
 
-def records_of(workload: CoreWorkload) -> range:
+def initial_records(workload: CoreWorkload) -> range:
     """Return the range of record numbers that a workload starts with."""
     return range(workload.settings.insertstart, workload.settings.insertstart + workload.settings.insertcount)
 
 
 def next_to_delete(workload: CoreWorkload) -> int:
     """Return the number of the record that the next delete removes, according to the workload's newest copy."""
-    return insert_results(workload).source.oldest
+    return insert_tracker(workload).source.oldest
 
 
-def insert_results(workload: CoreWorkload) -> InsertResults:
+def insert_tracker(workload: CoreWorkload) -> InsertTracker:
     """Return the tracker of unacknowledged inserts, which a workload shares with its copies."""
     return workload._ycsbpy_results  # noqa: SLF001
 
 
-def known_gaps(workload: Workload) -> Gaps:
+def known_gaps(workload: Workload) -> RecordGaps:
     """Return the records that may be missing, according to the table's metadata and the workload's unacknowledged
     inserts."""
-    return insert_results(workload).all_gaps() if isinstance(workload, CoreWorkload) else Gaps()
+    return insert_tracker(workload).all_gaps() if isinstance(workload, CoreWorkload) else RecordGaps()
 
 
-def begin_with_gaps(workload: CoreWorkload, gaps: Gaps, end: int) -> None:
+def reset_insert_tracking(workload: CoreWorkload, gaps: RecordGaps, end: int) -> None:
     """Reset a workload's insert tracking to the table's stored state: its possibly missing records, and ``end``, one
     past the last acknowledged record."""
-    insert_results(workload).restart(workload.source, workload._ycsbpy_numbering, gaps, end)  # noqa: SLF001
+    insert_tracker(workload).restart(workload.source, workload._ycsbpy_numbering, gaps, end)  # noqa: SLF001
 
 
-def on_records(workload: CoreWorkload, records: range, left_out: Gaps) -> CoreWorkload:
-    """Return a copy of the workload that runs on ``records``, skips ``left_out``, and inserts after the range."""
+def with_record_range(workload: CoreWorkload, records: range, skipped: RecordGaps) -> CoreWorkload:
+    """Return a copy of the workload that runs on ``records``, skips ``skipped``, and inserts after the range."""
     other = copy(workload)
-    other._ycsbpy_left_out = left_out.within(records)  # noqa: SLF001
+    other._ycsbpy_skipped_records = skipped.within(records)  # noqa: SLF001
     end = max(records.stop, workload.settings.recordcount)
     other.settings = replace(workload.settings, insertstart=records.start, insertcount=len(records), recordcount=end)
     other.appends_from = end if workload.appends_from else 0
     return other.with_seed(other.seed)
 
 
-def _numbering(settings: WorkloadSettings, seed: int, first_insert: int) -> Numbering:
-    return Numbering(
+def _insert_numbering(settings: WorkloadSettings, seed: int, first_insert: int) -> InsertNumbering:
+    return InsertNumbering(
         firstinsert=max(first_insert, settings.recordcount),
         seed=seed,
         shard=settings.shard,

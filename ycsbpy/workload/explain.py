@@ -19,13 +19,13 @@ if TYPE_CHECKING:
 __all__ = ["Explanation", "explain"]
 
 SAMPLE_OPERATIONS = 10_000
-HOT = 10
+HOT_KEY_COUNT = 10
 MIB = 1 << 20
 _MAX_SAMPLE_BYTES, _FIELD_OVERHEAD_BYTES = 2048 * MIB, 500
 """The byte budget that shrinks the sample when records are large, and the per-field overhead that counts against it."""
 REGION_MIB = 256
 """TiKV's default ``coprocessor.region-split-size`` since version 8.3, in MiB."""
-EARLIER_REGION_MIB = 96
+OLD_TIKV_REGION_MIB = 96
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +60,7 @@ class Explanation:
         return {
             **asdict(self),
             "total_bytes": self.total_bytes,
-            "regions": {str(size): self.regions(size) for size in (EARLIER_REGION_MIB, REGION_MIB)},
+            "regions": {str(size): self.regions(size) for size in (OLD_TIKV_REGION_MIB, REGION_MIB)},
         }
 
 
@@ -111,6 +111,8 @@ def explain(workload: _ExplainableWorkload, *, sample_size: int = SAMPLE_OPERATI
         mix={kind: count / sample_size for kind, count in kinds.most_common()},
         keys_drawn=len(requests_by_key),
         hottest_key_share=requests_by_key.most_common(1)[0][1] / chosen if chosen else 0.0,
-        hottest_keys_share=sum(count for _, count in requests_by_key.most_common(HOT)) / chosen if chosen else 0.0,
+        hottest_keys_share=sum(count for _, count in requests_by_key.most_common(HOT_KEY_COUNT)) / chosen
+        if chosen
+        else 0.0,
         scan_length=sum(scanned) / len(scanned) if scanned else 0.0,
     )

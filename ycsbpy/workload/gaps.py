@@ -11,10 +11,10 @@ from ycsbpy.config.properties import MAX_COUNT
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-__all__ = ["Gap", "Gaps"]
+__all__ = ["RecordGap", "RecordGaps"]
 
 
-class Gap(NamedTuple):
+class RecordGap(NamedTuple):
     """A range ``[start, stop)`` of record numbers, of which up to ``max_missing`` may be missing from the table.
 
     If ``is_exact``, no insert in the range was acknowledged. Otherwise the records must be read to find the missing
@@ -27,7 +27,7 @@ class Gap(NamedTuple):
     is_exact: bool
 
     @classmethod
-    def of(cls, records: range, *, is_exact: bool = True) -> Gap:
+    def from_range(cls, records: range, *, is_exact: bool = True) -> RecordGap:
         """Create a gap in which every record of the range may be missing."""
         return cls(records.start, records.stop, len(records), is_exact)
 
@@ -35,56 +35,56 @@ class Gap(NamedTuple):
     def records(self) -> range:
         return range(self.start, self.stop)
 
-    def join(self, later: Gap) -> Gap:
+    def join(self, later: RecordGap) -> RecordGap:
         """Merge this gap with a later one, including the records between them."""
         stop = max(self.stop, later.stop)
         max_missing = min(self.max_missing + later.max_missing, stop - self.start)
-        return Gap(self.start, stop, max_missing, self.is_exact and later.is_exact and later.start <= self.stop)
+        return RecordGap(self.start, stop, max_missing, self.is_exact and later.is_exact and later.start <= self.stop)
 
 
 @dataclass(frozen=True, slots=True)
-class Gaps:
+class RecordGaps:
     """A sorted set of non-overlapping ranges of records that may be missing."""
 
-    gaps: tuple[Gap, ...] = ()
+    gaps: tuple[RecordGap, ...] = ()
 
     @classmethod
-    def of(cls, gaps: Iterable[Gap]) -> Gaps:
-        joined: list[Gap] = []
+    def coalesce(cls, gaps: Iterable[RecordGap]) -> RecordGaps:
+        joined: list[RecordGap] = []
         for gap in sorted(gap for gap in gaps if gap.records):
-            if joined and _belong_together(joined[-1], gap):
+            if joined and _should_merge(joined[-1], gap):
                 joined[-1] = joined[-1].join(gap)
             else:
                 joined.append(gap)
         return cls(tuple(joined))
 
-    def __iter__(self) -> Iterator[Gap]:
+    def __iter__(self) -> Iterator[RecordGap]:
         return iter(self.gaps)
 
     def __bool__(self) -> bool:
         return bool(self.gaps)
 
-    def __or__(self, other: Gaps) -> Gaps:
-        return Gaps.of((*self, *other))
+    def __or__(self, other: RecordGaps) -> RecordGaps:
+        return RecordGaps.coalesce((*self, *other))
 
     @property
     def size(self) -> int:
         """How many record numbers the gaps cover."""
         return sum(len(gap.records) for gap in self)
 
-    def only_exact(self) -> Gaps:
-        return Gaps(tuple(gap for gap in self if gap.is_exact))
+    def only_exact(self) -> RecordGaps:
+        return RecordGaps(tuple(gap for gap in self if gap.is_exact))
 
-    def within(self, records: range) -> Gaps:
+    def within(self, records: range) -> RecordGaps:
         """Return the gaps clipped to a range of records."""
         parts = []
         for gap in self:
             start, stop = max(gap.start, records.start), min(gap.stop, records.stop)
             if start < stop:
-                parts.append(Gap(start, stop, min(gap.max_missing, stop - start), gap.is_exact))
-        return Gaps(tuple(parts))
+                parts.append(RecordGap(start, stop, min(gap.max_missing, stop - start), gap.is_exact))
+        return RecordGaps(tuple(parts))
 
-    def without(self, records: range) -> Gaps:
+    def without(self, records: range) -> RecordGaps:
         if not records:
             return self
         return self.within(range(records.start)) | self.within(range(records.stop, MAX_COUNT))
@@ -102,7 +102,7 @@ class Gaps:
             record += max(0, gap.stop - max(gap.start, start))
         return record
 
-    def merge_down_to(self, count: int) -> Gaps:
+    def merge_down_to(self, count: int) -> RecordGaps:
         """Reduce the set to at most ``count`` gaps by merging the closest ones. The count of possibly missing records
         is preserved."""
         gaps = self.gaps
@@ -110,15 +110,15 @@ class Gaps:
             return self
         by_distance = sorted(range(1, len(gaps)), key=lambda index: gaps[index].start - gaps[index - 1].stop)
         to_join = set(by_distance[: len(gaps) - count])
-        joined: list[Gap] = []
+        joined: list[RecordGap] = []
         for index, gap in enumerate(gaps):
             if index in to_join:
                 joined[-1] = joined[-1].join(gap)
             else:
                 joined.append(gap)
-        return Gaps(tuple(joined))
+        return RecordGaps(tuple(joined))
 
 
-def _belong_together(gap: Gap, later: Gap) -> bool:
+def _should_merge(gap: RecordGap, later: RecordGap) -> bool:
     """Whether two gaps should be merged: they overlap, or they are adjacent and both exact."""
     return later.start < gap.stop or (later.start == gap.stop and gap.is_exact and later.is_exact)

@@ -21,62 +21,62 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
 
-__all__ = ["borrowed_workload", "keep_given_table", "table_warnings", "with_default_table", "workload_of_class"]
+__all__ = ["copy_table_override", "instantiate_workload", "override_table", "table_warnings", "with_default_table"]
 
-_GIVEN = "_ycsbpy_given_table"
+_OVERRIDE_ATTRIBUTE = "_ycsbpy_given_table"
 """The name of the attribute that stores the table override on a workload."""
 
 
 @dataclass(slots=True)
-class _Loan:
+class _WorkloadInUse:
     """The original table of a user's workload object, and the number of API calls that are using the object."""
 
     original_table: str
     calls: int = 0
 
 
-_loans: dict[int, _Loan] = {}
+_workloads_in_use: dict[int, _WorkloadInUse] = {}
 """The workload objects currently used by API calls, keyed by ``id()``."""
 
 
-def workload_of_class(kind: type[Workload], config: Config, seed: int) -> Workload:
+def instantiate_workload(workload_class: type[Workload], config: Config, seed: int) -> Workload:
     """Instantiate a workload class with the configured table, unless its ``from_config`` already derives a table from
     that name."""
-    workload = kind.from_config(config, seed)
-    table = _table_for(workload.table, config)
-    if table != workload.table and not _reads_property(kind, workload.table, config, seed):
+    workload = workload_class.from_config(config, seed)
+    table = _effective_table(workload.table, config)
+    if table != workload.table and not _derives_table_from_config(workload_class, workload.table, config, seed):
         _change_table(workload, table)
     return workload
 
 
 @contextmanager
-def borrowed_workload(workload: Workload, config: Config) -> Iterator[None]:
+def override_table(workload: Workload, config: Config) -> Iterator[None]:
     """Temporarily point a user's workload object at the configured table.
 
     Raises ``UsageError`` if a concurrent call is using the object with another table.
     """
-    loan = _loans.get(id(workload)) or _Loan(workload.table)
-    table = _table_for(loan.original_table, config)
+    usage = _workloads_in_use.get(id(workload)) or _WorkloadInUse(workload.table)
+    table = _effective_table(usage.original_table, config)
     if table != workload.table and not _has_read_only_table(workload):
-        if loan.calls:
+        if usage.calls:
             in_use = f"this {type(workload).__name__} runs on the table {printable(workload.table)} now"
             raise UsageError(f"workload: {in_use}; make another object for {printable(table)}")
         _change_table(workload, table)
-    _loans[id(workload)] = loan
-    loan.calls += 1
+    _workloads_in_use[id(workload)] = usage
+    usage.calls += 1
     try:
         yield
     finally:
-        loan.calls -= 1
-        if not loan.calls:
-            del _loans[id(workload)]
-            if vars(workload).pop(_GIVEN, None) is not None:
-                object.__setattr__(workload, "table", loan.original_table)
+        usage.calls -= 1
+        if not usage.calls:
+            del _workloads_in_use[id(workload)]
+            if vars(workload).pop(_OVERRIDE_ATTRIBUTE, None) is not None:
+                object.__setattr__(workload, "table", usage.original_table)
 
 
-def keep_given_table(original: Workload, copy: Workload) -> Workload:
+def copy_table_override(original: Workload, copy: Workload) -> Workload:
     """Apply a workload's table override to its copy, and return the copy."""
-    if (table := getattr(original, _GIVEN, None)) is not None:
+    if (table := getattr(original, _OVERRIDE_ATTRIBUTE, None)) is not None:
         _change_table(copy, table)
     return copy
 
@@ -85,7 +85,7 @@ def with_default_table(config: Config, table: str, origin: str) -> Config:
     """Return the configuration with ``table`` as the default. It overrides a workload's declared table only if the user
     set a table explicitly."""
     changed = config.with_value("table", table, origin)
-    if _is_explicit(config):
+    if _is_table_explicit(config):
         return changed
     return replace(changed, settings={**changed.settings, "table": Setting(table, origin, Rank.FILE)})
 
@@ -97,7 +97,7 @@ def table_warnings(workload: Workload, config: Config) -> list[str]:
     reason = f"{type(workload).__name__} uses its own, {printable(workload.table)}"
     if _has_read_only_table(workload):
         reason += ", because its property table has no setter"
-    elif not _is_explicit(config):
+    elif not _is_table_explicit(config):
         reason += "; --table changes that"
     return [str(config.error("table", reason))]
 
@@ -107,22 +107,22 @@ def _has_read_only_table(workload: Workload) -> bool:
     return isinstance(declared, property) and declared.fset is None
 
 
-def _is_explicit(config: Config) -> bool:
+def _is_table_explicit(config: Config) -> bool:
     return config.rank("table") >= Rank.OPTION
 
 
-def _table_for(original_table: str, config: Config) -> str:
-    if _is_explicit(config) or original_table == Workload.table:
+def _effective_table(original_table: str, config: Config) -> str:
+    if _is_table_explicit(config) or original_table == Workload.table:
         return config.text("table")
     return original_table
 
 
-def _reads_property(kind: type[Workload], table: str, config: Config, seed: int) -> bool:
+def _derives_table_from_config(workload_class: type[Workload], table: str, config: Config, seed: int) -> bool:
     """Whether the workload class derives its table from the ``table`` property, for example by adding a suffix."""
-    if getattr_static(kind, "from_config") is vars(Workload)["from_config"]:
+    if getattr_static(workload_class, "from_config") is vars(Workload)["from_config"]:
         return False
     try:
-        return kind.from_config(config.without("table"), seed).table != table
+        return workload_class.from_config(config.without("table"), seed).table != table
     except UsageError:
         return True
 
@@ -131,4 +131,4 @@ def _change_table(workload: Workload, table: str) -> None:
     """Override a workload's table. A read-only attribute stays unchanged, which ``table_warnings`` reports."""
     with suppress(AttributeError):
         object.__setattr__(workload, "table", table)  # works on frozen dataclasses too
-        vars(workload)[_GIVEN] = table
+        vars(workload)[_OVERRIDE_ATTRIBUTE] = table

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.workload.gaps import Gap, Gaps
+from ycsbpy.workload.gaps import RecordGap, RecordGaps
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy._native.workload import OperationSource
 
-__all__ = ["MAX_GAPS", "InsertResults", "Numbering"]
+__all__ = ["MAX_GAPS", "InsertNumbering", "InsertTracker"]
 
 MAX_GAPS = 300
 """The maximum number of ranges of possibly missing records in a table's metadata. Beyond it, the closest ranges are
 merged."""
 
 
-class Numbering(NamedTuple):
+class InsertNumbering(NamedTuple):
     """The ``OperationSource`` arguments that determine the record numbers of a shard's inserts."""
 
     firstinsert: int
@@ -30,39 +30,39 @@ class Numbering(NamedTuple):
     proportions: Sequence[float]
 
 
-class InsertResults:
+class InsertTracker:
     """Tracks the records that may be missing because their inserts were not acknowledged.
 
     A workload shares this object with its copies, such as those for the steps of a capacity search. Only the newest
     copy inserts.
     """
 
-    def __init__(self, source: OperationSource, numbering: Numbering) -> None:
-        self.earlier = Gaps()
+    def __init__(self, source: OperationSource, numbering: InsertNumbering) -> None:
+        self.earlier_gaps = RecordGaps()
         """The unacknowledged inserts that earlier runs recorded."""
         self.end = 0
         """One past the highest record number that is known to be acknowledged."""
-        self._of_other_sources = Gaps()
+        self._previous_source_gaps = RecordGaps()
         self._start(source, numbering)
 
-    def _start(self, source: OperationSource, numbering: Numbering) -> None:
+    def _start(self, source: OperationSource, numbering: InsertNumbering) -> None:
         self.source, self.numbering = source, numbering
         self.settled = 0
         """The number of leading inserts from ``source`` whose results are known."""
-        self._covered = range(0)
+        self._settled_records = range(0)
         """The range of record numbers spanned by the inserts whose results are known."""
-        self._failed = Gaps()
+        self._failed = RecordGaps()
 
-    def follow(self, source: OperationSource, numbering: Numbering) -> None:
+    def switch_source(self, source: OperationSource, numbering: InsertNumbering) -> None:
         """Switch to a new operation source, keeping the insert results of the current one."""
         self.update()
-        self._of_other_sources = (self.current_job_gaps() | self._in_flight()).merge_down_to(MAX_GAPS)
-        self.earlier = self.without_rewritten(self.earlier)
+        self._previous_source_gaps = (self.current_job_gaps() | self._in_flight()).merge_down_to(MAX_GAPS)
+        self.earlier_gaps = self.without_rewritten(self.earlier_gaps)
         self._start(source, numbering)
 
-    def restart(self, source: OperationSource, numbering: Numbering, earlier: Gaps, end: int) -> None:
+    def restart(self, source: OperationSource, numbering: InsertNumbering, earlier_gaps: RecordGaps, end: int) -> None:
         """Discard the insert results of any previous job, and start from the state in the table's metadata."""
-        self.earlier, self.end, self._of_other_sources = earlier, end, Gaps()
+        self.earlier_gaps, self.end, self._previous_source_gaps = earlier_gaps, end, RecordGaps()
         self._start(source, numbering)
 
     def update(self) -> None:
@@ -72,37 +72,42 @@ class InsertResults:
             return
         failed = source.failed_inserts(self.settled, settled)
         records = (part for inserts in failed for part in source.records_of_inserts(inserts.start, inserts.stop))
-        self._failed = Gaps.of((*self._failed, *map(Gap.of, records))).merge_down_to(MAX_GAPS)
+        self._failed = RecordGaps.coalesce((*self._failed, *map(RecordGap.from_range, records))).merge_down_to(MAX_GAPS)
         after_last_success = failed[-1].start if failed and failed[-1].stop == settled else settled
         if after_last_success > self.settled:
-            self.end = max(self.end, self.record_of(after_last_success - 1) + 1)
-        self.settled, self._covered = settled, range(self.numbering.firstinsert, self.record_of(settled - 1) + 1)
+            self.end = max(self.end, self.record_number(after_last_success - 1) + 1)
+        self.settled, self._settled_records = (
+            settled,
+            range(self.numbering.firstinsert, self.record_number(settled - 1) + 1),
+        )
 
-    def give_up_before(self, end: int) -> None:
+    def mark_unsent_before(self, end: int) -> None:
         """Mark this shard's unsent inserts below ``end`` as missing, because it has stopped while other shards reached
         ``end``."""
         self.update()
         first = self.source.inserted
-        unsent = self.source.records_of_inserts(first, first + max(0, end - self.record_of(first)))
-        self._failed = (self._failed | Gaps.of(map(Gap.of, unsent)).within(range(end))).merge_down_to(MAX_GAPS)
+        unsent = self.source.records_of_inserts(first, first + max(0, end - self.record_number(first)))
+        self._failed = (
+            self._failed | RecordGaps.coalesce(map(RecordGap.from_range, unsent)).within(range(end))
+        ).merge_down_to(MAX_GAPS)
 
-    def record_of(self, insert: int) -> int:
+    def record_number(self, insert: int) -> int:
         """Return the record number of the current source's n-th insert."""
         return self.source.records_of_inserts(insert, insert + 1)[0].start
 
-    def without_rewritten(self, gaps: Gaps) -> Gaps:
+    def without_rewritten(self, gaps: RecordGaps) -> RecordGaps:
         """Remove from older gaps the records that the current source has tried to insert again."""
-        return gaps.without(self._covered)
+        return gaps.without(self._settled_records)
 
-    def current_job_gaps(self) -> Gaps:
+    def current_job_gaps(self) -> RecordGaps:
         """Return the records whose inserts in this job ended unacknowledged, as of the last ``update``."""
-        return self.without_rewritten(self._of_other_sources) | self._failed
+        return self.without_rewritten(self._previous_source_gaps) | self._failed
 
-    def all_gaps(self) -> Gaps:
+    def all_gaps(self) -> RecordGaps:
         """Return all records that may be missing: from earlier runs, failed inserts and inserts in flight."""
         self.update()
-        return self.without_rewritten(self.earlier) | self.current_job_gaps() | self._in_flight()
+        return self.without_rewritten(self.earlier_gaps) | self.current_job_gaps() | self._in_flight()
 
-    def _in_flight(self) -> Gaps:
+    def _in_flight(self) -> RecordGaps:
         records = self.source.records_of_inserts(self.settled, self.source.inserted)
-        return Gaps.of(Gap.of(part, is_exact=False) for part in records)
+        return RecordGaps.coalesce(RecordGap.from_range(part, is_exact=False) for part in records)

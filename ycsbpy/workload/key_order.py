@@ -23,7 +23,7 @@ _READ_KINDS = frozenset((OpKind.READ, OpKind.SCAN))
 _POLL_INTERVAL_S = 0.1
 
 
-class _Turn:
+class _KeyQueueEntry:
     """An entry in a key's queue: one write, or consecutive reads that may run concurrently."""
 
     __slots__ = ("has_begun", "key", "next", "operations", "reads", "waiters")
@@ -31,7 +31,7 @@ class _Turn:
     def __init__(self, key: bytes, reads: bool, has_begun: bool) -> None:
         self.key, self.reads, self.has_begun = key, reads, has_begun
         self.operations = 1
-        self.next: _Turn | None = None
+        self.next: _KeyQueueEntry | None = None
         self.waiters: list[Callable[[], None]] = []
 
 
@@ -39,7 +39,7 @@ class KeyOrder:
     """Preserves the order of operations on each key across concurrent clients, with one queue per active key."""
 
     def __init__(self) -> None:
-        self.last: dict[bytes, _Turn] = {}
+        self.last: dict[bytes, _KeyQueueEntry] = {}
         self.waits = 0
         """The number of operations that had to wait for an earlier operation on the same key."""
 
@@ -53,7 +53,7 @@ class KeyOrderSlot:
 
     def __init__(self, order: KeyOrder) -> None:
         self._order = order
-        self._turn: _Turn | None = None
+        self._entry: _KeyQueueEntry | None = None
 
     def take(self, operation: Operation) -> None:
         """Release the client's previous operation, and enqueue the next one. Must be called in operation order."""
@@ -62,45 +62,45 @@ class KeyOrderSlot:
         before = last.get(key)
         if before is not None and reads and before.reads:
             before.operations += 1
-            self._turn = before
+            self._entry = before
             return
-        self._turn = last[key] = _Turn(key, reads, before is None)
+        self._entry = last[key] = _KeyQueueEntry(key, reads, before is None)
         if before is not None:
-            before.next = self._turn
+            before.next = self._entry
 
     def leave(self) -> None:
         """Remove the client's operation from its key's queue, whether it ran or not, and wake any successors."""
-        turn, self._turn = self._turn, None
-        if turn is None:
+        entry, self._entry = self._entry, None
+        if entry is None:
             return
-        turn.operations -= 1
-        while turn.has_begun and not turn.operations:
-            if turn.next is None:
-                del self._order.last[turn.key]
+        entry.operations -= 1
+        while entry.has_begun and not entry.operations:
+            if entry.next is None:
+                del self._order.last[entry.key]
                 return
-            turn = turn.next
-            turn.has_begun = True
-            for wake in turn.waiters:
+            entry = entry.next
+            entry.has_begun = True
+            for wake in entry.waiters:
                 wake()
 
     @property
     def must_wait(self) -> bool:
         """Whether earlier operations on the same key are still unfinished."""
-        return self._turn is not None and not self._turn.has_begun
+        return self._entry is not None and not self._entry.has_begun
 
     async def wait(self) -> None:
         """Wait until earlier operations on the same key have finished. Call this only if ``must_wait``."""
-        self._wake_by((begun := asyncio.Event()).set)
+        self._add_waiter((begun := asyncio.Event()).set)
         await begun.wait()
 
     def block(self, stopped: threading.Event) -> None:
         """Block the thread until earlier operations on the same key have finished, or until ``stopped`` is set, since
         they may hang."""
-        self._wake_by((begun := threading.Event()).set)
+        self._add_waiter((begun := threading.Event()).set)
         while self.must_wait and not stopped.is_set():
             begun.wait(_POLL_INTERVAL_S)
 
-    def _wake_by(self, wake: Callable[[], None]) -> None:
-        assert self._turn is not None
+    def _add_waiter(self, wake: Callable[[], None]) -> None:
+        assert self._entry is not None
         self._order.waits += 1
-        self._turn.waiters.append(wake)
+        self._entry.waiters.append(wake)

@@ -16,7 +16,7 @@ from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_attribute_of_type, overrides_method
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.given_table import keep_given_table
+from ycsbpy.workload.given_table import copy_table_override
 from ycsbpy.workload.key_order import KeyOrder
 
 if TYPE_CHECKING:
@@ -24,9 +24,19 @@ if TYPE_CHECKING:
 
 __all__ = ["hide_name_collisions", "settings_of"]
 
-_FIRST = {"table", "warnings", "batches", "checks", "draw", "draw_as", "completed", "check", "for_thread"}
+_FIRST_RELEASE_MEMBERS = {
+    "table",
+    "warnings",
+    "batches",
+    "checks",
+    "draw",
+    "draw_as",
+    "completed",
+    "check",
+    "for_thread",
+}
 """The members that ``Workload`` had in the first release."""
-_VALUES: Mapping[str, Any] = {
+_ATTRIBUTE_TYPES: Mapping[str, Any] = {
     **dict.fromkeys(("finds_all", "needs_load", "blind_updates", "describes_table", "checks_table"), Integral),
     "appends_from": Integral,
     "seed": Integral | None,
@@ -41,8 +51,8 @@ _METHOD_RETURN_TYPES: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
     "load_bytes": ((), Real),
 }
 """The ``Workload`` methods that every job calls, each with test arguments and its expected return type."""
-_COPIES = ("for_thread", "with_seed", "with_inserts_from")
-_MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}
+_COPY_METHODS = ("for_thread", "with_seed", "with_inserts_from")
+_WORKLOAD_MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}
 
 
 def hide_name_collisions(workload: Workload) -> Workload:
@@ -50,13 +60,13 @@ def hide_name_collisions(workload: Workload) -> Workload:
     member."""
     if _is_defined_by_ycsbpy(type(workload)):
         return workload
-    overridden = {name for name in _MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}
-    usable = {name for name in overridden if name in _FIRST or _is_valid_override(workload, name)}
+    overridden = {name for name in _WORKLOAD_MEMBERS if getattr_static(workload, name) is not vars(Workload)[name]}
+    usable = {name for name in overridden if name in _FIRST_RELEASE_MEMBERS or _is_valid_override(workload, name)}
     if usable == overridden:
         return workload
-    passed_on = {name: _passed_on(workload, name) for name in usable}
-    stand_in: Workload = type(type(workload).__name__, (Workload,), {**passed_on, "__module__": __name__})()
-    return stand_in
+    forwarded = {name: _forwarding_property(workload, name) for name in usable}
+    proxy: Workload = type(type(workload).__name__, (Workload,), {**forwarded, "__module__": __name__})()
+    return proxy
 
 
 def settings_of(workload: Workload) -> WorkloadSettings | None:
@@ -68,8 +78,8 @@ def settings_of(workload: Workload) -> WorkloadSettings | None:
 
 
 def _is_valid_override(workload: Workload, name: str) -> bool:
-    if name in _VALUES:
-        return has_attribute_of_type(workload, name, _VALUES[name])
+    if name in _ATTRIBUTE_TYPES:
+        return has_attribute_of_type(workload, name, _ATTRIBUTE_TYPES[name])
     if not overrides_method(workload, Workload, name):
         return False
     method = getattr(workload, name)
@@ -83,9 +93,9 @@ def _is_defined_by_ycsbpy(defined: object) -> bool:
     return str(getattr(defined, "__module__", "")).startswith("ycsbpy.")
 
 
-def _passed_on(workload: Workload, name: str) -> property:
+def _forwarding_property(workload: Workload, name: str) -> property:
     def copying(*arguments: int) -> Workload:
         method: Callable[..., Workload] = getattr(workload, name)
-        return hide_name_collisions(keep_given_table(workload, method(*arguments)))
+        return hide_name_collisions(copy_table_override(workload, method(*arguments)))
 
-    return property(lambda _: copying if name in _COPIES else getattr(workload, name))
+    return property(lambda _: copying if name in _COPY_METHODS else getattr(workload, name))

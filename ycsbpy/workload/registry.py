@@ -15,7 +15,7 @@ from ycsbpy.config import Config
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.given_table import workload_of_class
+from ycsbpy.workload.given_table import instantiate_workload
 from ycsbpy.workload.namesakes import hide_name_collisions
 
 if TYPE_CHECKING:
@@ -27,8 +27,8 @@ __all__ = ["CLOSED_ECONOMY", "CORE_NAMES", "ConfigWithWorkload", "make_workload"
 
 CORE_NAMES = ("core", "site.ycsb.workloads.CoreWorkload", "com.yahoo.ycsb.workloads.CoreWorkload")
 CLOSED_ECONOMY = "closedeconomy"
-GROUP = "ycsbpy.workloads"
-COMMAND_LINE = ("-p", "--vary")
+ENTRY_POINT_GROUP = "ycsbpy.workloads"
+COMMAND_LINE_ORIGINS = ("-p", "--vary")
 """The origins of properties that were set on the command line."""
 
 
@@ -75,7 +75,7 @@ class ConfigWithWorkload(Config, ABC):
 
 def workload_names() -> list[str]:
     """Return the values accepted by the ``workload`` property, excluding YCSB's Java class names."""
-    return ["core", CLOSED_ECONOMY, *sorted(point.name for point in entry_points(group=GROUP))]
+    return ["core", CLOSED_ECONOMY, *sorted(point.name for point in entry_points(group=ENTRY_POINT_GROUP))]
 
 
 def make_workload(config: Config, seed: int) -> Workload:
@@ -92,11 +92,13 @@ def make_workload(config: Config, seed: int) -> Workload:
         from ycsbpy.workload.closed_economy import ClosedEconomy
 
         return ClosedEconomy.from_config(config, seed)
-    return hide_name_collisions(workload_of_class(_load(name, config.origin("workload")), config, seed))
+    return hide_name_collisions(
+        instantiate_workload(_import_workload_class(name, config.origin("workload")), config, seed)
+    )
 
 
 @contextmanager
-def _current_folder() -> Iterator[None]:
+def _cwd_on_import_path() -> Iterator[None]:
     """Temporarily append the working directory to ``sys.path``.
 
     Use this only for workloads named on the command line: a property file from elsewhere must not run code from the
@@ -110,7 +112,7 @@ def _current_folder() -> Iterator[None]:
         sys.path.remove(folder)
 
 
-def _load(name: str, origin: str) -> type[Workload]:
+def _import_workload_class(name: str, origin: str) -> type[Workload]:
     if name.endswith(".py"):
         raise UsageError(f"{origin}: workload: a scenario is not a property; write ycsbpy run {name}")
     restore_gc_for_user_code()
@@ -118,10 +120,10 @@ def _load(name: str, origin: str) -> type[Workload]:
     try:
         if ":" in name:
             module, _, attribute = name.partition(":")
-            with _current_folder() if origin in COMMAND_LINE else nullcontext():
+            with _cwd_on_import_path() if origin in COMMAND_LINE_ORIGINS else nullcontext():
                 workload = getattr(import_module(module), attribute)
         else:
-            points = [point for point in entry_points(group=GROUP) if point.name == name]
+            points = [point for point in entry_points(group=ENTRY_POINT_GROUP) if point.name == name]
             if not points:
                 raise UsageError(f'{origin}: workload: there is no "{name}"{did_you_mean(name, workload_names())}')
             workload = points[0].load()

@@ -14,9 +14,9 @@ from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.key_order import KeyOrder
-from ycsbpy.workload.trace_formats.own import line_of
+from ycsbpy.workload.trace_formats.own import format_trace_line
 from ycsbpy.workload.trace_formats.reader import TraceReader
-from ycsbpy.workload.trace_formats.request import unpacked
+from ycsbpy.workload.trace_formats.request import unpack_details
 from ycsbpy.workload.trace_store import TraceStore
 
 if TYPE_CHECKING:
@@ -26,21 +26,21 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.workload.trace_formats.reader import TraceStream
-    from ycsbpy.workload.trace_store import Rows
+    from ycsbpy.workload.trace_store import DiskList
 
-__all__ = ["ReplayWorkload", "TraceWorkload", "traced"]
+__all__ = ["ReplayWorkload", "TraceWorkload", "generate_trace_lines"]
 
 _MAX_SKIPPED_OPERATIONS = 100_000_000
 _MAX_SKIPPED_BYTES = 10**12
 _MAX_PROGRESS_MESSAGES = 20
 _WRITE_KINDS = frozenset((OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE))
 _LOAD = Phase.LOAD  # enum lookups are slow in Python 3.11
-_NOISE_BYTES = 2**22
+_RANDOM_POOL_BYTES = 2**22
 _PRINTABLE = bytes(0x20 + byte % 64 for byte in range(256))
-_STRIDE = 2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
+_RANDOM_POOL_STRIDE = 2_592_223  # odd, and near the golden section of the noise, so that neighbours share no bytes
 
 
-def traced(
+def generate_trace_lines(
     workload: Workload,
     phase: Phase,
     first: int,
@@ -68,7 +68,7 @@ def traced(
         if number >= first:
             if workload.blind_updates and operation.kind == OpKind.UPDATE:
                 operation.kind = OpKind.INSERT  # which a replay also sends without a read
-            yield line_of(operation, None if due_ns is None else due_ns(number))
+            yield format_trace_line(operation, None if due_ns is None else due_ns(number))
         elif number and not number % (max_skipped // _MAX_PROGRESS_MESSAGES):
             notify(f"{number:,} of {first:,} earlier operations generated …")
 
@@ -97,18 +97,20 @@ class ReplayWorkload(Workload):
         self._store, self._operations, self._count = store, store.operations(), store.count
         self._fields, self._field_length = field_names(config), config.integer("fieldlength")
         self._with_ttls, self._stream = with_ttls, stream
-        self._noise = random.Random(0).randbytes(_NOISE_BYTES + max(store.max_value_bytes, self._field_length))  # noqa: S311
+        self._random_pool = random.Random(0).randbytes(
+            _RANDOM_POOL_BYTES + max(store.max_value_bytes, self._field_length)
+        )  # noqa: S311
         if as_text:
-            self._noise = self._noise.translate(_PRINTABLE)
-        self._needed: Rows | list[tuple[bytes, int | None]] = []
+            self._random_pool = self._random_pool.translate(_PRINTABLE)
+        self._preload_keys: DiskList | list[tuple[bytes, int | None]] = []
         self._load_bytes = 0
         self._ycsbpy_value_seed = 0
 
     def plan_preload(self, *, keep_misses: bool) -> int:
         """Set up the load phase to write the records that the trace expects to exist, and return their number."""
-        self._needed, size, without_size = self._store.needed_keys(keep_misses=keep_misses)
+        self._preload_keys, size, without_size = self._store.keys_to_preload(keep_misses=keep_misses)
         self._load_bytes = size + without_size * len(self._fields) * self._field_length
-        return len(self._needed)
+        return len(self._preload_keys)
 
     def load_bytes(self) -> int:
         return self._load_bytes
@@ -123,11 +125,11 @@ class ReplayWorkload(Workload):
 
     def draw(self, phase: Phase, number: int) -> Operation:
         if phase is _LOAD:
-            key, size = self._needed[number]
+            key, size = self._preload_keys[number]
             return Operation(number, OpKind.INSERT, key, values=self._values(number, size))
         row = self._stream.request(number)[1:] if self._stream else self._operations[number % self._count]
         kind, key, size, ttl, details = row
-        fields, values, length = (None, None, 1) if details is None else unpacked(details)
+        fields, values, length = (None, None, 1) if details is None else unpack_details(details)
         if values is None and kind in _WRITE_KINDS:
             values = self._values(number, size)
         # The records of a trace have no numbers, so that member carries the TTL to ``own_calls``.
@@ -147,7 +149,7 @@ class ReplayWorkload(Workload):
         self.own_calls(driver, Phase.RUN)
 
     def _ycsbpy_seed_values(self, seed: int) -> None:
-        self._ycsbpy_value_seed = seed % _NOISE_BYTES
+        self._ycsbpy_value_seed = seed % _RANDOM_POOL_BYTES
 
     def _values(self, number: int, size: int | None) -> dict[str, bytes]:
         if size is not None:
@@ -156,10 +158,10 @@ class ReplayWorkload(Workload):
         return {name: self._value(index, self._field_length) for index, name in enumerate(self._fields, first)}
 
     def _value(self, number: int, size: int) -> bytes:
-        start = (number + self._ycsbpy_value_seed) * _STRIDE % _NOISE_BYTES
-        while start + size > len(self._noise):  # a stream can have larger values than its beginning
-            self._noise += self._noise[:_NOISE_BYTES]
-        return self._noise[start : start + size]
+        start = (number + self._ycsbpy_value_seed) * _RANDOM_POOL_STRIDE % _RANDOM_POOL_BYTES
+        while start + size > len(self._random_pool):  # a stream can have larger values than its beginning
+            self._random_pool += self._random_pool[:_RANDOM_POOL_BYTES]
+        return self._random_pool[start : start + size]
 
 
 class TraceWorkload(ReplayWorkload):

@@ -19,12 +19,12 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import RunError
 from ycsbpy.ops import OpKind
-from ycsbpy.workload.trace_formats.request import Request
+from ycsbpy.workload.trace_formats.request import TraceRequest
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-__all__ = ["Rows", "TraceStore"]
+__all__ = ["DiskList", "TraceStore"]
 
 _BLOCK_ROWS = 256
 _BLOCK_BYTES = 2**17
@@ -35,8 +35,8 @@ class TraceStore:
     disk is full."""
 
     def __init__(self) -> None:
-        self._file = _TemporaryFile()
-        self._times, self._operations = Rows(self._file), Rows(self._file)
+        self._file = _TemporaryDatabase()
+        self._times, self._operations = DiskList(self._file), DiskList(self._file)
         self.size = self.max_value_bytes = self.misses = 0
         """The total bytes of all values, the bytes of the largest value, and the number of reads recorded as misses."""
         self.kinds: set[int] = set()
@@ -48,9 +48,9 @@ class TraceStore:
         """The number of operations."""
         return len(self._operations)
 
-    def fill(self, requests: Iterable[Request]) -> None:
+    def fill(self, requests: Iterable[TraceRequest]) -> None:
         """Append operations."""
-        for block in _blocks(requests):
+        for block in _split_into_blocks(requests):
             times, kinds, keys, sizes, ttls, details = zip(*block, strict=True)
             self._times.append_block(times)
             self._operations.append_block(list(zip(kinds, keys, sizes, ttls, details, strict=True)))
@@ -77,24 +77,24 @@ class TraceStore:
                 "SELECT max(at) OVER (PARTITION BY key ORDER BY rowid), kind, key, size, ttl, details "
                 "FROM trace ORDER BY 1, rowid"
             )
-            self.fill(map(Request._make, in_order))
+            self.fill(map(TraceRequest._make, in_order))
 
-    def spread(self) -> None:
+    def spread_within_seconds(self) -> None:
         """Spread operations with whole-second timestamps evenly within their second. The trace must be sorted."""
-        recorded, self._times = self._times, Rows(self._file)
+        recorded, self._times = self._times, DiskList(self._file)
         seconds = ((second, sum(1 for _ in operations)) for second, operations in groupby(recorded))
         self._times.extend(second + index / count for second, count in seconds for index in range(count))
         recorded.clear()
 
-    def operations(self) -> Rows:
+    def operations(self) -> DiskList:
         """Return the operations as ``(kind, key, size, ttl, details)`` rows."""
         return self._operations
 
-    def times(self) -> Rows:
+    def times(self) -> DiskList:
         """Return the timestamp of each operation."""
         return self._times
 
-    def needed_keys(self, *, keep_misses: bool) -> tuple[Rows, int, int]:
+    def keys_to_preload(self, *, keep_misses: bool) -> tuple[DiskList, int, int]:
         """Find the keys to preload, which the trace uses before inserting them.
 
         Returns ``(key, value size or None)`` rows in order of first use, the total bytes of those keys and values, and
@@ -110,7 +110,7 @@ class TraceStore:
                 *(OpKind.INSERT, keep_misses, OpKind.READ),
             )
         [(size, sized)] = self._file.query("SELECT total(size) + total(length(key)), count(size) FROM needed")
-        needed = Rows(self._file)
+        needed = DiskList(self._file)
         needed.extend(self._file.rows("SELECT key, size FROM needed ORDER BY rowid"))
         self._file.query("DROP TABLE needed")
         return needed, int(size), len(needed) - sized
@@ -132,9 +132,9 @@ class TraceStore:
         self._file.query("DROP TABLE trace")
 
 
-def _blocks(requests: Iterable[Request]) -> Iterator[list[Request]]:
+def _split_into_blocks(requests: Iterable[TraceRequest]) -> Iterator[list[TraceRequest]]:
     """Group trace operations into blocks that are bounded by both count and bytes."""
-    block: list[Request] = []
+    block: list[TraceRequest] = []
     size = 0
     for request in requests:
         block.append(request)
@@ -147,14 +147,14 @@ def _blocks(requests: Iterable[Request]) -> Iterator[list[Request]]:
         yield block
 
 
-class Rows:
+class DiskList:
     """A disk-backed list of values that ``marshal`` can serialize. One block is cached, so sequential reads are fast.
     Any thread may read."""
 
-    def __init__(self, file: _TemporaryFile) -> None:
+    def __init__(self, file: _TemporaryDatabase) -> None:
         self._file, self._table = file, file.new_table("first INTEGER PRIMARY KEY, block BLOB")
         self._count = 0
-        self._in_memory: tuple[int, Sequence[Any]] = (0, ())
+        self._cached_block: tuple[int, Sequence[Any]] = (0, ())
         """The start index and the rows of the cached block, in one tuple so that they are replaced atomically."""
 
     def append_block(self, block: list[Any] | tuple[Any, ...]) -> None:
@@ -172,31 +172,31 @@ class Rows:
     def clear(self) -> None:
         """Remove all rows, so that their disk space can be reused."""
         self._file.query(f"DELETE FROM {self._table}")  # noqa: S608
-        self._count, self._in_memory = 0, (0, ())
+        self._count, self._cached_block = 0, (0, ())
 
     def __len__(self) -> int:
         return self._count
 
     def __getitem__(self, index: int) -> Any:
-        first, block = self._in_memory
+        first, block = self._cached_block
         if not 0 <= index - first < len(block):
-            first, block = self._in_memory = self._block_with(index)
+            first, block = self._cached_block = self._read_block_at(index)
         return block[index - first]
 
     def __iter__(self) -> Iterator[Any]:
         index = 0
         while index < self._count:
-            _, block = self._block_with(index)
+            _, block = self._read_block_at(index)
             yield from block
             index += len(block)
 
-    def _block_with(self, index: int) -> tuple[int, Sequence[Any]]:
+    def _read_block_at(self, index: int) -> tuple[int, Sequence[Any]]:
         selection = f"SELECT first, block FROM {self._table} WHERE first <= ? ORDER BY first DESC LIMIT 1"  # noqa: S608
         [(first, data)] = self._file.query(selection, index)
         return first, marshal.loads(data)  # noqa: S302  this process has written them
 
 
-class _TemporaryFile:
+class _TemporaryDatabase:
     """A thread-safe temporary SQLite database. Use ``?`` placeholders: early CPython 3.12 warns about ``?1``."""
 
     def __init__(self) -> None:

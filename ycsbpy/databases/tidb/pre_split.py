@@ -17,8 +17,8 @@ from ycsbpy.jobs.job_checks import job_intent
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.wording import format_count
 from ycsbpy.workload.boundaries import (
-    SCATTER_S,
-    USUAL_STORES,
+    DEFAULT_STORE_COUNT,
+    SCATTER_TIMEOUT_S,
     check_load_keys,
     region_boundaries,
     regions_for_size,
@@ -116,19 +116,17 @@ async def _split(driver: MysqlDriver, splits_by_table: Mapping[str, Sequence[str
     tables, statements = list(splits_by_table), []
     what = "the table" if len(tables) == 1 else f"the {len(tables)} tables"
     for table, splits in splits_by_table.items():
-        seconds = SCATTER_S // max(1, len(splits))
+        seconds = SCATTER_TIMEOUT_S // max(1, len(splits))
         waits = int(table == tables[-1])
         statements += [f"SET tidb_wait_split_region_finish = {waits}, tidb_wait_split_region_timeout = {seconds:.0f}"]
         statements += [f"SPLIT TABLE {table} {split}" for split in splits]
     try:
-        async with asyncio.timeout(SCATTER_S + _QUERY_TIMEOUT_S):
+        async with asyncio.timeout(SCATTER_TIMEOUT_S + _QUERY_TIMEOUT_S):
             rows = [*await driver.execute_then_query(statements, f"SHOW TABLE {tables[0]} REGIONS")]
             for table in tables[1:]:
                 rows += await driver.execute_then_query([], f"SHOW TABLE {table} REGIONS")
     except TimeoutError:
-        return (
-            f"TiDB has not split {what} within {SCATTER_S + _QUERY_TIMEOUT_S:g} s, so the load begins without waiting"
-        )
+        return f"TiDB has not split {what} within {SCATTER_TIMEOUT_S + _QUERY_TIMEOUT_S:g} s, so the load begins without waiting"
     except ClusterError as error:
         return f"{what} may not be split: {error}"
     regions = {number: _Region(store, bool(moves)) for number, _, _, _, store, _, moves, *_ in rows}
@@ -140,8 +138,8 @@ async def _count_stores(driver: MysqlDriver) -> int:
         async with asyncio.timeout(_QUERY_TIMEOUT_S):
             ((count,),) = await driver.execute_then_query([], _STORE_COUNT_QUERY)
     except (ClusterError, TimeoutError):
-        return USUAL_STORES
-    return int(count) or USUAL_STORES
+        return DEFAULT_STORE_COUNT
+    return int(count) or DEFAULT_STORE_COUNT
 
 
 def _has_sharded_row_ids(layout: TableLayout) -> bool:

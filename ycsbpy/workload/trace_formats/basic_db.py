@@ -10,22 +10,22 @@ from ycsbpy.config.values import printable
 from ycsbpy.ops import OpKind
 from ycsbpy.workload.trace_formats.request import (
     MAX_LISTED_NAMES,
-    MAX_SCAN,
+    MAX_SCAN_LENGTH,
     LineFormat,
-    Request,
-    checked_key,
-    listed,
-    packed,
+    TraceRequest,
+    format_name_list,
+    pack_details,
+    validate_key,
 )
 
-__all__ = ["BasicDb", "is_basic_db"]
+__all__ = ["BasicDbFormat", "is_basic_db"]
 
-_BEGINNING = re.compile(r"\s*(READ|SCAN|INSERT|UPDATE|DELETE)\s++(?!- Takes)", re.IGNORECASE | re.ASCII)
-_OPERATION = re.compile(
-    _BEGINNING.pattern + r"(\S++)\s++(\S++)(?:\s++([0-9]{1,10}))?(?:\s++\[ ?(.*)\])?", _BEGINNING.flags
+_OPERATION_PREFIX = re.compile(r"\s*(READ|SCAN|INSERT|UPDATE|DELETE)\s++(?!- Takes)", re.IGNORECASE | re.ASCII)
+_OPERATION_PATTERN = re.compile(
+    _OPERATION_PREFIX.pattern + r"(\S++)\s++(\S++)(?:\s++([0-9]{1,10}))?(?:\s++\[ ?(.*)\])?", _OPERATION_PREFIX.flags
 )
-_KINDS = {kind.name: int(kind) for kind in OpKind}
-_FORMS = {
+_KIND_BY_NAME = {kind.name: int(kind) for kind in OpKind}
+_SYNTAX_HINTS = {
     "READ": " [ FIELD … ]",
     "SCAN": " COUNT [ FIELD … ]",
     "INSERT": " [ FIELD=VALUE … ]",
@@ -33,16 +33,16 @@ _FORMS = {
     "DELETE": "",
 }
 _OTHER_OUTPUT = re.compile(r'[*"\[#]|\S+ +- Takes|Run finished|Using request')
-_FIELD = re.compile(r"([\w.-]{0,1024}?)([0-9]{0,9})")
+_FIELD_NAME_PATTERN = re.compile(r"([\w.-]{0,1024}?)([0-9]{0,9})")
 _MAX_FIELD_NAME_LENGTH = 1024 + 9
 
 
 def is_basic_db(line: str) -> bool:
     """Whether a line starts like an operation printed by YCSB's ``basic`` database."""
-    return _BEGINNING.match(line) is not None
+    return _OPERATION_PREFIX.match(line) is not None
 
 
-class BasicDb(LineFormat):
+class BasicDbFormat(LineFormat):
     """Parses the output of YCSB's ``basic`` database, for replay on ``table``."""
 
     name = "output of YCSB's basic database"
@@ -52,55 +52,61 @@ class BasicDb(LineFormat):
         self._tables: set[str] = set()
         self._skipped = self._first_skipped = 0
 
-    def requests(self, line: str, number: int) -> list[Request]:
-        if (operation := _OPERATION.fullmatch(line.rstrip())) is None:
-            if beginning := _BEGINNING.match(line):
-                raise _unexpected(beginning[1].upper())
+    def parse_line(self, line: str, number: int) -> list[TraceRequest]:
+        if (operation := _OPERATION_PATTERN.fullmatch(line.rstrip())) is None:
+            if beginning := _OPERATION_PREFIX.match(line):
+                raise _syntax_error(beginning[1].upper())
             if not _OTHER_OUTPUT.match(line):
                 self._skipped, self._first_skipped = self._skipped + 1, self._first_skipped or number
             return []
         word, table, key, count, inside = operation.groups("")
         kind, scan_length = word.upper(), int(count) if count else 1
-        if bool(count) != (kind == "SCAN") or scan_length > MAX_SCAN:
-            raise _unexpected(kind)
+        if bool(count) != (kind == "SCAN") or scan_length > MAX_SCAN_LENGTH:
+            raise _syntax_error(kind)
         if len(self._tables) <= MAX_LISTED_NAMES:
             self._tables.add(table)
         fields, values = None, None
         if kind in ("INSERT", "UPDATE"):
-            values = _values(kind, inside.removesuffix(" "))
+            values = _parse_values(kind, inside.removesuffix(" "))
         elif inside.strip().lower() != "<all fields>":
             fields = inside.split() or None
-        details = packed((fields, values, scan_length)) if fields or values or count else None
-        return [Request(None, _KINDS[kind], checked_key(key.encode("utf-8", "surrogateescape")), None, 0, details)]
+        details = pack_details((fields, values, scan_length)) if fields or values or count else None
+        return [
+            TraceRequest(
+                None, _KIND_BY_NAME[kind], validate_key(key.encode("utf-8", "surrogateescape")), None, 0, details
+            )
+        ]
 
     def warnings(self) -> list[str]:
-        tables = f"operations on {listed(sorted(self._tables))} go to the table {printable(self._table)} (--table)"
+        tables = (
+            f"operations on {format_name_list(sorted(self._tables))} go to the table {printable(self._table)} (--table)"
+        )
         skipped = f"lines that are not operations are skipped: {self._skipped:,}, from line {self._first_skipped}"
         return [tables] * (self._tables != {self._table}) + [skipped] * bool(self._skipped)
 
 
-def _values(kind: str, text: str) -> dict[str, bytes]:
+def _parse_values(kind: str, text: str) -> dict[str, bytes]:
     first_field, equals, _ = text[: _MAX_FIELD_NAME_LENGTH + 1].partition("=")
-    if not equals or (beginning_of_field := _beginning_of_fields(first_field)) is None:
-        raise _unexpected(kind)
+    if not equals or (beginning_of_field := _field_start_pattern(first_field)) is None:
+        raise _syntax_error(kind)
     parts = iter(beginning_of_field.split(f" {text}"))
     next(parts)  # nothing is before the first field
     return {name: next(parts).encode("utf-8", "surrogateescape") for name in parts}
 
 
 @lru_cache(maxsize=256)
-def _beginning_of_fields(first_field: str) -> re.Pattern[str] | None:
+def _field_start_pattern(first_field: str) -> re.Pattern[str] | None:
     """Return a regex that matches the start of each ``name=value`` pair, or ``None`` if ``first_field`` is not a valid
     name.
 
     YCSB's values contain spaces, brackets and equals signs. So if the first field's name ends in a number, only that
     same prefix with a number starts a new field.
     """
-    if not first_field or (first := _FIELD.fullmatch(first_field)) is None:
+    if not first_field or (first := _FIELD_NAME_PATTERN.fullmatch(first_field)) is None:
         return None
     name = f"{re.escape(first[1])}[0-9]+" if first[2] else r"[\w.-]+"
     return re.compile(f" ({name})=")
 
 
-def _unexpected(kind: str) -> ValueError:
-    return ValueError(f"expected {kind} TABLE KEY{_FORMS[kind]}")
+def _syntax_error(kind: str) -> ValueError:
+    return ValueError(f"expected {kind} TABLE KEY{_SYNTAX_HINTS[kind]}")

@@ -15,17 +15,30 @@ from typing import TYPE_CHECKING, TypeVar
 from ycsbpy.config.settings import MAX_KEY_BYTES, MAX_ROW_BYTES
 from ycsbpy.config.values import printable
 from ycsbpy.ops import OpKind
-from ycsbpy.workload.trace_formats.request import MAX_TIME, MAX_TTL, LineFormat, Request, checked_key, listed
+from ycsbpy.workload.trace_formats.request import (
+    MAX_TIME,
+    MAX_TTL,
+    LineFormat,
+    TraceRequest,
+    format_name_list,
+    validate_key,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-__all__ = ["CacheCsv", "csv_format"]
+__all__ = ["CacheCsvFormat", "detect_csv_format"]
 
-_TWITTER = ("timestamp", "key", "key_size", "value_size", "client_id", "operation", "ttl")
-_CACHELIB = ("key", "op", "size", "op_count", "key_size", "ttl")
-_SAME = {"timestamp": "optime", "time": "optime", "anonymizedkey": "key", "valuesize": "size", "operation": "op"}
-_KNOWN = {
+_TWITTER_COLUMNS = ("timestamp", "key", "key_size", "value_size", "client_id", "operation", "ttl")
+_CACHELIB_COLUMNS = ("key", "op", "size", "op_count", "key_size", "ttl")
+_COLUMN_ALIASES = {
+    "timestamp": "optime",
+    "time": "optime",
+    "anonymizedkey": "key",
+    "valuesize": "size",
+    "operation": "op",
+}
+_KNOWN_COLUMNS = {
     "key",
     "op",
     "optime",
@@ -39,7 +52,7 @@ _KNOWN = {
     "subusecase",
     "",
 }
-_KINDS = {
+_KIND_BY_COMMAND = {
     **dict.fromkeys(("get", "gets", "get_lease"), int(OpKind.READ)),
     **dict.fromkeys(("set", "set_lease", "add", "replace", "cas"), int(OpKind.INSERT)),
     **dict.fromkeys(("append", "prepend", "incr", "decr"), int(OpKind.UPDATE)),
@@ -52,23 +65,23 @@ _PADDING = b"."
 """The byte that pads a key to its recorded size. With CacheLib's zero padding, the keys 1 and 10 would collide."""
 
 
-def csv_format(line: str) -> CacheCsv | None:
+def detect_csv_format(line: str) -> CacheCsvFormat | None:
     """Detect a CSV trace format from a header or first row, and return its parser; ``None`` if it is not recognised."""
     for separator in ",;\t|":
-        cells = _cells(line, separator)
+        cells = _split_cells(line, separator)
         tokens = [cell.strip().lower() for cell in cells]
-        if {"key", "op", "size"} <= set(map(_meaning, cells)):
-            return CacheCsv("CSV with a header", cells, separator, has_header=True)
-        if len(cells) >= len(_TWITTER) and tokens[-2] in _KINDS:
-            return CacheCsv("Twitter's CSV", _TWITTER, separator)
-        if len(cells) > len(_TWITTER) and tokens[-3] in _KINDS and not tokens[-1]:
-            return CacheCsv("Twitter's CSV", (*_TWITTER, ""), separator)
-        if 3 <= len(cells) <= len(_CACHELIB) and tokens[1] in _KINDS:
-            return CacheCsv("CacheLib's CSV", _CACHELIB[: len(cells)], separator)
+        if {"key", "op", "size"} <= set(map(_canonical_column_name, cells)):
+            return CacheCsvFormat("CSV with a header", cells, separator, has_header=True)
+        if len(cells) >= len(_TWITTER_COLUMNS) and tokens[-2] in _KIND_BY_COMMAND:
+            return CacheCsvFormat("Twitter's CSV", _TWITTER_COLUMNS, separator)
+        if len(cells) > len(_TWITTER_COLUMNS) and tokens[-3] in _KIND_BY_COMMAND and not tokens[-1]:
+            return CacheCsvFormat("Twitter's CSV", (*_TWITTER_COLUMNS, ""), separator)
+        if 3 <= len(cells) <= len(_CACHELIB_COLUMNS) and tokens[1] in _KIND_BY_COMMAND:
+            return CacheCsvFormat("CacheLib's CSV", _CACHELIB_COLUMNS[: len(cells)], separator)
     return None
 
 
-class CacheCsv(LineFormat):
+class CacheCsvFormat(LineFormat):
     """Parses a Twitter or CacheLib CSV trace with the given columns."""
 
     has_whole_seconds = True
@@ -76,21 +89,21 @@ class CacheCsv(LineFormat):
     def __init__(self, name: str, columns: Sequence[str], separator: str, *, has_header: bool = False) -> None:
         self.name, self.has_header = name, has_header
         self._columns, self._separator = [column.strip() for column in columns], separator
-        indexes = {_meaning(column): index for index, column in enumerate(columns)}
+        indexes = {_canonical_column_name(column): index for index, column in enumerate(columns)}
         self._key, self._op = indexes["key"], indexes["op"]
-        self._time = self._column(indexes.get("optime"), self._seconds)
-        self._size = self._column(indexes.get("size"), partial(_parse_int, maximum=MAX_ROW_BYTES))
-        self._key_size = self._column(indexes.get("keysize"), partial(_parse_int, maximum=MAX_KEY_BYTES))
-        self._ttl = self._column(indexes.get("ttl"), partial(_parse_int, maximum=MAX_TTL))
-        self._count = self._column(indexes.get("opcount"), partial(_parse_int, maximum=_MAX_OP_COUNT, default=1))
+        self._time = self._column_parser(indexes.get("optime"), self._parse_seconds)
+        self._size = self._column_parser(indexes.get("size"), partial(_parse_int, maximum=MAX_ROW_BYTES))
+        self._key_size = self._column_parser(indexes.get("keysize"), partial(_parse_int, maximum=MAX_KEY_BYTES))
+        self._ttl = self._column_parser(indexes.get("ttl"), partial(_parse_int, maximum=MAX_TTL))
+        self._count = self._column_parser(indexes.get("opcount"), partial(_parse_int, maximum=_MAX_OP_COUNT, default=1))
         self._has_times = "optime" in indexes
 
-    def requests(self, line: str, number: int) -> list[Request]:
-        cells = _cells(line, self._separator)
+    def parse_line(self, line: str, number: int) -> list[TraceRequest]:
+        cells = _split_cells(line, self._separator)
         if (extra := len(cells) - len(self._columns)) > 0:  # Twitter's keys can contain commas, without quotes
             parts = slice(self._key, self._key + extra + 1)
             cells[parts] = [self._separator.join(cells[parts])]
-        kind = _KINDS.get(cells[self._op].strip().lower()) if extra >= 0 else None
+        kind = _KIND_BY_COMMAND.get(cells[self._op].strip().lower()) if extra >= 0 else None
         if kind is None:
             cells = [cell.strip() for cell in cells]
             if cells == self._columns or not any(cells) or line.startswith(("#", "sep=")):  # as in joined files
@@ -98,27 +111,27 @@ class CacheCsv(LineFormat):
             if extra:
                 expected = printable(", ".join(self._columns))
                 raise ValueError(f"expected {len(self._columns)} columns, not {len(self._columns) + extra}: {expected}")
-            raise _unexpected(self._columns[self._op], cells[self._op], f"one of {', '.join(_KINDS)}")
+            raise _invalid_cell_error(self._columns[self._op], cells[self._op], f"one of {', '.join(_KIND_BY_COMMAND)}")
         if not (text := cells[self._key].strip()):
-            raise _unexpected(self._columns[self._key], cells[self._key], "a string")
+            raise _invalid_cell_error(self._columns[self._key], cells[self._key], "a string")
         cells.append("")  # the cell of each column that this trace does not have
         time, size, key_size, ttl, count = self._time, self._size, self._key_size, self._ttl, self._count
         key = text.encode("utf-8", "surrogateescape").ljust(key_size[cells[key_size.index]], _PADDING)
-        request = Request(
-            time[cells[time.index]], kind, checked_key(key), size[cells[size.index]], ttl[cells[ttl.index]]
+        request = TraceRequest(
+            time[cells[time.index]], kind, validate_key(key), size[cells[size.index]], ttl[cells[ttl.index]]
         )
         return [request] * count[cells[count.index]]
 
     def warnings(self) -> list[str]:
-        unknown = [column for column in self._columns if _meaning(column) not in _KNOWN]
-        return [f"unknown columns are ignored: {listed(unknown)}"] if unknown else []
+        unknown = [column for column in self._columns if _canonical_column_name(column) not in _KNOWN_COLUMNS]
+        return [f"unknown columns are ignored: {format_name_list(unknown)}"] if unknown else []
 
-    def _column(self, index: int | None, parse: Callable[[str, str], _Number]) -> _Column[_Number]:
+    def _column_parser(self, index: int | None, parse: Callable[[str, str], _Number]) -> _ColumnParser[_Number]:
         if index is None:
-            return _Column(-1, partial(parse, ""))
-        return _Column(index, partial(parse, self._columns[index]))
+            return _ColumnParser(-1, partial(parse, ""))
+        return _ColumnParser(index, partial(parse, self._columns[index]))
 
-    def _seconds(self, column: str, cell: str) -> float | None:
+    def _parse_seconds(self, column: str, cell: str) -> float | None:
         if not self._has_times:
             return None
         try:
@@ -126,13 +139,13 @@ class CacheCsv(LineFormat):
         except ValueError:
             at = math.nan
         if not abs(at) <= MAX_TIME:
-            raise _unexpected(column, cell, "a number of seconds")
+            raise _invalid_cell_error(column, cell, "a number of seconds")
         if not at.is_integer():
             self.has_whole_seconds = False
         return at
 
 
-class _Column(dict[str, _Number]):
+class _ColumnParser(dict[str, _Number]):
     """Parses the numbers of one CSV column on lookup, and caches them because traces repeat their values."""
 
     __slots__ = ("_parse", "index")
@@ -153,17 +166,17 @@ def _parse_int(column: str, cell: str, maximum: int, default: int = 0) -> int:
     try:
         number = int(cell.removesuffix(".0"))
     except ValueError:
-        number = _spelled_otherwise(cell) if cell.strip() else default
+        number = _parse_scientific_int(cell) if cell.strip() else default
     if not 0 <= number <= maximum:
-        raise _unexpected(column, cell, f"a whole number from 0 to {maximum}")
+        raise _invalid_cell_error(column, cell, f"a whole number from 0 to {maximum}")
     return number
 
 
-def _unexpected(column: str, cell: str, expected: str) -> ValueError:
+def _invalid_cell_error(column: str, cell: str, expected: str) -> ValueError:
     return ValueError(f'{printable(column, 40)} is "{printable(cell, 40)}"; expected {expected}')
 
 
-def _spelled_otherwise(text: str) -> int:
+def _parse_scientific_int(text: str) -> int:
     """Parse an integer in a spreadsheet's scientific notation, such as ``1.0E+01``. Return -1 for anything else,
     including the ambiguous ``1.000``."""
     with suppress(ValueError):
@@ -172,12 +185,12 @@ def _spelled_otherwise(text: str) -> int:
     return -1
 
 
-def _meaning(column: str) -> str:
+def _canonical_column_name(column: str) -> str:
     name = re.sub(r"[\W_]", "", column.lower())
-    return _SAME.get(name, name)
+    return _COLUMN_ALIASES.get(name, name)
 
 
-def _cells(line: str, separator: str) -> list[str]:
+def _split_cells(line: str, separator: str) -> list[str]:
     if '"' in line:
         try:
             return next(csv.reader([line], delimiter=separator, skipinitialspace=True, strict=True))

@@ -18,31 +18,31 @@ from ycsbpy.formats import Format
 from ycsbpy.ops import OpKind
 from ycsbpy.workload.trace_formats.request import (
     MAX_LISTED_NAMES,
-    MAX_SCAN,
+    MAX_SCAN_LENGTH,
     MAX_TIME,
     MAX_TTL,
     LineFormat,
-    Request,
-    checked_key,
-    listed,
-    packed,
+    TraceRequest,
+    format_name_list,
+    pack_details,
+    validate_key,
 )
 
 if TYPE_CHECKING:
     from ycsbpy.ops import Operation
 
-__all__ = ["JsonLinesFormat", "line_of"]
+__all__ = ["JsonLinesFormat", "format_trace_line"]
 
 _FORMAT = Format("trace", 2)
-_KINDS = {kind.name.lower(): int(kind) for kind in list(OpKind)[:6]}
+_KIND_BY_NAME = {kind.name.lower(): int(kind) for kind in list(OpKind)[:6]}
 _WRITE_KINDS = frozenset(map(int, (OpKind.UPDATE, OpKind.INSERT, OpKind.READ_MODIFY_WRITE)))
 _OPERATION_KEYS = ("at", "kind", "key", "fields", "scan_length", "values", "size", "ttl")
-_KNOWN = frozenset((*_OPERATION_KEYS, "number", _FORMAT.key))
+_KNOWN_KEYS = frozenset((*_OPERATION_KEYS, "number", _FORMAT.key))
 _DECODER = json.JSONDecoder()
-_VALUES = 'an object with strings, such as {"field0": "x"}'
+_VALUES_HINT = 'an object with strings, such as {"field0": "x"}'
 
 
-def line_of(operation: Operation, due_ns: int | None) -> str:
+def format_trace_line(operation: Operation, due_ns: int | None) -> str:
     """Format an operation as one JSON line of a trace."""
     line: dict[str, Any] = {"number": operation.number, "kind": OpKind(operation.kind).name.lower()}
     if due_ns is not None:
@@ -64,58 +64,60 @@ class JsonLinesFormat(LineFormat):
 
     def __init__(self, file: str) -> None:
         self._file = file
-        self._unknown: dict[str, int] = {}
+        self._unknown_keys: dict[str, int] = {}
 
-    def requests(self, line: str, number: int) -> list[Request]:
+    def parse_line(self, line: str, number: int) -> list[TraceRequest]:
         # The limits of ``parse_json_object`` cost more than parsing. Only unknown members need them: each known one has
         # stricter limits of its own. A wrong line is parsed again, for the message.
         try:
             members, end = _DECODER.raw_decode(line)
-            is_usual = line[end:] in ("\n", "") and type(members) is dict and _KNOWN.issuperset(members)
+            is_usual = line[end:] in ("\n", "") and type(members) is dict and _KNOWN_KEYS.issuperset(members)
             if is_usual and type(members.get("number", 0)) is int:
-                return [self._request(members, line, number)]
+                return [self._parse_request(members, line, number)]
         except (ValueError, OverflowError, RecursionError):
             pass
         members = parse_json_object(line)
-        if len(self._unknown) <= MAX_LISTED_NAMES:
-            self._unknown |= {name: self._unknown.get(name, number) for name in members if name not in _KNOWN}
-        return [self._request(members, line, number)]
+        if len(self._unknown_keys) <= MAX_LISTED_NAMES:
+            self._unknown_keys |= {
+                name: self._unknown_keys.get(name, number) for name in members if name not in _KNOWN_KEYS
+            }
+        return [self._parse_request(members, line, number)]
 
-    def _request(self, members: dict[str, Any], line: str, number: int) -> Request:
+    def _parse_request(self, members: dict[str, Any], line: str, number: int) -> TraceRequest:
         version = members.get(_FORMAT.key, 1)
         if type(version) is not int or not 1 <= version <= _FORMAT.version:
             version = _FORMAT.check_version(members, f"{self._file}:{number}")
         as_bytes = version == 1 and "number" in members and line.isascii()
-        kind = choice_field(members, "kind", _KINDS)
-        key = checked_key(_encoded(typed_field(members, "key", (str,), "a string"), as_bytes))
+        kind = choice_field(members, "kind", _KIND_BY_NAME)
+        key = validate_key(_encode_text(typed_field(members, "key", (str,), "a string"), as_bytes))
         size = _parse_int(members, "size", MAX_ROW_BYTES) if "size" in members else None
         ttl = _parse_int(members, "ttl", MAX_TTL) if "ttl" in members else None
-        fields = _fields(members) if "fields" in members else None
-        values = _values(members, as_bytes) if "values" in members else None
+        fields = _parse_fields(members) if "fields" in members else None
+        values = _parse_values(members, as_bytes) if "values" in members else None
         if kind in _WRITE_KINDS and values is None and size is None:
-            raise ValueError(f'{_named(kind)} needs "values", {_VALUES}, or a "size" in bytes')
+            raise ValueError(f'{_kind_with_article(kind)} needs "values", {_VALUES_HINT}, or a "size" in bytes')
         if kind not in _WRITE_KINDS and values is not None:
-            raise ValueError(f'{_named(kind)} has no "values"; they are only for writes')
-        length = _parse_int(members, "scan_length", MAX_SCAN) if "scan_length" in members else None
+            raise ValueError(f'{_kind_with_article(kind)} has no "values"; they are only for writes')
+        length = _parse_int(members, "scan_length", MAX_SCAN_LENGTH) if "scan_length" in members else None
         is_plain = fields is None and values is None and length is None
-        details = None if is_plain else packed((fields, values, 1 if length is None else length))
+        details = None if is_plain else pack_details((fields, values, 1 if length is None else length))
         at = members.get("at")
         if at is not None and not (type(at) is float and -MAX_TIME <= at <= MAX_TIME):
             at = _parse_number(members, "at", -MAX_TIME, MAX_TIME, "a number of seconds")
-        return Request(at, kind, key, size, ttl or 0, details)
+        return TraceRequest(at, kind, key, size, ttl or 0, details)
 
     def warnings(self) -> list[str]:
-        if not self._unknown:
+        if not self._unknown_keys:
             return []
-        unknown = f"{listed(self._unknown)} (from line {min(self._unknown.values())})"
+        unknown = f"{format_name_list(self._unknown_keys)} (from line {min(self._unknown_keys.values())})"
         return [f"unknown members are ignored: {unknown}; known are {', '.join(_OPERATION_KEYS)}"]
 
 
-def _named(kind: int) -> str:
+def _kind_with_article(kind: int) -> str:
     return f"{'an' if kind in (OpKind.INSERT, OpKind.UPDATE) else 'a'} {OpKind(kind).name.lower()}"
 
 
-def _encoded(text: str, as_bytes: bool) -> bytes:
+def _encode_text(text: str, as_bytes: bool) -> bytes:
     if text.isascii() or (as_bytes and max(text) <= "\xff"):
         return text.encode("latin-1")
     try:
@@ -146,22 +148,22 @@ def _parse_int(members: dict[str, Any], name: str, maximum: int) -> int | None:
     return None if number is None else int(number)
 
 
-def _fields(members: dict[str, Any]) -> list[str] | None:
+def _parse_fields(members: dict[str, Any]) -> list[str] | None:
     fields = members.get("fields")
     if fields is None or (type(fields) is list and all(type(name) is str for name in fields)):
         return fields
     raise field_error(members, "fields", 'a list of names, such as ["field0"]')
 
 
-def _values(members: dict[str, Any], as_bytes: bool) -> dict[str, bytes] | None:
+def _parse_values(members: dict[str, Any], as_bytes: bool) -> dict[str, bytes] | None:
     if (values := members["values"]) is None:
         return None
     try:
         names, texts = "".join(values), "".join(values.values())
     except (TypeError, AttributeError):  # no object, or something in it is no text
-        raise field_error(members, "values", _VALUES) from None
+        raise field_error(members, "values", _VALUES_HINT) from None
     if not names.isprintable():
-        raise field_error(members, "values", _VALUES)
+        raise field_error(members, "values", _VALUES_HINT)
     if texts.isascii():
         return {name: text.encode() for name, text in values.items()}
-    return {name: _encoded(text, as_bytes) for name, text in values.items()}
+    return {name: _encode_text(text, as_bytes) for name, text in values.items()}

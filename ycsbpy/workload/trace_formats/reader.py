@@ -10,30 +10,30 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.input_files import MIB, file_name, numbered_lines
 from ycsbpy.errors import UsageError
 from ycsbpy.wording import format_count
-from ycsbpy.workload.trace_formats.basic_db import BasicDb, is_basic_db
-from ycsbpy.workload.trace_formats.cache_csv import csv_format
+from ycsbpy.workload.trace_formats.basic_db import BasicDbFormat, is_basic_db
+from ycsbpy.workload.trace_formats.cache_csv import detect_csv_format
 from ycsbpy.workload.trace_formats.own import JsonLinesFormat
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator, Sequence
 
-    from ycsbpy.workload.trace_formats.request import LineFormat, Request
+    from ycsbpy.workload.trace_formats.request import LineFormat, TraceRequest
 
-__all__ = ["FilePath", "TraceReader", "TraceStream", "files_of"]
+__all__ = ["FilePath", "TraceReader", "TraceStream", "trace_paths"]
 
 FilePath = str | os.PathLike[str]
 
 _MAX_LINE_BYTES = 65 * MIB  # the largest record, with its names
 _MAX_PREAMBLE_BYTES = MIB
 _MAX_LINES_BEFORE_HEADER = 100
-_EXPECTED = (
+_UNKNOWN_FORMAT_MESSAGE = (
     'not a trace; expected lines like {"kind": "read", "key": "a"}, '
     "Twitter's CSV (time,key,key size,value size,client,operation,TTL), "
     "CacheLib's CSV with the columns key, op and size, or YCSB's READ TABLE KEY [ … ]"
 )
 
 
-def files_of(trace: FilePath | Sequence[FilePath]) -> list[FilePath]:
+def trace_paths(trace: FilePath | Sequence[FilePath]) -> list[FilePath]:
     """Normalize a trace's path or paths to a list."""
     return [trace] if isinstance(trace, str | os.PathLike) else list(trace)
 
@@ -45,7 +45,7 @@ class TraceReader:
     """
 
     def __init__(self, trace: FilePath | Sequence[FilePath], table: str) -> None:
-        paths = files_of(trace)
+        paths = trace_paths(trace)
         if not paths:
             raise UsageError("a replay needs the file of a trace")
         self._paths, self._table = paths, table
@@ -60,7 +60,7 @@ class TraceReader:
             if str(path) != "-" and (os.path.isfile(path) or not os.path.exists(path)):  # noqa: PTH110, PTH113
                 _TraceFile(path, table).close()
 
-    def __iter__(self) -> Iterator[Request]:
+    def __iter__(self) -> Iterator[TraceRequest]:
         is_first, last_at = True, None
         for path in self._paths:
             self._files.append(file := _TraceFile(path, self._table))
@@ -70,7 +70,7 @@ class TraceReader:
                     if at is None or last_at is None:
                         raise UsageError(f'{file.name}:{number}: expected a time ("at") on all lines or on none')
                     if at < last_at and not self.first_unordered:
-                        self.first_unordered = f"line {number}{self._of(file)}"
+                        self.first_unordered = f"line {number}{self._file_label(file)}"
                 is_first, last_at = False, at
                 yield from requests
         if is_first:
@@ -91,7 +91,7 @@ class TraceReader:
         """Return warnings about the content read so far that will not be replayed."""
         lines = []
         for file in self._files:
-            lines += [line + self._of(file) for form in file.formats for line in form.warnings()]
+            lines += [line + self._file_label(file) for form in file.formats for line in form.warnings()]
             if file.is_empty:
                 lines.append(f"{file.name} contains no operations")
         return list(dict.fromkeys(lines))
@@ -101,7 +101,7 @@ class TraceReader:
         for file in self._files:
             file.close()
 
-    def _of(self, file: _TraceFile) -> str:
+    def _file_label(self, file: _TraceFile) -> str:
         return f" ({file.name})" if len(self._paths) > 1 else ""
 
 
@@ -111,23 +111,23 @@ class _TraceFile:
     def __init__(self, path: FilePath, table: str) -> None:
         self.name = file_name(path)
         self._lines = numbered_lines(path, _MAX_LINE_BYTES)
-        self.formats, self._first = self._recognised(table)
+        self.formats, self._peeked_lines = self._detect_format(table)
         self.is_empty = True
 
-    def __iter__(self) -> Iterator[tuple[int, Sequence[Request]]]:
+    def __iter__(self) -> Iterator[tuple[int, Sequence[TraceRequest]]]:
         """Yield the line number and the operations of each line that has any."""
         if not self.formats:
             return
-        parse = self.formats[0].requests
-        for number, line in chain(self._first, self._lines):
+        parse = self.formats[0].parse_line
+        for number, line in chain(self._peeked_lines, self._lines):
             try:
                 requests = parse(line, number)
             except ValueError as error:
-                following = csv_format(line)
+                following = detect_csv_format(line)
                 if following is None or not following.has_header:
                     raise UsageError(f"{self.name}:{number}: {error}") from None
                 self.formats.append(following)
-                parse = following.requests
+                parse = following.parse_line
                 continue
             if requests:
                 self.is_empty = False
@@ -137,7 +137,7 @@ class _TraceFile:
         """Close the file, also if it was not read to its end."""
         self._lines.close()
 
-    def _recognised(self, table: str) -> tuple[list[LineFormat], list[tuple[int, str]]]:
+    def _detect_format(self, table: str) -> tuple[list[LineFormat], list[tuple[int, str]]]:
         """Detect the file's format. Return a list with its parser (empty for an empty file), and the consumed lines to
         parse again.
 
@@ -148,19 +148,19 @@ class _TraceFile:
         for count, (number, line) in enumerate(self._lines):
             first = [*other, (number, line)]
             if is_basic_db(line):
-                return [BasicDb(table)], first[-1:]
+                return [BasicDbFormat(table)], first[-1:]
             if line.lstrip().startswith("{"):
                 return [JsonLinesFormat(self.name)], first
             if (size := size + len(line) + 16) > _MAX_PREAMBLE_BYTES:
                 other = first
                 break
-            if count < _MAX_LINES_BEFORE_HEADER and (found := csv_format(line)) is not None:
+            if count < _MAX_LINES_BEFORE_HEADER and (found := detect_csv_format(line)) is not None:
                 return [found], [] if found.has_header else first
             if not line.startswith(("#", "sep=")):
                 other = first[:1]
         self.close()
         if other:
-            raise UsageError(f"{self.name}:{other[0][0]}: {_EXPECTED}")
+            raise UsageError(f"{self.name}:{other[0][0]}: {_UNKNOWN_FORMAT_MESSAGE}")
         return [], []
 
 
@@ -174,10 +174,10 @@ class TraceStream:
         self._paths, self._table = paths, table
         self._requests, self._next = self._cycle_requests(), 0
         self.error = ""
-        self.before_error = 0
+        self.operations_before_error = 0
         """The number of operations before the invalid line."""
 
-    def request(self, number: int) -> Request:
+    def request(self, number: int) -> TraceRequest:
         """Return the operation at an index. Access is fast as long as the indexes increase."""
         if number < self._next:
             self.close()
@@ -189,7 +189,7 @@ class TraceStream:
         """Close the file."""
         self._requests.close()
 
-    def _cycle_requests(self) -> Generator[Request, None, None]:
+    def _cycle_requests(self) -> Generator[TraceRequest, None, None]:
         while True:
             with closing(TraceReader(self._paths, self._table)) as reader:
                 requests = iter(reader)
@@ -200,4 +200,4 @@ class TraceStream:
                         count += 1
                         yield request
                 except UsageError as error:
-                    self.error, self.before_error = str(error), count
+                    self.error, self.operations_before_error = str(error), count

@@ -14,27 +14,27 @@ if TYPE_CHECKING:
 
 __all__ = [
     "MAX_LISTED_NAMES",
-    "MAX_SCAN",
+    "MAX_SCAN_LENGTH",
     "MAX_TIME",
     "MAX_TTL",
     "LineFormat",
-    "Request",
-    "checked_key",
-    "listed",
-    "packed",
-    "unpacked",
+    "TraceRequest",
+    "format_name_list",
+    "pack_details",
+    "unpack_details",
+    "validate_key",
 ]
 
 MAX_TIME = 1e19
 MAX_TTL = 2**32 - 1
-MAX_SCAN = 2**31 - 1
+MAX_SCAN_LENGTH = 2**31 - 1
 MAX_LISTED_NAMES = 8
 
-Details = tuple[list[str] | None, dict[str, bytes] | None, int]
+RequestDetails = tuple[list[str] | None, dict[str, bytes] | None, int]
 """The fields to read, the values to write, and the length of a scan."""
 
 
-class Request(NamedTuple):
+class TraceRequest(NamedTuple):
     """One operation parsed from a trace."""
 
     at: float | None
@@ -44,7 +44,7 @@ class Request(NamedTuple):
     """The value's size in bytes, if the trace has no contents. For a read, 0 means a miss."""
     ttl: int = 0
     details: bytes | None = None
-    """The fields, values and scan length, serialized by ``packed``."""
+    """The fields, values and scan length, serialized by ``pack_details``."""
 
 
 class LineFormat(ABC):
@@ -55,7 +55,7 @@ class LineFormat(ABC):
     """Whether timestamps were truncated to seconds, so that equal times do not mean simultaneous arrival."""
 
     @abstractmethod
-    def requests(self, line: str, number: int) -> Sequence[Request]:
+    def parse_line(self, line: str, number: int) -> Sequence[TraceRequest]:
         """Parse the operations on one line. Raises ``ValueError`` that describes the expected syntax."""
 
     def warnings(self) -> list[str]:
@@ -63,25 +63,25 @@ class LineFormat(ABC):
         return []
 
 
-def packed(details: Details) -> bytes:
+def pack_details(details: RequestDetails) -> bytes:
     """Serialize an operation's fields, values and scan length for the trace store."""
     return marshal.dumps(details, 2)  # later versions look for objects that occur twice, which takes time
 
 
-def unpacked(data: bytes) -> Details:
+def unpack_details(data: bytes) -> RequestDetails:
     """Deserialize an operation's fields, values and scan length."""
-    details: Details = marshal.loads(data)  # noqa: S302  this process has packed them
+    details: RequestDetails = marshal.loads(data)  # noqa: S302  this process has packed them
     return details
 
 
-def checked_key(key: bytes) -> bytes:
+def validate_key(key: bytes) -> bytes:
     """Return the key, or raise ``ValueError`` if it is too long."""
     if len(key) > MAX_KEY_BYTES:
         raise ValueError(f"the key has {len(key):,} bytes; the limit is {MAX_KEY_BYTES:,}")
     return key
 
 
-def listed(names: Iterable[str]) -> str:
+def format_name_list(names: Iterable[str]) -> str:
     """Format names as a truncated, comma-separated list for a message."""
     shown = [printable(name, 40) for name in names]
     return ", ".join(shown[:MAX_LISTED_NAMES]) + ", …" * (len(shown) > MAX_LISTED_NAMES)
