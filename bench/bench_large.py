@@ -42,7 +42,7 @@ from ycsbpy.workload.core import CoreWorkload
 DELAY = "--delay=0.01"
 VERIFY = """
 import sys
-from ycsbpy.cli.cmd_verify import verify_replication  # with the modules of the command
+from ycsbpy.cli.subcommands.verify import verify_replication  # with the modules of the command
 result = verify_replication([sys.argv[1]])
 assert result.good and result.verdict.reads.read == int(sys.argv[2]), result.why
 """

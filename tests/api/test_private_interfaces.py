@@ -13,7 +13,7 @@ from hiding import Without
 import ycsbpy
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.cli.app import app
-from ycsbpy.cli.variables import RepeatableOption
+from ycsbpy.cli.flags.env_vars import RepeatableOption
 from ycsbpy.fleet import dask_workers
 from ycsbpy.measure import histogram
 
@@ -48,7 +48,7 @@ def test_dask(caplog):
 
 
 def test_click_without_consume_value(monkeypatch):
-    monkeypatch.setattr("ycsbpy.cli.variables.click", Mock(Option=type("Option", (), {})))
+    monkeypatch.setattr("ycsbpy.cli.flags.env_vars.click", Mock(Option=type("Option", (), {})))
     monkeypatch.delattr(RepeatableOption, "consume_value")
     option = RepeatableOption(["-p"], multiple=True, envvar="WORDS")
     command = click.Command("run", params=[option], callback=lambda p: click.echo(" ".join(p)))

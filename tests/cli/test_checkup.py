@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING
 import pytest
 from click.testing import CliRunner, Result
 
-from ycsbpy.cli import checkup
 from ycsbpy.cli.app import app
-from ycsbpy.cli.checkup import CheckStatus
+from ycsbpy.cli.subcommands import doctor_checks
+from ycsbpy.cli.subcommands.doctor_checks import CheckStatus
 from ycsbpy.cli.system_info import NATIVE_MODULE_NAMES, native_modules
 from ycsbpy.config import load_config, make_config
 from ycsbpy.errors import DriverError
@@ -28,7 +28,7 @@ from ycsbpy.version import __version__
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.cli.checkup import DoctorCheck
+    from ycsbpy.cli.subcommands.doctor_checks import DoctorCheck
 
 
 def invoke(*arguments: str, **environment: str) -> Result:
@@ -85,18 +85,18 @@ def test_a_doctor_on_this_machine(tmp_path: Path) -> None:
 def test_settings_that_are_wrong_are_a_failure(tmp_path: Path) -> None:
     file = tmp_path / "own"
     file.write_text("tikv.ca=/no/such/file\n")
-    assert "/no/such/file" in checkup.check_user_properties(file)[0].text
+    assert "/no/such/file" in doctor_checks.check_user_properties(file)[0].text
     file.write_text("recordcont=5\n")
-    check, config = checkup.check_user_properties(file)
+    check, config = doctor_checks.check_user_properties(file)
     assert (check.state, check.needed, check.exit_code) == (CheckStatus.FAIL, True, 2)
     assert f"{file}:1: recordcont" in check.text
     assert config.settings == load_config().settings
-    assert checkup.check_user_properties(None)[0].state is CheckStatus.NOTE
+    assert doctor_checks.check_user_properties(None)[0].state is CheckStatus.NOTE
 
 
 def test_drivers_that_cannot_do_what_is_asked_say_why() -> None:
     pytest.importorskip("tikv_client", reason="its wheels are for CPython 3.11")
-    checks = checkup.check_drivers(make_config({"tikv.apiversion": "V2"}))
+    checks = doctor_checks.check_drivers(make_config({"tikv.apiversion": "V2"}))
     assert named(checks, "driver tikv-client").state is CheckStatus.NOTE
     assert "tikv.apiversion: tikv-client supports only V1" in named(checks, "driver tikv-client").text
     assert named(checks, "tikv.driver").state is CheckStatus.OK
@@ -108,7 +108,7 @@ def test_no_driver_at_all_is_a_failure(monkeypatch: pytest.MonkeyPatch) -> None:
         raise DriverError(f'driver "{name}" of ycsbpy cannot be imported: no')
 
     monkeypatch.setattr("ycsbpy.drivers.registry.driver_class", missing)
-    checks = checkup.check_drivers(make_config())
+    checks = doctor_checks.check_drivers(make_config())
     assert named(checks, "driver python").state is CheckStatus.NOTE
     assert (named(checks, "tikv.driver").state, named(checks, "tikv.driver").needed) == (CheckStatus.FAIL, True)
 
@@ -118,47 +118,47 @@ def test_a_missing_package_is_a_failure(monkeypatch: pytest.MonkeyPatch) -> None
         "importlib.metadata.requires",
         lambda _name: ["nowhere-to-be-found>=1", "absent; python_version == '2.7'", "other; extra == 'test'", "click"],
     )
-    check = named(checkup.check_installation(), "packages")
+    check = named(doctor_checks.check_installation(), "packages")
     assert (check.state, check.text, check.needed) == (CheckStatus.FAIL, "missing: nowhere-to-be-found", True)
 
 
 def test_few_open_files_are_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("resource.getrlimit", lambda _which: (256, 512))
-    check = checkup.check_open_files()
+    check = doctor_checks.check_open_files()
     assert (check.state, check.details) == (CheckStatus.WARN, {"soft": 256, "hard": 512})
     for hard in (4096, resource.RLIM_INFINITY):  # commands raise the soft limit
         monkeypatch.setattr("resource.getrlimit", lambda _which, hard=hard: (256, hard))
-        assert checkup.check_open_files().state is CheckStatus.OK
+        assert doctor_checks.check_open_files().state is CheckStatus.OK
 
 
 @pytest.mark.parametrize(("quota", "warns"), [(None, False), (0.5, True), (99.0, False)])
 def test_a_quota_of_cores_is_a_warning(quota: float | None, warns: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(checkup, "cpu_quota", lambda: quota)
-    check = checkup.check_cores()
+    monkeypatch.setattr(doctor_checks, "cpu_quota", lambda: quota)
+    check = doctor_checks.check_cores()
     assert check.details["quota"] == quota
     assert (check.state is CheckStatus.WARN) == (warns or check.details["usable"] == 1)
 
 
 def test_a_slow_clock_is_a_warning(tmp_path: Path) -> None:
     (tmp_path / "current_clocksource").write_text("hpet\n")
-    assert checkup.check_clock(tmp_path).state is CheckStatus.WARN
+    assert doctor_checks.check_clock(tmp_path).state is CheckStatus.WARN
     (tmp_path / "current_clocksource").write_text("tsc\n")
-    check = checkup.check_clock(tmp_path)
+    check = doctor_checks.check_clock(tmp_path)
     assert check.state is CheckStatus.OK
     assert check.details["clocksource"] == "tsc"
     assert check.details["smallest_step_ns"] > 0
-    assert checkup.check_clock(tmp_path / "none").details["clocksource"] == ""
+    assert doctor_checks.check_clock(tmp_path / "none").details["clocksource"] == ""
 
 
 def test_folders_that_cannot_be_written_are_a_failure(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     access = os.access
     monkeypatch.setattr("os.access", lambda path, mode: access(path, mode) and (mode, path) != (os.W_OK, tmp_path))
-    checks = checkup.check_folders(tmp_path / "not" / "made" / "yet")
+    checks = doctor_checks.check_folders(tmp_path / "not" / "made" / "yet")
     assert (checks[0].state, checks[0].exit_code) == (CheckStatus.FAIL, 4)
     assert checks[1].details["folder"] == tempfile.gettempdir()
-    assert checkup.check_folders(Path(os.devnull) / ".local")[0].state is CheckStatus.FAIL
+    assert doctor_checks.check_folders(Path(os.devnull) / ".local")[0].state is CheckStatus.FAIL
     monkeypatch.setattr("shutil.disk_usage", lambda _path: type("Usage", (), {"free": 5 << 20}))
-    assert "only 5 MiB free" in checkup.check_folders(tmp_path)[1].text
+    assert "only 5 MiB free" in doctor_checks.check_folders(tmp_path)[1].text
 
 
 def test_programs_are_asked_for_their_version(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -170,7 +170,7 @@ def test_programs_are_asked_for_their_version(monkeypatch: pytest.MonkeyPatch, t
     broken.write_text("#!/no/such/interpreter\n")
     broken.chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path))
-    checks = checkup.check_programs()
+    checks = doctor_checks.check_programs()
     assert named(checks, "tikv-server").details["version"] == "7.5.1"
     assert named(checks, "pd-server").details["version"] == "v7.5.1"
     assert named(checks, "tiup").state is CheckStatus.WARN
@@ -179,12 +179,12 @@ def test_programs_are_asked_for_their_version(monkeypatch: pytest.MonkeyPatch, t
 
 def test_variables_that_stand_for_nothing_are_a_warning() -> None:
     given = {"YCSBPY_THREDS": "1", "YCSBPY_TABLE": "a", "YCSBPY_DEBUG": "1", "HOME": "/"}
-    checks = checkup.check_environment(["YCSBPY_THREADS", "YCSBPY_TABLE"], given)
+    checks = doctor_checks.check_environment(["YCSBPY_THREADS", "YCSBPY_TABLE"], given)
     assert [(one.name, one.state) for one in checks] == [
         ("YCSBPY_THREDS", CheckStatus.WARN),
         ("environment", CheckStatus.OK),
     ]
-    assert checkup.check_environment(["YCSBPY_THREADS"], {"HOME": "/"}) == []
+    assert doctor_checks.check_environment(["YCSBPY_THREADS"], {"HOME": "/"}) == []
 
 
 @pytest.mark.skipif(not (Path(__file__).parents[2] / "setup.py").is_file(), reason="needs a checkout")
@@ -194,7 +194,7 @@ def test_the_variables_in_the_documentation_are_known() -> None:
     names = {file.name: re.findall(r"YCSBPY_[A-Z0-9_]+", file.read_text(encoding="utf-8")) for file in files}
     of_flags = names.pop("cli.md")
     others = dict.fromkeys([name for found in names.values() for name in found], "1")
-    assert [check.name for check in checkup.check_environment(of_flags, others)] == ["environment"]
+    assert [check.name for check in doctor_checks.check_environment(of_flags, others)] == ["environment"]
 
 
 @pytest.mark.release
@@ -203,7 +203,7 @@ def test_the_doctor_reports_missing_native_modules(tmp_path: Path) -> None:
     import shutil
     import subprocess
 
-    source = Path(checkup.__file__).parents[1]
+    source = Path(doctor_checks.__file__).parents[1]
     shutil.copytree(source, tmp_path / "ycsbpy", ignore=shutil.ignore_patterns("*.so", "__pycache__"))
     for arguments, code in ((["--version"], 0), (["doctor"], 1), (["load", "memory"], 1)):
         done = subprocess.run(

@@ -6,7 +6,7 @@ import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
-from ycsbpy.cli.cmd_playground import format_process_table
+from ycsbpy.cli.subcommands.playground import format_process_table
 from ycsbpy.cluster.topology import Display, Role, Row, Topology
 
 

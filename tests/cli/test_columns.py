@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from ycsbpy.cli.columns import format_columns
+from ycsbpy.cli.terminal.columns import format_columns
 from ycsbpy.wording import format_count
 
 

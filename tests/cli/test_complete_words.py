@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import COMMANDS, app
-from ycsbpy.cli.completion_scripts import SHELLS, BashCompletion
+from ycsbpy.cli.completion.scripts import SHELLS, BashCompletion
 from ycsbpy.config import PROPERTY_TABLE
 
 if TYPE_CHECKING:

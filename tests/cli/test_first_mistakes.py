@@ -10,8 +10,8 @@ from click.testing import CliRunner
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.cli.cmd_playground import _notify
-from ycsbpy.cli.echo import wrap_for_terminal
+from ycsbpy.cli.subcommands.playground import _notify
+from ycsbpy.cli.terminal.echo import wrap_for_terminal
 
 
 @pytest.fixture(autouse=True)

@@ -10,8 +10,8 @@ from hdrh.histogram import HdrHistogram
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.cli.cmd_verify import balance
-from ycsbpy.cli.cmd_walk import walk
+from ycsbpy.cli.subcommands.verify import balance
+from ycsbpy.cli.subcommands.walk import walk
 from ycsbpy.cli.system_info import NATIVE_MODULE_NAMES
 
 SMALL = "-P workloada -p recordcount=10 -p operationcount=40 --seed 1"

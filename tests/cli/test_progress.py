@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from unit_pictures import GOOD, WRONG
 
-from ycsbpy.cli.progress import MESSAGE_INTERVAL_S, LogProgressObserver, MessageThrottle, ProgressLine
+from ycsbpy.cli.terminal.progress import MESSAGE_INTERVAL_S, LogProgressObserver, MessageThrottle, ProgressLine
 from ycsbpy.measure.progress import Progress
 from ycsbpy.observe.health import replication
 from ycsbpy.ops import Phase

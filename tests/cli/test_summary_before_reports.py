@@ -3,7 +3,7 @@
 import pytest
 from click.testing import CliRunner
 
-from ycsbpy.cli import job_report
+from ycsbpy.cli import job_runner
 from ycsbpy.cli.app import app
 from ycsbpy.errors import RunError
 from ycsbpy.jobs import conclusion
@@ -14,7 +14,7 @@ def test_a_page_that_fails_after_the_summary_fails_the_command(summary, monkeypa
     def fail(*_):
         raise RunError("the disk is full")
 
-    monkeypatch.setattr(job_report, "_LONG_RUN_WINDOWS", -1)
+    monkeypatch.setattr(job_runner, "_LONG_RUN_WINDOWS", -1)
     monkeypatch.setattr(conclusion, "_write_html", fail)
     command = f"load memory -p recordcount=5 {summary} --report {tmp_path}/page.html"
     result = CliRunner().invoke(app, command)

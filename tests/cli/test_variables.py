@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from ycsbpy.cli.app import COMMANDS, app
-from ycsbpy.cli.variables import list_env_vars
+from ycsbpy.cli.flags.env_vars import list_env_vars
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from ycsbpy.cli.cmd_load_run import load, run
+from ycsbpy.cli.subcommands.load_run import load, run
 from ycsbpy.config.properties import PROPERTIES, PROPERTY_TABLE, find_property
 from ycsbpy.config.property_class import Property, Refusal, Section, Tool
 from ycsbpy.config.values import Kind

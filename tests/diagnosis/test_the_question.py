@@ -8,7 +8,7 @@ from phasekit import MS, go, taking
 from recordings import recorded
 
 import ycsbpy
-from ycsbpy.cli.printers import MachineReadablePrinter
+from ycsbpy.cli.terminal.printers import MachineReadablePrinter
 from ycsbpy.config import make_config
 from ycsbpy.jobs.baseline import Baseline
 from ycsbpy.jobs.job import Job

@@ -7,7 +7,7 @@ import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
-from ycsbpy.cli.cmd_sweep import sweep as command
+from ycsbpy.cli.subcommands.sweep import sweep as command
 from ycsbpy.config.config import load_config
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.folder import lock_folder

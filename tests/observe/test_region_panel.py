@@ -7,7 +7,7 @@ from io import StringIO
 
 import pytest
 
-from ycsbpy.cli.top_screen import SPARKLINE_WIDTH, live_cluster_view, sparkline
+from ycsbpy.cli.terminal.cluster_view import SPARKLINE_WIDTH, live_cluster_view, sparkline
 from ycsbpy.observe.region_panel import region_panel
 from ycsbpy.observe.snapshot import StoreFacts
 from ycsbpy.observe.timeline import Sample, Timeline

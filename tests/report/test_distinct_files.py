@@ -15,7 +15,7 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy._native.workload import StrictData
 from ycsbpy.cli.app import app
-from ycsbpy.cli.options import FILE_TYPE, PATH_TYPE
+from ycsbpy.cli.flags.options import FILE_TYPE, PATH_TYPE
 from ycsbpy.config import PROPERTY_TABLE, make_config
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.values import Kind

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.recording import CoarseCounts, LatencyCounts
-from ycsbpy.cli.progress import progress_observer
+from ycsbpy.cli.terminal.progress import progress_observer
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.objectives import Objective, PeriodMetrics
 from ycsbpy.measure.problems import Problem

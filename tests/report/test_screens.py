@@ -18,7 +18,7 @@ import pytest
 import reportkit
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.cli.printers import HumanReadablePrinter, MachineReadablePrinter, ResultPrinter, printer_for
+from ycsbpy.cli.terminal.printers import HumanReadablePrinter, MachineReadablePrinter, ResultPrinter, printer_for
 from ycsbpy.config import make_config
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import Problem

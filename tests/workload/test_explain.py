@@ -135,7 +135,7 @@ def test_properties_are_all_there() -> None:
 
 
 def test_properties_fit_a_terminal_and_are_whole_in_a_pipe() -> None:
-    from ycsbpy.cli.cmd_properties import format_property_list
+    from ycsbpy.cli.subcommands.properties import format_property_list
     from ycsbpy.config.properties import PROPERTIES
 
     assert "…" not in command("properties")[1]

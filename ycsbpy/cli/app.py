@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
-from ycsbpy.cli.echo import CliError, CliUsageError
-from ycsbpy.cli.help_pages import SHORT_HELP_KEY, group_flags
-from ycsbpy.cli.variables import assign_env_vars
+from ycsbpy.cli.flags.env_vars import assign_env_vars
+from ycsbpy.cli.flags.help_pages import SHORT_HELP_KEY, group_flags
+from ycsbpy.cli.terminal.echo import CliError, CliUsageError
 from ycsbpy.errors import DriverError, Interrupted, UsageError, YcsbpyError
 
 if TYPE_CHECKING:
@@ -33,34 +33,54 @@ class _LazyCommand(NamedTuple):
 
 
 COMMANDS = {
-    "load": _LazyCommand("ycsbpy.cli.cmd_load_run:load", "Load a workload's records into the database."),
-    "run": _LazyCommand("ycsbpy.cli.cmd_load_run:run", "Run a workload's operations and measure them."),
-    "drop": _LazyCommand("ycsbpy.cli.cmd_drop:drop", "Delete one table from the database."),
-    "merge": _LazyCommand("ycsbpy.cli.cmd_merge:merge", "Merge the reports of several machines that shared a run."),
-    "report": _LazyCommand("ycsbpy.cli.cmd_report:report", "Make an HTML report from the JSON report of a run."),
-    "capacity": _LazyCommand("ycsbpy.cli.cmd_capacity:capacity", "Find the highest throughput that meets your SLOs."),
-    "sweep": _LazyCommand("ycsbpy.cli.cmd_sweep:sweep", "Run each combination of settings, and compare the results."),
-    "compare": _LazyCommand("ycsbpy.cli.cmd_compare:compare", "Compare new runs with old ones to detect regressions."),
-    "shell": _LazyCommand("ycsbpy.cli.cmd_shell:shell", "Read and write single records interactively or from a pipe."),
+    "load": _LazyCommand("ycsbpy.cli.subcommands.load_run:load", "Load a workload's records into the database."),
+    "run": _LazyCommand("ycsbpy.cli.subcommands.load_run:run", "Run a workload's operations and measure them."),
+    "drop": _LazyCommand("ycsbpy.cli.subcommands.drop:drop", "Delete one table from the database."),
+    "merge": _LazyCommand(
+        "ycsbpy.cli.subcommands.merge:merge", "Merge the reports of several machines that shared a run."
+    ),
+    "report": _LazyCommand(
+        "ycsbpy.cli.subcommands.report:report", "Make an HTML report from the JSON report of a run."
+    ),
+    "capacity": _LazyCommand(
+        "ycsbpy.cli.subcommands.capacity:capacity", "Find the highest throughput that meets your SLOs."
+    ),
+    "sweep": _LazyCommand(
+        "ycsbpy.cli.subcommands.sweep:sweep", "Run each combination of settings, and compare the results."
+    ),
+    "compare": _LazyCommand(
+        "ycsbpy.cli.subcommands.compare:compare", "Compare new runs with old ones to detect regressions."
+    ),
+    "shell": _LazyCommand(
+        "ycsbpy.cli.subcommands.shell:shell", "Read and write single records interactively or from a pipe."
+    ),
     "playground": _LazyCommand(
-        "ycsbpy.cli.cmd_playground:playground", "Start and manage a TiKV cluster on this machine."
+        "ycsbpy.cli.subcommands.playground:playground", "Start and manage a TiKV cluster on this machine."
     ),
-    "top": _LazyCommand("ycsbpy.cli.cmd_top:top", "Show Regions and leaders per store, live."),
-    "walk": _LazyCommand("ycsbpy.cli.cmd_walk:walk", "Run TiKV's scale-out tutorial and verify each step."),
+    "top": _LazyCommand("ycsbpy.cli.subcommands.top:top", "Show Regions and leaders per store, live."),
+    "walk": _LazyCommand("ycsbpy.cli.subcommands.walk:walk", "Run TiKV's scale-out tutorial and verify each step."),
     "verify": _LazyCommand(
-        "ycsbpy.cli.cmd_verify:verify", "Verify that a cluster is replicated, balanced and complete."
+        "ycsbpy.cli.subcommands.verify:verify", "Verify that a cluster is replicated, balanced and complete."
     ),
-    "chaos": _LazyCommand("ycsbpy.cli.cmd_chaos:chaos", "Inject faults during a workload and check consistency."),
-    "ceiling": _LazyCommand("ycsbpy.cli.cmd_ceiling:ceiling", "Measure how much load this machine can generate."),
-    "explain": _LazyCommand("ycsbpy.cli.cmd_explain:explain_command", "Show what a load and a run would do."),
-    "trace": _LazyCommand("ycsbpy.cli.cmd_trace:trace", "Print the operations of a workload as JSON lines."),
-    "replay": _LazyCommand("ycsbpy.cli.cmd_trace:replay", "Run the operations of a trace and measure them."),
-    "properties": _LazyCommand("ycsbpy.cli.cmd_properties:properties", "List and describe properties."),
-    "doctor": _LazyCommand("ycsbpy.cli.cmd_doctor:doctor", "Check the installation and the machine."),
+    "chaos": _LazyCommand(
+        "ycsbpy.cli.subcommands.chaos:chaos", "Inject faults during a workload and check consistency."
+    ),
+    "ceiling": _LazyCommand(
+        "ycsbpy.cli.subcommands.ceiling:ceiling", "Measure how much load this machine can generate."
+    ),
+    "explain": _LazyCommand("ycsbpy.cli.subcommands.explain:explain_command", "Show what a load and a run would do."),
+    "trace": _LazyCommand(
+        "ycsbpy.cli.subcommands.trace_replay:trace", "Print the operations of a workload as JSON lines."
+    ),
+    "replay": _LazyCommand(
+        "ycsbpy.cli.subcommands.trace_replay:replay", "Run the operations of a trace and measure them."
+    ),
+    "properties": _LazyCommand("ycsbpy.cli.subcommands.properties:properties", "List and describe properties."),
+    "doctor": _LazyCommand("ycsbpy.cli.subcommands.doctor:doctor", "Check the installation and the machine."),
     "completion": _LazyCommand(
-        "ycsbpy.cli.cmd_completion:completion", "Print the completion script for bash, zsh or fish."
+        "ycsbpy.cli.subcommands.completion:completion", "Print the completion script for bash, zsh or fish."
     ),
-    "clean": _LazyCommand("ycsbpy.cli.cmd_playground:clean", "Stop playgrounds and remove their data."),
+    "clean": _LazyCommand("ycsbpy.cli.subcommands.playground:clean", "Stop playgrounds and remove their data."),
 }
 _COMMAND_GROUPS = {
     "Run a benchmark": ("load", "run", "drop", "replay"),
@@ -76,7 +96,7 @@ class LazyGroup(click.Group):
 
     def main(self, *args: Any, **kwargs: Any) -> Any:
         if COMPLETION_ENV_VAR in os.environ:
-            import_module("ycsbpy.cli.completion_scripts")  # registers our completion scripts
+            import_module("ycsbpy.cli.completion.scripts")  # registers our completion scripts
         return super().main(*args, **kwargs)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
@@ -121,7 +141,7 @@ class LazyGroup(click.Group):
         if args[:1] == ["help"] and args[1:]:
             args = [*args[1:], "--help"]
         if args and args[0] not in COMMANDS and not ctx.resilient_parsing:
-            from ycsbpy.cli.other_words import command_hint
+            from ycsbpy.cli.flags.hints import command_hint
 
             ctx.fail(f'unknown command "{args[0]}"{command_hint(args[0], COMMANDS)}')
         name, command, rest = super().resolve_command(ctx, args)
@@ -144,7 +164,7 @@ class LazyGroup(click.Group):
         except YcsbpyError as error:
             raise CliError(error) from error
         except click.UsageError as error:  # the message may quote an argument
-            from ycsbpy.cli.other_words import with_hint
+            from ycsbpy.cli.flags.hints import with_hint
 
             if type(error).show is not click.UsageError.show:  # click uses this subclass to show a group's help
                 raise

@@ -21,10 +21,10 @@ def main() -> None:
     if sys.argv[1:] == ["--version"] and _print_version():
         return
     os.environ.setdefault("GRPC_VERBOSITY", "NONE")  # otherwise gRPC prints its own messages
-    from ycsbpy.cli import output
     from ycsbpy.cli.app import app
+    from ycsbpy.cli.terminal import streams
 
-    output.install_stream_guards()
+    streams.install_stream_guards()
 
     signal.signal(signal.SIGINT, signal.default_int_handler)
     app(prog_name="go-ycsb" if sys.argv[0].rpartition("/")[2] == "go-ycsb" else "ycsbpy")

@@ -15,7 +15,7 @@ import pytest
 from processes import until
 from terminal import Terminal
 
-from ycsbpy.cli import output
+from ycsbpy.cli.terminal import streams
 from ycsbpy.processes.child import python_environment
 from ycsbpy.report.document import read_document
 
@@ -112,11 +112,11 @@ def test_only_the_newest_lines_wait(
     messages = tmp_path / "stderr"
     os.set_blocking(full[1].fileno(), False)  # other programs that write to the same pipe can do this
     with full[1], open(full[1].fileno(), "w", closefd=False) as stdout, messages.open("w") as stderr:
-        monkeypatch.setattr(output, "MAX_QUEUED_WRITES", 3)
+        monkeypatch.setattr(streams, "MAX_QUEUED_WRITES", 3)
         monkeypatch.setattr(sys, "stdout", stdout)
         monkeypatch.setattr(sys, "stderr", stderr)
-        output.install_stream_guards()
-        with output.tolerate_output_errors(lambda error: pytest.fail(str(error))):
+        streams.install_stream_guards()
+        with streams.tolerate_output_errors(lambda error: pytest.fail(str(error))):
             for number in range(10):
                 click.echo(number)
             full[0].read(SIZE)

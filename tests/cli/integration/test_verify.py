@@ -15,8 +15,8 @@ from processes import until
 from terminal import CTRL_C, Terminal
 
 import ycsbpy
-from ycsbpy.cli import cmd_verify
 from ycsbpy.cli.app import app
+from ycsbpy.cli.subcommands import verify as cmd_verify
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.snapshot import Snapshot, take_snapshot

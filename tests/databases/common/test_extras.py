@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from ycsbpy import make_config
-from ycsbpy.cli import checkup
+from ycsbpy.cli.subcommands import doctor_checks
 from ycsbpy.drivers.server_names import SERVERS
 
 EXTRAS = tomllib.loads((Path(__file__).parents[3] / "pyproject.toml").read_text())["project"]["optional-dependencies"]
@@ -36,6 +36,6 @@ def test_the_doctor_checks_the_whole_extra(scramp, state, monkeypatch):
         return scramp if package == "scramp" else installed(package)
 
     monkeypatch.setattr(importlib.metadata, "version", version)
-    (check,) = [check for check in checkup.check_drivers(make_config()) if check.name == "driver pg"]
+    (check,) = [check for check in doctor_checks.check_drivers(make_config()) if check.name == "driver pg"]
     assert check.state == state
     assert check.text.endswith(shlex.join(EXTRAS["pg"])) == (state == "warn")

@@ -6,8 +6,8 @@ import pytest
 from click.testing import CliRunner
 from processes import reserved_port
 
-from ycsbpy.cli import complete_words
 from ycsbpy.cli.app import app
+from ycsbpy.cli.completion import completers
 from ycsbpy.config import load_config, make_config
 from ycsbpy.databases.mysql.driver import _MysqlDialect
 from ycsbpy.databases.mysql.login import explain_login_error
@@ -181,7 +181,7 @@ def test_the_files_of_tls_are_found_as_by_go_ycsb(certificates, monkeypatch, tmp
 def test_the_properties_of_a_driver_are_listed_and_completed():
     assert "pg.sslmode" in CliRunner().invoke(app, "properties cockroach").stdout
     assert "round-robin" in CliRunner().invoke(app, "properties tidb.instances").stdout
-    assert [item.value for item in complete_words.complete_properties(None, None, "mysql.po")] == ["mysql.port="]
+    assert [item.value for item in completers.complete_properties(None, None, "mysql.po")] == ["mysql.port="]
 
 
 def test_mysql_with_require_secure_transport_gets_a_hint():

@@ -9,8 +9,8 @@ import base64
 import json
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.cli.columns import format_columns
 from ycsbpy.cli.shell.language import COMMANDS, escape_bytes, quote_bytes
+from ycsbpy.cli.terminal.columns import format_columns
 from ycsbpy.config.masking import safe_text
 
 if TYPE_CHECKING:

@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli import checkup, echo
-from ycsbpy.cli.checkup import CheckStatus, DoctorCheck
-from ycsbpy.cli.options import configured_pd_endpoints, pd_option
-from ycsbpy.cli.tls import tls_options
-from ycsbpy.cli.userfile import find_user_properties
-from ycsbpy.cli.variables import list_env_vars
+from ycsbpy.cli.flags.env_vars import list_env_vars
+from ycsbpy.cli.flags.options import configured_pd_endpoints, pd_option
+from ycsbpy.cli.flags.tls import tls_options
+from ycsbpy.cli.subcommands import doctor_checks
+from ycsbpy.cli.subcommands.doctor_checks import CheckStatus, DoctorCheck
+from ycsbpy.cli.terminal import echo
+from ycsbpy.cli.user_properties import find_user_properties
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.errors import DriverError, of_exit_code
 from ycsbpy.version import __version__
@@ -57,19 +58,19 @@ def doctor(ctx: click.Context, pd: str | None, as_json: bool, tls: TlsFiles | No
 
 
 def _run_all_checks(ctx: click.Context, endpoints: tuple[str, ...], tls: TlsFiles | None) -> list[DoctorCheck]:
-    user_file_check, config = checkup.check_user_properties(find_user_properties())
+    user_file_check, config = doctor_checks.check_user_properties(find_user_properties())
     names = _flag_env_vars(ctx)
     return [
-        *checkup.check_installation(),
+        *doctor_checks.check_installation(),
         user_file_check,
-        *([] if names is None else checkup.check_environment(names)),
-        *checkup.check_drivers(config),
-        checkup.check_open_files(),
-        checkup.check_cores(),
-        checkup.check_clock(),
-        *checkup.check_folders(state_folder()),
-        *checkup.check_programs(),
-        *asyncio.run(checkup.check_pd(endpoints, config, tls)),
+        *([] if names is None else doctor_checks.check_environment(names)),
+        *doctor_checks.check_drivers(config),
+        doctor_checks.check_open_files(),
+        doctor_checks.check_cores(),
+        doctor_checks.check_clock(),
+        *doctor_checks.check_folders(state_folder()),
+        *doctor_checks.check_programs(),
+        *asyncio.run(doctor_checks.check_pd(endpoints, config, tls)),
     ]
 
 

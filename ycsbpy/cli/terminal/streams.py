@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 import click
 
-from ycsbpy.cli.echo import CliError
+from ycsbpy.cli.terminal.echo import CliError
 from ycsbpy.errors import RunError
 from ycsbpy.report.writing_thread import WritingThread
 

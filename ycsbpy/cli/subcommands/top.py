@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.keys import quit_key_listener
-from ycsbpy.cli.options import connect_to_pd, pd_option
-from ycsbpy.cli.time_flags import DurationRange
-from ycsbpy.cli.tls import tls_options
-from ycsbpy.cli.top_screen import format_store_table, live_cluster_view
+from ycsbpy.cli.flags.duration_type import DurationRange
+from ycsbpy.cli.flags.options import connect_to_pd, pd_option
+from ycsbpy.cli.flags.tls import tls_options
+from ycsbpy.cli.terminal.cluster_view import format_store_table, live_cluster_view
+from ycsbpy.cli.terminal.keyboard import quit_key_listener
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.timeline import Timeline, fetch_sample
 from ycsbpy.wording import format_count

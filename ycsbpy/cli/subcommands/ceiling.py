@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 import click
 
 from ycsbpy import api
-from ycsbpy.cli import complete_words
-from ycsbpy.cli.time_flags import DurationRange
+from ycsbpy.cli.completion import completers
+from ycsbpy.cli.flags.duration_type import DurationRange
 from ycsbpy.config import load_config
 from ycsbpy.ops import Phase
 from ycsbpy.processes.cpus import usable_cores
@@ -47,11 +47,11 @@ class PeakThroughput:
 
 @click.command()
 @click.option("-P", "--property-file", "files", multiple=True, default=("workloada",), metavar="FILE",
-              shell_complete=complete_words.complete_property_files,
+              shell_complete=completers.complete_property_files,
               help="The workload, as for run. [default: workloada]")  # fmt: skip
 @click.option("-p", "--prop", "properties", multiple=True, metavar="NAME=VALUE", help="Set a property of the "
                                                                                       "workload.",
-              shell_complete=complete_words.complete_properties)  # fmt: skip
+              shell_complete=completers.complete_properties)  # fmt: skip
 @click.option("--seconds", type=DurationRange(0.1, 3600), default=2.0, show_default=True,
               help="Duration of each measurement.")  # fmt: skip
 @click.option("--json", "as_json", is_flag=True, help="Print the results as JSON.")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli.options import (
+from ycsbpy.cli.flags.options import (
     FILE_TYPE,
     BenchArguments,
     bench_options,
@@ -72,7 +72,7 @@ def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: 
     if dry_run:
         _dry_run("load", arguments, workers=workers, resume=resume)
     else:
-        from ycsbpy.cli.job_report import execute_load
+        from ycsbpy.cli.job_runner import execute_load
 
         execute_load(arguments, workers, resume=resume)
 
@@ -99,12 +99,12 @@ def run(
     if dry_run:
         _dry_run("run", arguments, workers=workers, baseline=baseline, junit_file=junit_file)
     else:
-        from ycsbpy.cli.job_report import execute_run
+        from ycsbpy.cli.job_runner import execute_run
 
         execute_run(arguments, workers, baseline, junit_file)
 
 
 def _dry_run(command: Command, arguments: BenchArguments, **options: Any) -> None:
-    from ycsbpy.cli import cmd_explain
+    from ycsbpy.cli.subcommands import explain
 
-    cmd_explain.dry_run(command, arguments, **options)
+    explain.dry_run(command, arguments, **options)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from ycsbpy.cli.options import FILE_TYPE
+from ycsbpy.cli.flags.options import FILE_TYPE
 
 __all__ = ["merge"]
 

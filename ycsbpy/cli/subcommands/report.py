@@ -6,8 +6,8 @@ from functools import partial
 
 import click
 
-from ycsbpy.cli import echo
-from ycsbpy.cli.options import FILE_TYPE, warn_of_wrong_extension
+from ycsbpy.cli.flags.options import FILE_TYPE, warn_of_wrong_extension
+from ycsbpy.cli.terminal import echo
 
 __all__ = ["report"]
 

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli import echo
-from ycsbpy.cli.options import FILE_TYPE, fail_on_option, report_option
+from ycsbpy.cli.flags.options import FILE_TYPE, fail_on_option, report_option
+from ycsbpy.cli.terminal import echo
 from ycsbpy.commands import compare_reports
 from ycsbpy.errors import UsageError
 from ycsbpy.report.file_names import files_written_message

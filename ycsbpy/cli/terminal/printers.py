@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.echo import wrap_for_terminal
+from ycsbpy.cli.terminal.echo import wrap_for_terminal
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import Latency

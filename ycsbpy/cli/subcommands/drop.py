@@ -6,9 +6,9 @@ import sys
 
 import click
 
-from ycsbpy.cli import echo
-from ycsbpy.cli.options import BenchArguments, database_options
-from ycsbpy.cli.signals import sigterm_as_interrupt
+from ycsbpy.cli.flags.options import BenchArguments, database_options
+from ycsbpy.cli.terminal import echo
+from ycsbpy.cli.terminal.signals import sigterm_as_interrupt
 from ycsbpy.errors import RunError, UsageError
 
 __all__ = ["drop"]

@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli import echo
-from ycsbpy.cli.options import (
+from ycsbpy.cli.flags.options import (
     MEASUREMENT_FLAGS,
     BenchArguments,
     bench_options,
@@ -18,6 +17,7 @@ from ycsbpy.cli.options import (
     set_help,
     warmup_option,
 )
+from ycsbpy.cli.terminal import echo
 from ycsbpy.config.stages import mean_rate
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli import echo
-from ycsbpy.cli.options import (
+from ycsbpy.cli.flags.duration_type import DurationRange
+from ycsbpy.cli.flags.fraction_type import FRACTION_TYPE
+from ycsbpy.cli.flags.options import (
     FILE_TYPE,
     BenchArguments,
     bench_options,
@@ -21,12 +22,11 @@ from ycsbpy.cli.options import (
     remove_options,
     workers_option,
 )
-from ycsbpy.cli.progress import ProgressLine, progress_observer
-from ycsbpy.cli.share_flags import FRACTION_TYPE
-from ycsbpy.cli.signals import sigterm_as_interrupt
-from ycsbpy.cli.time_flags import DurationRange
-from ycsbpy.cli.tls import tls_options
-from ycsbpy.cli.top_screen import format_store_table
+from ycsbpy.cli.flags.tls import tls_options
+from ycsbpy.cli.terminal import echo
+from ycsbpy.cli.terminal.cluster_view import format_store_table
+from ycsbpy.cli.terminal.progress import ProgressLine, progress_observer
+from ycsbpy.cli.terminal.signals import sigterm_as_interrupt
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.verification import BALANCED_WITHIN_S, REST_S, STABLE_S, verify_balance, verify_replication
 from ycsbpy.wording import format_count

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.options import BenchArguments, database_options
+from ycsbpy.cli.flags.options import BenchArguments, database_options
 from ycsbpy.cli.shell.database import ShellDatabase
 from ycsbpy.cli.shell.prompt import prompt_lines
 from ycsbpy.cli.shell.shell import Shell

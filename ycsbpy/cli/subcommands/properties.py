@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli import complete_words
-from ycsbpy.cli.columns import format_columns
+from ycsbpy.cli.completion import completers
+from ycsbpy.cli.terminal.columns import format_columns
 from ycsbpy.config.describe import describe_allowed_values, other_tools_list, unsupported_values
 from ycsbpy.config.properties import PROPERTIES, find_property
 from ycsbpy.errors import UsageError, did_you_mean
@@ -27,7 +27,7 @@ MAX_LINE_WIDTH = 100
 
 
 @click.command()
-@click.argument("name", required=False, shell_complete=complete_words.complete_property_names)
+@click.argument("name", required=False, shell_complete=completers.complete_property_names)
 @click.option("--search", metavar="TEXT", help="Show properties with this text in their name or meaning.")
 @click.option("--json", "as_json", is_flag=True, help="Print as JSON.")
 def properties(name: str | None, search: str | None, as_json: bool) -> None:

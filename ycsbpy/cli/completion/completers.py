@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 from click.shell_completion import CompletionItem
 
-from ycsbpy.cli.completion_scripts import NO_TRAILING_SPACE, SHELLS
-from ycsbpy.cli.userfile import find_user_properties
+from ycsbpy.cli.completion.scripts import NO_TRAILING_SPACE, SHELLS
+from ycsbpy.cli.user_properties import find_user_properties
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence

@@ -8,11 +8,11 @@ from typing import Any
 
 import click
 
-from ycsbpy.cli import echo
-from ycsbpy.cli.cmd_verify import verify_logged_writes
-from ycsbpy.cli.job_report import run_and_report
-from ycsbpy.cli.options import FILE_TYPE, BenchArguments, playground_options, report_option
-from ycsbpy.cli.time_flags import DurationRange
+from ycsbpy.cli.flags.duration_type import DurationRange
+from ycsbpy.cli.flags.options import FILE_TYPE, BenchArguments, playground_options, report_option
+from ycsbpy.cli.job_runner import run_and_report
+from ycsbpy.cli.subcommands.verify import verify_logged_writes
+from ycsbpy.cli.terminal import echo
 from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.chaos_plan import ChaosPlan
 from ycsbpy.errors import UsageError

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli.echo import notify, wrap_for_terminal
-from ycsbpy.cli.options import FILE_TYPE, playground_options, report_option
-from ycsbpy.cli.progress import ProgressLine, progress_observer
-from ycsbpy.cli.share_flags import FRACTION_TYPE
-from ycsbpy.cli.signals import sigterm_as_interrupt
-from ycsbpy.cli.time_flags import DurationRange
-from ycsbpy.cli.top_screen import live_cluster_view
+from ycsbpy.cli.flags.duration_type import DurationRange
+from ycsbpy.cli.flags.fraction_type import FRACTION_TYPE
+from ycsbpy.cli.flags.options import FILE_TYPE, playground_options, report_option
+from ycsbpy.cli.terminal.cluster_view import live_cluster_view
+from ycsbpy.cli.terminal.echo import notify, wrap_for_terminal
+from ycsbpy.cli.terminal.progress import ProgressLine, progress_observer
+from ycsbpy.cli.terminal.signals import sigterm_as_interrupt
 from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.walk import Plan
 from ycsbpy.commands.walk import walk as go

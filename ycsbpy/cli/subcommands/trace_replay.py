@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from ycsbpy.cli import complete_words, echo
-from ycsbpy.cli.job_report import run_and_report
-from ycsbpy.cli.options import MEASUREMENT_FLAGS, BenchArguments, bench_options, remove_options
+from ycsbpy.cli.completion import completers
+from ycsbpy.cli.flags.options import MEASUREMENT_FLAGS, BenchArguments, bench_options, remove_options
+from ycsbpy.cli.job_runner import run_and_report
+from ycsbpy.cli.terminal import echo
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import MAX_COUNT
@@ -143,4 +144,4 @@ def replay(arguments: BenchArguments, files: list[Path], **how: Any) -> None:
         run_and_report(job, arguments)
 
 
-replay.params.append(click.Argument(["more"], nargs=-1, metavar="", shell_complete=complete_words.complete_files))
+replay.params.append(click.Argument(["more"], nargs=-1, metavar="", shell_complete=completers.complete_files))

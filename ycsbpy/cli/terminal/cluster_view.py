@@ -6,7 +6,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ycsbpy.cli.columns import format_columns
+from ycsbpy.cli.terminal.columns import format_columns
 from ycsbpy.wording import format_clock, format_count
 
 if TYPE_CHECKING:

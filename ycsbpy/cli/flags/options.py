@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli import complete_words, echo
-from ycsbpy.cli.time_flags import DurationRange
-from ycsbpy.cli.userfile import find_user_properties
-from ycsbpy.cli.variables import RepeatableOption, SharedOption, with_env_origin
+from ycsbpy.cli.completion import completers
+from ycsbpy.cli.flags.duration_type import DurationRange
+from ycsbpy.cli.flags.env_vars import RepeatableOption, SharedOption, with_env_origin
+from ycsbpy.cli.terminal import echo
+from ycsbpy.cli.user_properties import find_user_properties
 from ycsbpy.deprecated import keep_old_flag
 from ycsbpy.errors import ClusterError, UsageError
 
@@ -73,7 +74,7 @@ class _FileNameType(click.ParamType):  # type: ignore[type-arg]  # only later ve
         return value or self.fail("is empty; write the name of a file", param, ctx)
 
     def shell_complete(self, ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
-        return complete_words.complete_files(ctx, param, incomplete)
+        return completers.complete_files(ctx, param, incomplete)
 
 
 FILE_TYPE = _FileNameType()
@@ -120,7 +121,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add the DB argument and the table and property flags to a command, which receives ``BenchArguments``."""
 
     @click.argument(
-        "database", metavar="[DB|URL|SCENARIO.py]", default="tikv", shell_complete=complete_words.complete_databases
+        "database", metavar="[DB|URL|SCENARIO.py]", default="tikv", shell_complete=completers.complete_databases
     )
     @click.option(
         "-P",
@@ -131,7 +132,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         multiple=True,
         metavar="FILE",
         help=PROPERTY_FILE_HELP,
-        shell_complete=complete_words.complete_property_files,
+        shell_complete=completers.complete_property_files,
     )
     @click.option(
         "-p",
@@ -141,7 +142,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         multiple=True,
         metavar="NAME=VALUE",
         help=PROPERTY_HELP,
-        shell_complete=complete_words.complete_properties,
+        shell_complete=completers.complete_properties,
     )
     @partial(pd_option, text=WORKLOAD_PD_HELP)
     @click.option(
@@ -149,7 +150,7 @@ def database_options(command: Callable[..., None]) -> Callable[..., None]:
         cls=SharedOption,
         metavar="NAME",
         help="Table to use. [default: usertable]",
-        shell_complete=complete_words.complete_tables,
+        shell_complete=completers.complete_tables,
     )
     @click.option(
         "--ignore-manifest",
@@ -491,7 +492,7 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
         [
             click.option("--kv", type=click.IntRange(1, 100), default=3, show_default=True, metavar="N",
                          help="Number of stores."),
-            click.option("--backend", default="auto", metavar="NAME", shell_complete=complete_words.complete_backends,
+            click.option("--backend", default="auto", metavar="NAME", shell_complete=completers.complete_backends,
                          help="auto, tiup, binaries or minicluster. [default: auto]"),
             click.option("--pd.port", "pd_port", type=PORT_TYPE,
                          help="PD's port. [default: 2379 or the next free port]"),
@@ -499,7 +500,7 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
                          help="The first store's port. [default: 20160 or the next free port]"),
             click.option("--region-split-size", callback=_parse_split_size, metavar="SIZE",
                          help="Split Regions at this size, for example 16MB."),
-            click.option("-T", "--tag", default="", metavar="TAG", shell_complete=complete_words.complete_tags,
+            click.option("-T", "--tag", default="", metavar="TAG", shell_complete=completers.complete_tags,
                          help="Name of the playground. Its data are kept for the next start."),
             click.option("--version", default="", metavar="VERSION", help="TiKV version for TiUP, such as v8.5.0."),
             click.option("--bin-dir", type=PATH_TYPE, metavar="DIR",
@@ -524,7 +525,7 @@ def playground_options(command: Callable[..., None]) -> Callable[..., None]:
 def pd_option(command: Callable[..., None], text: str = PD_HELP) -> Callable[..., None]:
     """Add the flag ``--pd``, with ``text`` as its help."""
     option = click.option(
-        "--pd", cls=SharedOption, metavar="HOST:PORT", help=text, shell_complete=complete_words.complete_pd_addresses
+        "--pd", cls=SharedOption, metavar="HOST:PORT", help=text, shell_complete=completers.complete_pd_addresses
     )
     return option(command)
 

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli import complete_words
-from ycsbpy.cli.columns import format_columns
-from ycsbpy.cli.echo import notify, wrap_for_terminal
-from ycsbpy.cli.options import playground_options
-from ycsbpy.cli.time_flags import DurationRange
+from ycsbpy.cli.completion import completers
+from ycsbpy.cli.flags.duration_type import DurationRange
+from ycsbpy.cli.flags.options import playground_options
+from ycsbpy.cli.terminal.columns import format_columns
+from ycsbpy.cli.terminal.echo import notify, wrap_for_terminal
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Display, Phase, Row, Spec
@@ -102,7 +102,7 @@ tag_option = click.option(
     "--tag",
     default="",
     metavar="TAG",
-    shell_complete=complete_words.complete_tags,
+    shell_complete=completers.complete_tags,
     help="The playground's name, if several are running.",
 )
 
@@ -185,7 +185,7 @@ def ps(as_json: bool) -> None:
 
 
 @click.command()
-@click.argument("tags", metavar="[TAG]...", nargs=-1, shell_complete=complete_words.complete_tags)
+@click.argument("tags", metavar="[TAG]...", nargs=-1, shell_complete=completers.complete_tags)
 @click.option("--all", "everything", is_flag=True, help="All your playgrounds, including running ones.")
 def clean(tags: Sequence[str], everything: bool) -> None:
     """Stop playgrounds and remove all their files, including the data."""

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.echo import notify, wrap_for_terminal
+from ycsbpy.cli.terminal.echo import notify, wrap_for_terminal
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.report.live import format_progress, make_live_progress
 from ycsbpy.wording import format_count

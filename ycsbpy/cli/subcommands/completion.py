@@ -7,15 +7,15 @@ from pathlib import PurePath
 
 import click
 
-from ycsbpy.cli import complete_words
-from ycsbpy.cli.completion_scripts import SHELLS
+from ycsbpy.cli.completion import completers
+from ycsbpy.cli.completion.scripts import SHELLS
 from ycsbpy.errors import UsageError, did_you_mean
 
 __all__ = ["completion"]
 
 
 @click.command()
-@click.argument("shell", required=False, metavar="[bash|zsh|fish]", shell_complete=complete_words.complete_shells)
+@click.argument("shell", required=False, metavar="[bash|zsh|fish]", shell_complete=completers.complete_shells)
 @click.pass_context
 def completion(ctx: click.Context, shell: str | None) -> None:
     """Print the shell script that completes commands, flags, properties and their values.

@@ -10,10 +10,17 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ycsbpy.cli import echo
-from ycsbpy.cli.options import FILE_TYPE, bench_options, pre_split_option, remove_options, warmup_option, workers_option
-from ycsbpy.cli.signals import exit_immediately
-from ycsbpy.cli.time_flags import DurationRange
+from ycsbpy.cli.flags.duration_type import DurationRange
+from ycsbpy.cli.flags.options import (
+    FILE_TYPE,
+    bench_options,
+    pre_split_option,
+    remove_options,
+    warmup_option,
+    workers_option,
+)
+from ycsbpy.cli.terminal import echo
+from ycsbpy.cli.terminal.signals import exit_immediately
 from ycsbpy.config.masking import safe_text
 from ycsbpy.experiment.data_plan import DataPlan
 from ycsbpy.experiment.folder import SweepFolder
@@ -30,7 +37,7 @@ from ycsbpy.runner.stop import StopSignal
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.cli.options import BenchArguments
+    from ycsbpy.cli.flags.options import BenchArguments
     from ycsbpy.config import Config
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import Progress

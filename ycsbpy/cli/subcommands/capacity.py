@@ -6,15 +6,15 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.cmd_load_run import ci_options
-from ycsbpy.cli.job_report import run_and_report
-from ycsbpy.cli.options import bench_options, remove_options, set_help, workers_option
-from ycsbpy.cli.time_flags import DurationRange
+from ycsbpy.cli.flags.duration_type import DurationRange
+from ycsbpy.cli.flags.options import bench_options, remove_options, set_help, workers_option
+from ycsbpy.cli.job_runner import run_and_report
+from ycsbpy.cli.subcommands.load_run import ci_options
 from ycsbpy.commands.find_capacity import capacity_job, capacity_search
 from ycsbpy.fleet.workers import make_worker_executor
 
 if TYPE_CHECKING:
-    from ycsbpy.cli.options import BenchArguments
+    from ycsbpy.cli.flags.options import BenchArguments
     from ycsbpy.jobs.baseline import Baseline
 
 _RUN_ONLY_FLAGS = {"target", "stages", "catchup", "interval", "slo_abort", "shard", "start_at", "exporter", "hlog",

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ycsbpy.cli.output import tolerate_output_errors
-from ycsbpy.cli.printers import printer_for
-from ycsbpy.cli.signals import exit_immediately, ignore_first_interrupt, sigterm_as_interrupt
+from ycsbpy.cli.terminal.printers import printer_for
+from ycsbpy.cli.terminal.signals import exit_immediately, ignore_first_interrupt, sigterm_as_interrupt
+from ycsbpy.cli.terminal.streams import tolerate_output_errors
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.workers import make_worker_executor
 from ycsbpy.jobs.bench import exit_error, run_job
@@ -27,8 +27,8 @@ from ycsbpy.runner.stop import StopSignal
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from ycsbpy.cli.options import BenchArguments
-    from ycsbpy.cli.printers import ResultPrinter
+    from ycsbpy.cli.flags.options import BenchArguments
+    from ycsbpy.cli.terminal.printers import ResultPrinter
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.job import Job, JobExecutor
     from ycsbpy.measure.problems import Problem

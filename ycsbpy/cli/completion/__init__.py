@@ -1,0 +1,1 @@
+"""Tab completion of the ``ycsbpy`` command in bash, zsh and fish."""

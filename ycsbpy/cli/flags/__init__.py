@@ -1,0 +1,1 @@
+"""Flags that several commands share, with their value types, environment variables, help and typo hints."""

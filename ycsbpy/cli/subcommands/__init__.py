@@ -1,0 +1,1 @@
+"""The subcommands of ``ycsbpy``. ``cli/app.py`` imports each module only when its command is used."""

@@ -1,0 +1,1 @@
+"""Terminal input and output: messages, progress, results, key presses and signals."""
