@@ -12,7 +12,7 @@ import pytest
 from ycsbpy.cluster import statedir
 from ycsbpy.cluster.cleanup import clean
 from ycsbpy.cluster.host import DATA_LOCK, Host, ParentProcess, _lock_data_dir
-from ycsbpy.cluster.marker import MARKER_FILE, read_marker
+from ycsbpy.cluster.marker_file import MARKER_FILE, read_marker
 from ycsbpy.cluster.topology import Instance, Phase, Role, Spec, Topology
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.child import ProcessSupervisor

@@ -11,7 +11,7 @@ import pytest
 from ycsbpy.cluster.backends import local_processes
 from ycsbpy.cluster.backends.base import BackendContext
 from ycsbpy.cluster.backends.local_processes import LaunchSpec, ProcessBackend, describe_exit_status, local_environment
-from ycsbpy.cluster.marker import read_marker, write_marker
+from ycsbpy.cluster.marker_file import read_marker, write_marker
 from ycsbpy.cluster.topology import Role, Spec, Topology
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.pd_http import StoreView
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from ycsbpy.cluster.tikv import ServerLayout
+    from ycsbpy.cluster.server_config import ServerLayout
 
 
 class Pd:

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ycsbpy.cluster.tikv import (
+from ycsbpy.cluster.server_config import (
     ServerLayout,
     format_size,
     merge_configs,

@@ -10,7 +10,7 @@ from releases import RELEASED, RELEASES, unpacked
 from ycsbpy import make_config, read_document, write_document
 from ycsbpy.cli.app import app
 from ycsbpy.cluster import statedir
-from ycsbpy.cluster.marker import read_marker
+from ycsbpy.cluster.marker_file import read_marker
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.formats import Format
 from ycsbpy.jobs.strict_checks import workload_from_write_logs

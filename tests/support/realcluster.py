@@ -16,9 +16,9 @@ from pdhelp import pd_get, pd_post
 from processes import until
 from standins import free_port
 
-from ycsbpy.cluster import tikv
+from ycsbpy.cluster import server_config
 from ycsbpy.cluster.backends.local_processes import SHUTDOWN_SIGNAL, local_environment
-from ycsbpy.cluster.tikv import ServerLayout
+from ycsbpy.cluster.server_config import ServerLayout
 from ycsbpy.config.tls import TlsFiles
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster.cluster import RunningStore
@@ -51,7 +51,7 @@ def has_real_programs() -> bool:
 
 needs_real_programs = pytest.mark.skipif(bool(missing_programs()), reason=f"it needs a real TiKV: {missing_programs()}")
 
-FEW_FILES = {name: tikv.TIKV_CONFIG[name] for name in ("rocksdb", "raftdb")}
+FEW_FILES = {name: server_config.TIKV_CONFIG[name] for name in ("rocksdb", "raftdb")}
 UP_S = 120.0
 """The time limit for starting the cluster. The elections of a real TiKV take ten to twenty seconds."""
 
@@ -74,7 +74,7 @@ class RealCluster:
         certificates: Path | None = None,
     ) -> None:
         self.folder = folder
-        self._settings = tikv.merge_configs(FEW_FILES, settings or {})
+        self._settings = server_config.merge_configs(FEW_FILES, settings or {})
         self._certificates = certificates
         self.tls = (
             None
@@ -121,8 +121,8 @@ class RealCluster:
     def _start_pd(self) -> None:
         security = self._security("cacert-path", "cert-path", "key-path")
         replicas = {"replication": {"max-replicas": min(3, len(self._places))}}
-        config = tikv.write_toml(self._pd.folder / "pd.toml", tikv.pd_config(security | replicas))
-        self.pd = self._start(self._pd, tikv.pd_command(self._programs[PD_SERVER], self._pd, config))
+        config = server_config.write_toml(self._pd.folder / "pd.toml", server_config.pd_config(security | replicas))
+        self.pd = self._start(self._pd, server_config.pd_command(self._programs[PD_SERVER], self._pd, config))
         assert until(self.http().healthy, UP_S), f"PD has no leader; see {self._pd.folder}"
 
     def _security(self, ca: str, cert: str, key: str) -> dict[str, Any]:
@@ -138,8 +138,12 @@ class RealCluster:
 
     def _start_store(self, place: ServerLayout) -> Child:
         security = self._security("ca-path", "cert-path", "key-path")
-        config = tikv.write_toml(place.folder / "tikv.toml", tikv.merge_configs(self._settings, security))
-        return self._start(place, tikv.tikv_command(self._programs[TIKV_SERVER], place, (self.pd_address,), config))
+        config = server_config.write_toml(
+            place.folder / "tikv.toml", server_config.merge_configs(self._settings, security)
+        )
+        return self._start(
+            place, server_config.tikv_command(self._programs[TIKV_SERVER], place, (self.pd_address,), config)
+        )
 
     def _start(self, place: ServerLayout, command: list[str]) -> Child:
         if self._certificates is not None:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from realcluster import PD_SERVER, TIKV_SERVER, RealCluster
 
-from ycsbpy.cluster.tikv import merge_configs
+from ycsbpy.cluster.server_config import merge_configs
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.minicluster import MiniCluster
 

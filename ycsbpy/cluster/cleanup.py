@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.cluster import control, statedir
 from ycsbpy.cluster.host import DATA_LOCK
-from ycsbpy.cluster.marker import MARKER_FILE, read_marker
+from ycsbpy.cluster.marker_file import MARKER_FILE, read_marker
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.processes import reaper
 

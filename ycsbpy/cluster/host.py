@@ -31,7 +31,7 @@ from ycsbpy.cluster import backends, monitor, statedir
 from ycsbpy.cluster.backends.base import BackendContext
 from ycsbpy.cluster.control import ControlServer, dumps
 from ycsbpy.cluster.logs import save_logs
-from ycsbpy.cluster.marker import read_marker, write_marker
+from ycsbpy.cluster.marker_file import read_marker, write_marker
 from ycsbpy.cluster.ports import PortRegistry, default_port
 from ycsbpy.cluster.topology import Display, Instance, Phase, Role, Row, Spec, Topology
 from ycsbpy.errors import ClusterError, Interrupted, UsageError, YcsbpyError

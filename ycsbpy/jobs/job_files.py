@@ -66,7 +66,7 @@ def _is_path_used(config: Config, name: str) -> bool:
 
 def playground_files(spec: Spec) -> list[NamedFile]:
     """Return the programs, configuration files and state file of a playground that the command starts."""
-    from ycsbpy.cluster.marker import MARKER_FILE
+    from ycsbpy.cluster.marker_file import MARKER_FILE
 
     programs = files_with_role("a program", spec.pd_binpath, spec.kv_binpath, spec.tiup)
     if spec.bin_dir:

@@ -481,7 +481,7 @@ def fail_on_option(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def _parse_split_size(_ctx: click.Context, _parameter: click.Parameter, value: str | None) -> int:
-    from ycsbpy.cluster.tikv import parse_region_size
+    from ycsbpy.cluster.server_config import parse_region_size
 
     return parse_region_size(value) if value is not None else 0
 

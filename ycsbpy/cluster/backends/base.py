@@ -14,7 +14,7 @@ import threading
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Protocol
 
-from ycsbpy.cluster.marker import MARKER_FILE
+from ycsbpy.cluster.marker_file import MARKER_FILE
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.cluster.backends.base import Availability
 from ycsbpy.cluster.backends.local_processes import SHUTDOWN_SIGNAL, LaunchSpec, ProcessBackend, local_environment
-from ycsbpy.cluster.tikv import pd_command, pd_config, read_toml, tikv_command, tikv_config, write_toml
+from ycsbpy.cluster.server_config import pd_command, pd_config, read_toml, tikv_command, tikv_config, write_toml
 from ycsbpy.cluster.topology import Role
 from ycsbpy.errors import ClusterError, UsageError
 
 if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import BackendContext
-    from ycsbpy.cluster.tikv import ServerLayout
+    from ycsbpy.cluster.server_config import ServerLayout
     from ycsbpy.cluster.topology import Spec
 
 __all__ = ["BinariesBackend"]

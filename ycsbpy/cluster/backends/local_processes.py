@@ -16,9 +16,9 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.cluster import marker
+from ycsbpy.cluster import marker_file
 from ycsbpy.cluster.ports import default_port
-from ycsbpy.cluster.tikv import ServerLayout
+from ycsbpy.cluster.server_config import ServerLayout
 from ycsbpy.cluster.topology import Instance, Role
 from ycsbpy.errors import ClusterError
 from ycsbpy.observe.pd_http import PdHttp, answer_or
@@ -258,7 +258,7 @@ class ProcessBackend(ABC):
         status = ports.reserve(name, spec.host, usual + STATUS_PORT_OFFSET, previous=old_status)
         layout = ServerLayout(name, self._context.data_dir / name, spec.host, port, status)
         if previous is None:
-            marker.add_store(self._context.data_dir, _unstarted_instance(layout, Role.TIKV))
+            marker_file.add_store(self._context.data_dir, _unstarted_instance(layout, Role.TIKV))
         self._context.create_folder(name)
         return layout
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.cluster.backends.base import Availability
 from ycsbpy.cluster.backends.local_processes import LaunchSpec, ProcessBackend
-from ycsbpy.cluster.tikv import parse_region_size, read_toml
+from ycsbpy.cluster.server_config import parse_region_size, read_toml
 from ycsbpy.cluster.topology import Role
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.minicluster import check_data_folder
@@ -18,7 +18,7 @@ from ycsbpy.processes.child import OWNER_FD, READY_FD, python_environment
 
 if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import BackendContext
-    from ycsbpy.cluster.tikv import ServerLayout
+    from ycsbpy.cluster.server_config import ServerLayout
     from ycsbpy.cluster.topology import Spec
     from ycsbpy.processes.child import Child
 

@@ -32,7 +32,7 @@ from ycsbpy.cluster import statedir
 from ycsbpy.cluster.backends.base import Availability
 from ycsbpy.cluster.backends.local_processes import KV_PORT, PD_PORT, describe_exit_status, format_exit_message
 from ycsbpy.cluster.ports import default_port
-from ycsbpy.cluster.tikv import pd_config, read_toml, tikv_config, write_toml
+from ycsbpy.cluster.server_config import pd_config, read_toml, tikv_config, write_toml
 from ycsbpy.cluster.topology import Instance, Role
 from ycsbpy.errors import ClusterError, NotSupportedError, UsageError
 from ycsbpy.observe.pd_http import PdHttp, answer_or

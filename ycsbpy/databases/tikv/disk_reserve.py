@@ -8,7 +8,7 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.cluster.tikv import GIB, size_in_bytes
+from ycsbpy.cluster.server_config import GIB, size_in_bytes
 from ycsbpy.diagnosis.scraper import fetch_store_settings
 
 if TYPE_CHECKING:
