@@ -11,7 +11,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.find_capacity import capacity_search
-from ycsbpy.commands.make_page import write_sweep_reports
+from ycsbpy.commands.html_report import write_sweep_reports
 from ycsbpy.config.masking import masked_arguments
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError

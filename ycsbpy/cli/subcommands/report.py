@@ -34,6 +34,6 @@ def report(names: tuple[str, ...], output: str | None, csv_file: str | None) -> 
     ycsbpy report run.json -o run.html
     ycsbpy report nightly/ -o trend.html
     """
-    from ycsbpy.commands.make_page import make_html_report
+    from ycsbpy.commands.html_report import make_html_report
 
     echo.print_result(make_html_report(names, output or "", csv_file or "", echo.notify))
