@@ -37,7 +37,7 @@ from servers import MariaDB, PostgreSQL, output_of
 from tidb_cluster import SingleTiDB
 
 from ycsbpy import run
-from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS
+from ycsbpy.config.builtin_workloads import SYSBENCH_TESTS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

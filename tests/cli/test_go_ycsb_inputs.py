@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from ycsbpy.cli.app import app
 from ycsbpy.config import RunSettings, load_config
-from ycsbpy.config.lengths import LengthHistogram, read_length_histogram
+from ycsbpy.config.length_histogram import LengthHistogram, read_length_histogram
 
 
 @pytest.fixture(autouse=True)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from ycsbpy.config.lengths import LengthHistogram, read_length_histogram
+from ycsbpy.config.length_histogram import LengthHistogram, read_length_histogram
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -78,7 +78,7 @@ def test_what_is_refused(tmp_path: Path, data: bytes, message: str) -> None:
 def test_a_file_beyond_a_limit_is_refused_before_its_lines_are_parsed(
     tmp_path, monkeypatch, block_size, buckets, message
 ):
-    monkeypatch.setattr("ycsbpy.config.lengths._MAX_BUCKETS", 1000)
+    monkeypatch.setattr("ycsbpy.config.length_histogram._MAX_BUCKETS", 1000)
     path = tmp_path / "hist.txt"
     lines = [f"{bucket}\t{'not parsed' if bucket == 5 else 1}\n" for bucket in buckets]
     path.write_text("".join([f"BlockSize\t{block_size}\n", *lines]))

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ycsbpy.config.propsfile import PropertyEntry, format_properties, parse_properties, read_properties
+from ycsbpy.config.properties_file import PropertyEntry, format_properties, parse_properties, read_properties
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:

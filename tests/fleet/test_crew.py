@@ -10,8 +10,8 @@ import pytest
 from phasekit import Numbered
 
 import ycsbpy
+from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.config.shard import Shard
-from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import ClusterError, RunError, UsageError

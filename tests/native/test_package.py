@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from ycsbpy import _native
-from ycsbpy.config import shipped_workloads
+from ycsbpy.config import builtin_workloads
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -29,14 +29,14 @@ def test_a_missing_module_is_reported_in_one_line(tmp_path: Path) -> None:
 
 
 def test_shipped_workloads() -> None:
-    names = shipped_workloads.builtin_workload_names()
+    names = builtin_workloads.builtin_workload_names()
     assert [name for name in names if len(name) == len("workloada")] == [f"workload{letter}" for letter in "abcdef"]
     for name in names:
-        path = shipped_workloads.find_builtin_workload(name)
+        path = builtin_workloads.find_builtin_workload(name)
         assert path is not None
         assert "recordcount=" in path.read_text()
     for name in ("workloadz", "", ".", "../workloads/workloada", "workloads/workloada", "setup.py"):
-        assert shipped_workloads.find_builtin_workload(name) is None
+        assert builtin_workloads.find_builtin_workload(name) is None
 
 
 @pytest.mark.parametrize(
@@ -60,7 +60,7 @@ def test_shipped_workloads() -> None:
     ],
 )
 def test_workloads_are_as_published(letter: str, expected: dict[str, str]) -> None:
-    path = shipped_workloads.find_builtin_workload(f"workload{letter}")
+    path = builtin_workloads.find_builtin_workload(f"workload{letter}")
     assert path is not None
     lines = [line for line in path.read_text().splitlines() if line and not line.startswith("#")]
     properties = dict(line.split("=", 1) for line in lines)

@@ -5,7 +5,7 @@ from click.testing import CliRunner
 
 from ycsbpy._native.workload import DrawSource
 from ycsbpy.cli.app import app
-from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS
+from ycsbpy.config.builtin_workloads import SYSBENCH_TESTS
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.rehearsal import DryRun

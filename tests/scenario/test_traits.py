@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 import ycsbpy
-from ycsbpy.config.shipped_workloads import builtin_scenario_paths
+from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.databases.tidb.pre_split import _key_at
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.long_work import run_concurrently

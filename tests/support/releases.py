@@ -4,7 +4,7 @@ import re
 import tarfile
 from pathlib import Path
 
-from ycsbpy.config import shipped_workloads
+from ycsbpy.config import builtin_workloads
 
 RELEASED = Path(__file__).parents[1] / "released"
 RELEASES = ("31b200c", "aa55b3b", "b6362a7", "b1cd6dfe", "69d794f3", "5c4d0ef7", "8416b153", "c8ebf5db", "dd26457a")
@@ -21,7 +21,7 @@ def unpacked(release, name, folder):
 
 def give_tpcb_new_parameters(monkeypatch, folder):
     """Ship a later ``tpcb``, whose defaults send the same work. Its load has the new parameter ``padding``."""
-    source = shipped_workloads.builtin_scenario_paths()["tpcb"].read_text()
+    source = builtin_workloads.builtin_scenario_paths()["tpcb"].read_text()
     source, count = re.subn(r"(@tpcb\.load.*?draw: Draw)", r"\1, padding: int", source, count=1, flags=re.DOTALL)
     assert count
     source += """
@@ -32,4 +32,4 @@ tpcb.properties["batch.size"] = 777
 async def look(db, draw): pass
 """
     (folder / "tpcb.py").write_text(source)
-    monkeypatch.setattr(shipped_workloads, "_WORKLOAD_FOLDERS", (folder,))
+    monkeypatch.setattr(builtin_workloads, "_WORKLOAD_FOLDERS", (folder,))

@@ -17,22 +17,22 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Self
 
 from ycsbpy.config import go_ycsb
-from ycsbpy.config.expansion import expand_references, find_references
-from ycsbpy.config.input_files import file_name
-from ycsbpy.config.masking import MASK, is_secret, mask_unless_property_name, masked, register_secrets, safe_text
-from ycsbpy.config.no_effect import no_effect_warning
-from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
-from ycsbpy.config.property_class import Property
-from ycsbpy.config.propsfile import read_properties
-from ycsbpy.config.shipped_workloads import (
+from ycsbpy.config.builtin_workloads import (
     SYSBENCH_TESTS,
     builtin_scenario_paths,
     builtin_workload_names,
     find_builtin_workload,
     is_script,
 )
-from ycsbpy.config.unknown_names import ForeignProperty, hint_for_argument, hint_for_property
+from ycsbpy.config.input_files import file_name
+from ycsbpy.config.masking import MASK, is_secret, mask_unless_property_name, masked, register_secrets, safe_text
+from ycsbpy.config.no_effect_warnings import no_effect_warning
+from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
+from ycsbpy.config.properties_file import read_properties
+from ycsbpy.config.property_class import Property
+from ycsbpy.config.property_hints import ForeignProperty, hint_for_argument, hint_for_property
 from ycsbpy.config.values import AllowedErrors, Kind, MeasurementInterval, Value, format_value, printable
+from ycsbpy.config.variable_expansion import expand_references, find_references
 from ycsbpy.errors import DriverError, NotSupportedError, PropertyError, UsageError, did_you_mean
 
 if TYPE_CHECKING:

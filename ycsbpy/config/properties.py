@@ -13,9 +13,9 @@ from __future__ import annotations
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.measurements import MEASUREMENT_PROPERTIES
+from ycsbpy.config.measurement_properties import MEASUREMENT_PROPERTIES
 from ycsbpy.config.property_class import Property, Refusal, Section, Tool
-from ycsbpy.config.rates import RATE_PROPERTIES
+from ycsbpy.config.rate_properties import RATE_PROPERTIES
 from ycsbpy.config.tikv_properties import TIKV_PROPERTIES
 from ycsbpy.config.values import Kind
 

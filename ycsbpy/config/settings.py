@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, Any, Literal
 from ycsbpy._native.workload import STAMP_SIZE
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.config import Rank
-from ycsbpy.config.lengths import LengthHistogram, read_length_histogram
-from ycsbpy.config.no_effect import no_effect_warning
+from ycsbpy.config.length_histogram import LengthHistogram, read_length_histogram
+from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.shard import UNSHARDED, Shard, start_time_ns
 from ycsbpy.config.stages import Stage, parse_stages
 from ycsbpy.config.tls import TlsFiles, find_tls_file_error

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.shipped_workloads import builtin_scenario_paths
+from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.measure.diagnosis import PARTS, Breakdown
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.summary import ClientLoad

@@ -15,10 +15,15 @@ import textwrap
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.describe import describe_allowed_values, other_tools_list, other_tools_phrase, unsupported_values
 from ycsbpy.config.properties import PROPERTIES
+from ycsbpy.config.properties_file import format_properties
 from ycsbpy.config.property_class import Section
-from ycsbpy.config.propsfile import format_properties
+from ycsbpy.config.property_docs import (
+    describe_allowed_values,
+    other_tools_list,
+    other_tools_phrase,
+    unsupported_values,
+)
 from ycsbpy.drivers.server_names import SERVERS
 
 if TYPE_CHECKING:

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config import PROPERTY_TABLE, TikvSettings
 from ycsbpy.config.go_ycsb import ONLY_IN_GO_YCSB
-from ycsbpy.config.unknown_names import ForeignProperty
+from ycsbpy.config.property_hints import ForeignProperty
 from ycsbpy.config.values import Kind
 from ycsbpy.deprecated import OLD_DRIVERS, current_driver_name
 from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver

@@ -8,10 +8,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
+from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.config.config import URL_SCHEME_ORIGIN
 from ycsbpy.config.masking import MASK
 from ycsbpy.config.property_class import Section
-from ycsbpy.config.shipped_workloads import builtin_scenario_paths
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.own_reads import force_leader_reads
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class

@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
-from ycsbpy.config.no_effect import no_effect_warning
-from ycsbpy.config.resumed import set_by_resume
+from ycsbpy.config.no_effect_warnings import no_effect_warning
+from ycsbpy.config.resume_origin import set_by_resume
 from ycsbpy.drivers.capabilities import JobIntent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import check_recordable

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
-from ycsbpy.config.resumed import RESUME_ORIGIN
+from ycsbpy.config.resume_origin import RESUME_ORIGIN
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import (
     ClusterError,

@@ -22,7 +22,7 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
 
-from ycsbpy.config.shipped_workloads import builtin_scenario_paths
+from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.drivers.capabilities import capabilities_of, engine_adapter_of, unwrapped
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import ClientLoad

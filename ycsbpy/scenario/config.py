@@ -7,10 +7,10 @@ from copy import copy
 from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.builtin_workloads import SYSBENCH_TESTS, is_script
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
-from ycsbpy.config.no_effect import no_effect_warning
+from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.property_class import Property, Section
-from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS, is_script
 from ycsbpy.config.values import Kind, format_value, printable
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario import traits

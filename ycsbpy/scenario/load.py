@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.resumed import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR, RESUME_REWRITE_ORIGIN
+from ycsbpy.config.resume_origin import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR, RESUME_REWRITE_ORIGIN
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError

@@ -6,7 +6,7 @@ from abc import abstractmethod
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.resumed import set_by_resume
+from ycsbpy.config.resume_origin import set_by_resume
 from ycsbpy.errors import UsageError
 from ycsbpy.workload.registry import ConfigWithWorkload
 

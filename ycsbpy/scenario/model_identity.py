@@ -11,7 +11,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.shipped_workloads import builtin_scenario_paths
+from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario

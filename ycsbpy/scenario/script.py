@@ -12,8 +12,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.config.builtin_workloads import SYSBENCH_TESTS, builtin_scenario_paths
 from ycsbpy.config.masking import safe_data
-from ycsbpy.config.shipped_workloads import SYSBENCH_TESTS, builtin_scenario_paths
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError, YcsbpyError
 from ycsbpy.garbage import restore_gc_for_user_code

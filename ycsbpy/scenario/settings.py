@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config import Rank
-from ycsbpy.config.no_effect import no_effect_warning
+from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.config.resumed import set_by_resume
+from ycsbpy.config.resume_origin import set_by_resume
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError
 from ycsbpy.formats import Format

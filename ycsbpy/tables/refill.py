@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.resumed import RESUME_ORIGIN
+from ycsbpy.config.resume_origin import RESUME_ORIGIN
 from ycsbpy.config.settings import is_cache
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.ops import Phase

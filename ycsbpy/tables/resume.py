@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.resumed import RESUME_ORIGIN, RESUME_REWRITE_ORIGIN
+from ycsbpy.config.resume_origin import RESUME_ORIGIN, RESUME_REWRITE_ORIGIN
 from ycsbpy.config.settings import RunSettings
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable

@@ -9,7 +9,7 @@ from releases import give_tpcb_new_parameters, unpacked
 
 import ycsbpy
 from ycsbpy.cli.app import app
-from ycsbpy.config.shipped_workloads import builtin_scenario_paths
+from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.experiment.plan import checksum
 
 pytest.importorskip("asyncpg")

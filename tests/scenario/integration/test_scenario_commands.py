@@ -13,7 +13,7 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy import Scenario
 from ycsbpy.cli.app import app
-from ycsbpy.config.shipped_workloads import builtin_scenario_paths
+from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.scenario.config import load_config_with_scenario
 
 

@@ -48,7 +48,7 @@ def complete_databases(_ctx: click.Context, _parameter: click.Parameter, prefix:
 
 def complete_property_files(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete ``-P`` with built-in workloads and file paths."""
-    from ycsbpy.config.shipped_workloads import builtin_workload_names
+    from ycsbpy.config.builtin_workloads import builtin_workload_names
 
     return [*_complete_from(builtin_workload_names(), prefix), *_complete_path(prefix)]
 

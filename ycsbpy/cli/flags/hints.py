@@ -1,7 +1,7 @@
 """Suggests corrections for unknown commands, flags and arguments.
 
 Users often type the names from pgbench, sysbench, go-tpc, memtier_benchmark or k6. This module covers command-line
-names; ``config/unknown_names.py`` covers properties, for the library too. A hint is a suffix for an error message, such
+names; ``config/property_hints.py`` covers properties, for the library too. A hint is a suffix for an error message, such
 as ``"; write --target OPS"``, or empty if there is no likely match.
 """
 
@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING
 
 import click
 
+from ycsbpy.config.builtin_workloads import find_builtin_workload, is_script
 from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import PROPERTY_TABLE
-from ycsbpy.config.shipped_workloads import find_builtin_workload, is_script
-from ycsbpy.config.unknown_names import guess_property
+from ycsbpy.config.property_hints import guess_property
 from ycsbpy.drivers.registry import driver_names
 
 if TYPE_CHECKING:

@@ -101,7 +101,7 @@ class BenchArguments:
     def config(self) -> Config:
         """Read the files and build the configuration. Raises ``UsageError`` for invalid input."""
         from ycsbpy.config import load_config, written_value
-        from ycsbpy.config.shipped_workloads import is_script
+        from ycsbpy.config.builtin_workloads import is_script
         from ycsbpy.drivers.registry import driver_properties
 
         files, given = self.property_files, (self.properties, self.flags)
@@ -206,7 +206,7 @@ def _reject_conflicting_pd(pd: str | None, properties: tuple[str, ...]) -> None:
 
 
 def _is_scenario(name: str) -> bool:
-    from ycsbpy.config.shipped_workloads import is_script
+    from ycsbpy.config.builtin_workloads import is_script
     from ycsbpy.drivers.registry import driver_names
 
     return is_script(name) and name not in driver_names()
@@ -214,7 +214,7 @@ def _is_scenario(name: str) -> bool:
 
 def _reject_workload_as_database(name: str) -> None:
     """Raise ``UsageError`` if a workload was given instead of a database, as in ``run workloada``."""
-    from ycsbpy.config.shipped_workloads import find_builtin_workload
+    from ycsbpy.config.builtin_workloads import find_builtin_workload
     from ycsbpy.drivers.registry import driver_names
 
     if find_builtin_workload(name) or (os.path.isfile(name) and name not in driver_names()):  # noqa: PTH113

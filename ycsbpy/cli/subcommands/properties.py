@@ -12,8 +12,8 @@ import click
 
 from ycsbpy.cli.completion import completers
 from ycsbpy.cli.terminal.columns import format_columns
-from ycsbpy.config.describe import describe_allowed_values, other_tools_list, unsupported_values
 from ycsbpy.config.properties import PROPERTIES, find_property
+from ycsbpy.config.property_docs import describe_allowed_values, other_tools_list, unsupported_values
 from ycsbpy.errors import UsageError, did_you_mean
 
 if TYPE_CHECKING:

@@ -15,9 +15,9 @@ from ycsbpy.cli.flags.options import MEASUREMENT_FLAGS, BenchArguments, bench_op
 from ycsbpy.cli.job_runner import run_and_report
 from ycsbpy.cli.terminal import echo
 from ycsbpy.commands.replay import replay_job
+from ycsbpy.config.builtin_workloads import is_script
 from ycsbpy.config.database_url import is_url
 from ycsbpy.config.properties import MAX_COUNT
-from ycsbpy.config.shipped_workloads import is_script
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_names
 from ycsbpy.errors import NotSupportedError, UsageError

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.no_effect import no_effect_warning
+from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.values import printable
 from ycsbpy.databases.mongodb.sessions import url_credentials, url_options
 

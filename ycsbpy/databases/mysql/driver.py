@@ -16,7 +16,7 @@ from asyncmy.errors import MySQLError
 from ycsbpy.config.config import URL_ORIGIN, URL_SCHEME_ORIGIN
 from ycsbpy.config.database_url import without_empty
 from ycsbpy.config.masking import safe_text
-from ycsbpy.config.no_effect import no_effect_warning
+from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.common.renewals import ReconnectTracker

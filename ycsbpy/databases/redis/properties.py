@@ -7,7 +7,7 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Self
 
-from ycsbpy.config.no_effect import no_effect_warning
+from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.property_class import Property, Refusal
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.common.settings import go_duration_property, host_and_port, read_go_duration_s, tag_as_go_ycsb

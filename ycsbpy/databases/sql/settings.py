@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
-from ycsbpy.config.lengths import read_length_histogram
+from ycsbpy.config.length_histogram import read_length_histogram
 from ycsbpy.config.property_class import Property, Section, Tool
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.common.settings import host_and_port, timeout_property

@@ -16,7 +16,7 @@ from servers import PostgreSQL, Redis
 from shared_servers import on
 
 import ycsbpy
-from ycsbpy.config.shipped_workloads import builtin_scenario_paths
+from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.scenario.model_identity import BUILTIN_IDENTITIES
 from ycsbpy.scenario.script import Script
 

@@ -7,7 +7,7 @@ from serverkit import invoke, said
 from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
-from ycsbpy.config.shipped_workloads import builtin_scenario_paths
+from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.errors import RunError, UsageError
 
 pytestmark = on(MariaDB, PostgreSQL)

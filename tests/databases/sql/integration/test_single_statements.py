@@ -10,7 +10,7 @@ from servers import MariaDB, PostgreSQL
 from shared_servers import on
 from slow_proxy import Proxy
 
-from ycsbpy.config.shipped_workloads import builtin_scenario_paths
+from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.scenario.single_statements import SINGLE_STATEMENT_OPERATIONS
 
 ENGINES = ("native", "python")
