@@ -1,5 +1,5 @@
 # SQL statements, and requests that bind values to them. Part of sql_channel.pxi. The uncommon cases are in
-# ycsbpy/databases/sql/statements/values.py, ycsbpy/databases/sql/statements/shapes.py and
+# ycsbpy/databases/sql/statements/values.py, ycsbpy/databases/sql/statements/rewriting.py and
 # ycsbpy/databases/sql/statements/postgres_types.py.
 
 from cpython.long cimport PyLong_AsLongLongAndOverflow

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 from tidb_recordings import answers, recorded, statement_counters
 
-from ycsbpy.databases.tidb.summary import parse_rows, row_deltas
+from ycsbpy.databases.tidb.statement_summary import parse_rows, row_deltas
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.diagnosis import counters_of, dominant_call_of
 from ycsbpy.measure.statement_words import normalize_statement

@@ -11,12 +11,12 @@ from ycsbpy._native.recording import Recorder
 from ycsbpy._native.workload import DOMAIN_LOAD, OperationSource
 from ycsbpy.config import TikvSettings, WorkloadSettings, make_config
 from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.lock_answers import LockRequestDispatcher
+from ycsbpy.databases.tikv.lock_dispatcher import LockRequestDispatcher
 from ycsbpy.databases.tikv.lookups import PdLookupThread
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.tikv.lock_questions import LockResolver
+    from ycsbpy.databases.tikv.lock_resolver import LockResolver
 
 KINDS = 9
 SEED = 7

@@ -16,7 +16,7 @@ from scripted_cluster import CLUSTER_ID, ScriptedCluster
 
 from ycsbpy._native.workload import encode_row
 from ycsbpy.databases.tikv.keyspace import KeyCodec
-from ycsbpy.databases.tikv.lock_questions import LockResolution, LockState
+from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockState
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import pdpb_pb2 as pdpb

@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
-from ycsbpy.databases.tidb import summary as statement_summary
+from ycsbpy.databases.tidb import statement_summary
 from ycsbpy.databases.tidb.nodes import node_metric_deltas, parse_node_metrics, with_tidb_request_times
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.diagnosis import counters_of

@@ -1,7 +1,7 @@
 // The interface that each database protocol implements. A codec does no I/O and reads no clock.
 //
-// Python connects and logs in (`ycsbpy/databases/common/native_path.py`). Then a `Session` encodes calls as requests,
-// and decodes replies into outcomes.
+// Python connects and logs in (`ycsbpy/databases/common/server_adapter.py`). Then a `Session` encodes calls as
+// requests, and decodes replies into outcomes.
 #pragma once
 
 #include <cstddef>

@@ -323,7 +323,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
     }
 
     /// Replace outdated connections after an error such as "read only" from the wrong server.
-    /// `ycsbpy/databases/common/renewals.py` selects the connections.
+    /// `ycsbpy/databases/common/reconnects.py` selects the connections.
     void renew_connections(const Connection& origin, const std::string& message, std::int64_t now) {
         Pool& pool = _pools[origin.pool];
         if (origin.is_closed || origin.is_outdated || now < pool.next_query_ns) {

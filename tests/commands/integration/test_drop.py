@@ -9,7 +9,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
 from ycsbpy.databases.tikv import deletion
-from ycsbpy.databases.tikv.region_calls import StoreRpc
+from ycsbpy.databases.tikv.region_client import StoreRpc
 from ycsbpy.drivers.rowcodec import RowCodec
 from ycsbpy.errors import PropertyError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb

@@ -10,10 +10,10 @@ from processes import until
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
-from ycsbpy.databases.tikv import deletion, leftovers
+from ycsbpy.databases.tikv import compaction, deletion
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.python_driver import new_calls
-from ycsbpy.databases.tikv.region_calls import StoreRpc
+from ycsbpy.databases.tikv.region_client import StoreRpc
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 pytestmark = pytest.mark.real
@@ -145,7 +145,7 @@ def test_the_files_of_a_table_are_freed(cluster, kind, records, field, is_flushe
     succeeds(cluster, f"load {table} -p recordcount={records} -p fieldlength={field} --threads 8")
     if is_flushed:
         everything = deletion.DeletionStats(b"", b"\xff", stores={store.id: store.address for store in cluster.stores})
-        asyncio.run(leftovers._compact(everything, settings_of(cluster, **TXN)))
+        asyncio.run(compaction._compact(everything, settings_of(cluster, **TXN)))
     assert file_bytes() > 9_000_000
     assert "compacted the table's range on 1 store" in succeeds(cluster, f"drop {table} --yes")
     assert until(lambda: file_bytes() < 500_000, 60), file_bytes()

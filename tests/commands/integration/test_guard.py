@@ -12,7 +12,7 @@ import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
 from ycsbpy.databases.tikv import disk_space
-from ycsbpy.databases.tikv import transaction_signs as signs
+from ycsbpy.databases.tikv import txn_detection as signs
 from ycsbpy.databases.tikv.disk_reserve import DiskReserve, compute_reserve
 from ycsbpy.databases.tikv.errors import UNREACHABLE_PD
 from ycsbpy.databases.tikv.find_cluster import Cluster
@@ -21,7 +21,7 @@ from ycsbpy.databases.tikv.keyspace import is_tidb_key
 from ycsbpy.databases.tikv.pd_client import PdCallGroup, PdClient
 from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
-from ycsbpy.databases.tikv.region_calls import CallFailed
+from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.existing_table import is_empty, query_table
 from ycsbpy.measure.progress import Progress

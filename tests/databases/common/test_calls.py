@@ -8,7 +8,7 @@ import pytest
 
 from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
 from ycsbpy.databases.common.connections import Connector, Pool, SharedConnection
-from ycsbpy.databases.common.renewals import ReconnectTracker
+from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result

@@ -9,7 +9,7 @@ pytest.importorskip("pymongo")
 from serverkit import config_of
 
 from ycsbpy.config import make_config
-from ycsbpy.databases.mongodb.sessions import MongoConnector
+from ycsbpy.databases.mongodb.connector import MongoConnector
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
 from ycsbpy.databases.mongodb.write_concern import detect_durability
 from ycsbpy.drivers.registry import driver_properties

@@ -3,7 +3,7 @@
 import pytest
 
 from ycsbpy.databases.sql.schema.objects import SessionState
-from ycsbpy.databases.sql.schema.script_reader import ScriptAnalyzer
+from ycsbpy.databases.sql.schema.script_analyzer import ScriptAnalyzer
 from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
 from ycsbpy.errors import UsageError

@@ -4,7 +4,7 @@ import datetime as dt
 
 import pytest
 
-from ycsbpy.databases.sql.plain_inserts import parse_mergeable_insert
+from ycsbpy.databases.sql.multi_row_statements import parse_mergeable_insert
 from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES, PlaceholderContext, find_placeholders, parse
 from ycsbpy.databases.sql.statements.scripts import split_script
 from ycsbpy.databases.sql.statements.session_changes import changes_session

@@ -7,11 +7,11 @@ from unittest import mock
 import pytest
 
 from ycsbpy.config import load_config
-from ycsbpy.databases.mysql.design import parse_table_design
+from ycsbpy.databases.mysql.table_design import parse_table_design
 from ycsbpy.databases.sql.layout import TableLayout, TableName
 from ycsbpy.databases.sql.statements.parsing import MYSQL, StatementEffect, parse
 from ycsbpy.databases.tidb import pre_split
-from ycsbpy.databases.tidb.layout import KeyClustering
+from ycsbpy.databases.tidb.clustered_index import KeyClustering
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_class, driver_properties
 

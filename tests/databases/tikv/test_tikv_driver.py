@@ -14,7 +14,7 @@ from ycsbpy.databases.tikv.errors import LOST_ATTEMPT, ApplyGuarantee, Failure
 from ycsbpy.databases.tikv.library_access import RawAccess
 from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
-from ycsbpy.databases.tikv.region_calls import CallFailed
+from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.errors import ClusterError, NotSupportedError, PropertyError
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.testing import VirtualClock

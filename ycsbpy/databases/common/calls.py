@@ -9,7 +9,7 @@ The connection was lost, or the response timed out         ``FAILED``  ``UNKNOWN
 =========================================================  ==========  ====================
 
 Nothing is sent twice. While the server is down, a call keeps trying to connect until its timeout. After an error such
-as "read only", later calls get new connections (``renewals.py``). A call without a response is cancelled on the server
+as "read only", later calls get new connections (``reconnects.py``). A call without a response is cancelled on the server
 (``cancellations.py``).
 """
 

@@ -8,7 +8,7 @@ from collections import deque
 from typing import Generic, TypeVar
 
 from ycsbpy.config.masking import safe_text
-from ycsbpy.databases.common.renewals import ReconnectTracker
+from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.native_path import NeedsPythonError
 from ycsbpy.errors import ClusterError

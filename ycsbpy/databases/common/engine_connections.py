@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from ycsbpy._native.engine import ServerEngine
-    from ycsbpy.databases.common.renewals import ReconnectTracker
+    from ycsbpy.databases.common.reconnects import ReconnectTracker
 
     CodecArgs = Sequence[bytes | str | int]
 

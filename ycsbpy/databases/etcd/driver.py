@@ -22,11 +22,11 @@ from ycsbpy.databases.common.records import (
 )
 from ycsbpy.databases.etcd.catalog import EtcdCatalog, split_batch
 from ycsbpy.databases.etcd.checks import check_job_allowed
-from ycsbpy.databases.etcd.key_calls import EtcdAccess
-from ycsbpy.databases.etcd.left_out import MemberWatcher
 from ycsbpy.databases.etcd.members import NO_SUCH_KEY, Channel, MemberConnections, classify_error
 from ycsbpy.databases.etcd.native import EtcdAdapter
 from ycsbpy.databases.etcd.properties import PROPERTIES, make_connectors
+from ycsbpy.databases.etcd.scenario_access import EtcdAccess
+from ycsbpy.databases.etcd.watcher import MemberWatcher
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits

@@ -11,7 +11,7 @@ import grpc
 
 from ycsbpy.config.tls import explain_connection_error
 from ycsbpy.databases.common.connections import ConnectionSource, Connector, SharedConnection, one_line_message
-from ycsbpy.databases.common.renewals import ReconnectTracker
+from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.common.settings import format_address, read_go_duration_s
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result

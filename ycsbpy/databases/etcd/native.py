@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 import grpc
 
 from ycsbpy.databases.common.connections import one_line_message
-from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_escapes
+from ycsbpy.databases.common.server_adapter import ServerAdapter
 from ycsbpy.databases.etcd.catalog import MAX_TXN_BYTES, MAX_TXN_REQUESTS
 from ycsbpy.databases.etcd.members import NO_SUCH_KEY, STALE_TOKEN_ERRORS, classify_status
 from ycsbpy.drivers.native_path import RecordConstraints
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.native_path import CodecArgs
+    from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.etcd.members import MemberConnections
     from ycsbpy.drivers.native_path import EngineRequirements

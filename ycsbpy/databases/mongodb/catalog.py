@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, TypeVar
 
 from pymongo.errors import OperationFailure
 
+from ycsbpy.databases.mongodb.connector import UNAUTHORIZED, short_error_message
 from ycsbpy.databases.mongodb.databases import ADMIN_DB, METADATA_COLLECTION, first_batch
 from ycsbpy.databases.mongodb.layout import CollectionLayout, read_layout
-from ycsbpy.databases.mongodb.sessions import UNAUTHORIZED, short_error_message
 from ycsbpy.databases.mongodb.write_concern import is_router
 from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
 from ycsbpy.errors import UsageError
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.common.calls import CallRunner
     from ycsbpy.databases.common.connections import Pool
+    from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.databases.mongodb.databases import DatabaseLocator
-    from ycsbpy.databases.mongodb.sessions import Document
     from ycsbpy.drivers.catalog import Selection
     from ycsbpy.ops import Row
 

@@ -14,8 +14,8 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
+    from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.databases.mongodb.layout import CollectionLayout
-    from ycsbpy.databases.mongodb.sessions import Document
     from ycsbpy.drivers.capabilities import JobIntent
 
 __all__ = [

@@ -17,7 +17,7 @@ from ycsbpy.databases.common.watcher import (
 from ycsbpy.databases.mongodb.write_concern import detect_durability, is_router
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.databases.mongodb.write_concern import RunAdminCommand
 
 __all__ = ["read_mongodb_stats"]

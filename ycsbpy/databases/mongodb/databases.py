@@ -15,7 +15,7 @@ from pymongo.errors import InvalidName, OperationFailure
 from ycsbpy.config.config import URL_ORIGIN
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
-from ycsbpy.databases.mongodb.sessions import LOCAL_READ_CONCERN
+from ycsbpy.databases.mongodb.connector import LOCAL_READ_CONCERN
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from pymongo.asynchronous.database import AsyncDatabase
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.databases.mongodb.connector import Document
 
 __all__ = [
     "ADMIN_DB",

@@ -22,12 +22,12 @@ from ycsbpy.databases.common.records import BAD_RECORD_RESULT, NOT_FOUND_RESULT,
 from ycsbpy.databases.common.watcher import ServerReading, ServerWatcher
 from ycsbpy.databases.mongodb import checks
 from ycsbpy.databases.mongodb.catalog import MongoCatalog, binary_fields
+from ycsbpy.databases.mongodb.connector import PROPERTIES, MongoConnector, classify_error, classify_server_error
 from ycsbpy.databases.mongodb.counters import read_mongodb_stats
 from ycsbpy.databases.mongodb.databases import ADMIN_DB, DatabaseLocator, privileges_of
 from ycsbpy.databases.mongodb.native import MongoAdapter, is_plain_name
 from ycsbpy.databases.mongodb.scenario_sessions import MongoSessions, SharedSessionState
 from ycsbpy.databases.mongodb.scenario_tables import MongoTables
-from ycsbpy.databases.mongodb.sessions import PROPERTIES, MongoConnector, classify_error, classify_server_error
 from ycsbpy.databases.mongodb.unused_settings import unused_settings
 from ycsbpy.databases.mongodb.waits import mongodb_sampler
 from ycsbpy.drivers.base import Driver
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from pymongo.asynchronous.database import AsyncDatabase
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.drivers.capabilities import JobIntent
     from ycsbpy.ops import Operation, Row
 

@@ -13,7 +13,7 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.databases.mongodb.connector import Document
 
     RunCommand = Callable[[str, Document], Awaitable[Document]]
     """A function that runs a command in a given database on the primary. A rejected command gives an empty response."""

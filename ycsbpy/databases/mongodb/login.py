@@ -17,7 +17,7 @@ from ycsbpy.version import __version__
 
 if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import Wire
-    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.databases.mongodb.connector import Document
 
 __all__ = ["MECHANISMS", "Credentials", "handshake", "log_in"]
 

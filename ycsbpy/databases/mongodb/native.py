@@ -16,15 +16,15 @@ from pymongo.errors import PyMongoError
 from pymongo.uri_parser import parse_uri
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.native_path import ServerAdapter
+from ycsbpy.databases.common.server_adapter import ServerAdapter
 from ycsbpy.databases.common.tls import tls_context, verification_level
-from ycsbpy.databases.mongodb.login import MECHANISMS, Credentials, handshake, log_in
-from ycsbpy.databases.mongodb.sessions import (
+from ycsbpy.databases.mongodb.connector import (
     LOCAL_READ_CONCERN,
     NOT_PRIMARY_CODES,
     classify_server_error,
     short_error_message,
 )
+from ycsbpy.databases.mongodb.login import MECHANISMS, Credentials, handshake, log_in
 from ycsbpy.drivers.native_path import NeedsPythonError, RecordConstraints
 from ycsbpy.drivers.own_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import field_names
@@ -36,11 +36,11 @@ if TYPE_CHECKING:
     from ssl import SSLContext
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.native_path import CodecArgs
+    from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.tls import TlsContext
     from ycsbpy.databases.common.wire import Wire
+    from ycsbpy.databases.mongodb.connector import Document, MongoConnector
     from ycsbpy.databases.mongodb.databases import DatabaseLocator
-    from ycsbpy.databases.mongodb.sessions import Document, MongoConnector
     from ycsbpy.drivers.native_path import EngineRequirements
 
 __all__ = ["MongoAdapter", "is_plain_name"]

@@ -7,7 +7,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.mongodb.sessions import NOT_PRIMARY_CODES, classify_server_error
+from ycsbpy.databases.mongodb.connector import NOT_PRIMARY_CODES, classify_server_error
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import UsageError
@@ -16,7 +16,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.databases.mongodb.connector import Document
 
 __all__ = ["Command", "CommandEffect", "error_in_response", "parse_command", "to_statement_error"]
 

@@ -23,6 +23,7 @@ from pymongo.read_concern import ReadConcern
 from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
 from ycsbpy.databases.common.connections import ConnectionSource, one_line_message
 from ycsbpy.databases.mongodb.checks import check_isolation
+from ycsbpy.databases.mongodb.connector import classify_error, classify_server_error
 from ycsbpy.databases.mongodb.merged_inserts import InsertBuffer
 from ycsbpy.databases.mongodb.scenario_commands import (
     Command,
@@ -31,7 +32,6 @@ from ycsbpy.databases.mongodb.scenario_commands import (
     parse_command,
     to_statement_error,
 )
-from ycsbpy.databases.mongodb.sessions import classify_error, classify_server_error
 from ycsbpy.drivers.access import unsupported_call_error as access_refusal
 from ycsbpy.drivers.own_tables import CURRENT_GUARD, ScriptRefusedError
 from ycsbpy.drivers.sessions import (
@@ -52,8 +52,8 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.channels import StatementCounter
     from ycsbpy.databases.common.connections import Pool
+    from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.databases.mongodb.databases import TableDatabase
-    from ycsbpy.databases.mongodb.sessions import Document
     from ycsbpy.drivers.access import Transaction
 
 __all__ = ["MongoSessions", "SharedSessionState"]

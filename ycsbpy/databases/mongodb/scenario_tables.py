@@ -15,7 +15,7 @@ from pymongo.errors import InvalidName
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.mongodb.databases import METADATA_COLLECTION, first_batch
-from ycsbpy.databases.mongodb.repeatable import is_idempotent
+from ycsbpy.databases.mongodb.idempotence import is_idempotent
 from ycsbpy.databases.mongodb.write_concern import is_router
 from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.drivers.own_tables import ScenarioTableManager
@@ -27,8 +27,8 @@ if TYPE_CHECKING:
     from pymongo.asynchronous.collection import AsyncCollection
 
     from ycsbpy.databases.mongodb.catalog import MongoCatalog
+    from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.databases.mongodb.databases import TableDatabase
-    from ycsbpy.databases.mongodb.sessions import Document
     from ycsbpy.drivers.own_tables import DatabaseObject
 
 __all__ = ["MongoTables"]

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.values import printable
-from ycsbpy.databases.mongodb.sessions import url_credentials, url_options
+from ycsbpy.databases.mongodb.connector import url_credentials, url_options
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.mongodb.sessions import MongoConnector
+    from ycsbpy.databases.mongodb.connector import MongoConnector
 
 __all__ = ["unused_settings"]
 

@@ -12,7 +12,7 @@ from ycsbpy.measure.waits import Activity
 if TYPE_CHECKING:
     from pymongo import AsyncMongoClient
 
-    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.measure.server_facts import Setup
 
 __all__ = ["mongodb_sampler", "sample_command"]

@@ -14,7 +14,7 @@ from ycsbpy.measure.server_facts import Setup
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.databases.mongodb.sessions import Document
+    from ycsbpy.databases.mongodb.connector import Document
 
     RunAdminCommand = Callable[[Document], Awaitable[Document]]
     """A function that runs a command in ``admin`` on the primary. A rejected command gives an empty response."""

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from asyncmy.connection import Connection
 
 from ycsbpy.databases.common.keepalive import enable_keepalive
-from ycsbpy.databases.mysql.session import IN_TRANSACTION
+from ycsbpy.databases.mysql.session_setup import IN_TRANSACTION
 from ycsbpy.databases.sql.dialect import STATEMENT_CACHE_SIZE, SqlConnection
 
 if TYPE_CHECKING:

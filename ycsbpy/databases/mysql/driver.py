@@ -19,7 +19,7 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind
-from ycsbpy.databases.common.renewals import ReconnectTracker
+from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.common.settings import host_and_port
 from ycsbpy.databases.mysql.cancel import (
     SESSION_IDENTITY_QUERY,
@@ -29,15 +29,15 @@ from ycsbpy.databases.mysql.cancel import (
 )
 from ycsbpy.databases.mysql.connection import LibraryConnection, MysqlConnection, int_or_zero, query_text_rows
 from ycsbpy.databases.mysql.counters import read_mysql_stats
-from ycsbpy.databases.mysql.design import parse_table_design
 from ycsbpy.databases.mysql.login import explain_login_error, log_in
-from ycsbpy.databases.mysql.session import (
+from ycsbpy.databases.mysql.session_setup import (
     DEFAULT_SESSION_SETUP,
     SESSION_STATE_QUERY,
     TAG_SESSION_SQL,
     session_fix_statements,
     set_up_session,
 )
+from ycsbpy.databases.mysql.table_design import parse_table_design
 from ycsbpy.databases.mysql.variables import session_variables, set_and_verify_variable
 from ycsbpy.databases.mysql.waits import mysql_sampler
 from ycsbpy.databases.sql.dialect import (
@@ -51,12 +51,12 @@ from ycsbpy.databases.sql.dialect import (
 from ycsbpy.databases.sql.driver import SqlDriver
 from ycsbpy.databases.sql.layout import Column, KeyIndex, TableDesign
 from ycsbpy.databases.sql.native import SqlAdapter
-from ycsbpy.databases.sql.sample_connection import SamplerConnection
+from ycsbpy.databases.sql.sampler_connection import SamplerConnection
 from ycsbpy.databases.sql.settings import KEY_COLUMN, Login, login_properties
 from ycsbpy.databases.sql.statements.parsing import MYSQL
 from ycsbpy.databases.tidb import errors as tidb_errors
 from ycsbpy.databases.tidb.cancel import CLUSTER_SESSION_IDENTITY_QUERY, TidbAbandonedCall
-from ycsbpy.databases.tidb.layout import KeyClustering
+from ycsbpy.databases.tidb.clustered_index import KeyClustering
 from ycsbpy.databases.tidb.limits import parse_table_limits
 from ycsbpy.drivers.own_reads import force_leader_reads, must_read_leader
 from ycsbpy.errors import NotSupportedError
@@ -67,10 +67,10 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.native_path import CodecArgs
+    from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.watcher import ServerReading
     from ycsbpy.databases.common.wire import Wire
-    from ycsbpy.databases.sql.checks import SqlJobChecks
+    from ycsbpy.databases.sql.job_checks import SqlJobChecks
     from ycsbpy.databases.sql.layout import TableName
     from ycsbpy.drivers.capabilities import JobIntent
 

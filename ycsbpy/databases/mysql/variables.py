@@ -17,7 +17,7 @@ from asyncmy.errors import MySQLError
 from ycsbpy.config.masking import masked, safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.databases.mysql.connection import int_or_zero, query_text_rows
-from ycsbpy.databases.mysql.session import MODES_THAT_CHANGE_VALUES
+from ycsbpy.databases.mysql.session_setup import MODES_THAT_CHANGE_VALUES
 from ycsbpy.databases.sql.settings import split_options
 from ycsbpy.errors import PropertyError
 

@@ -16,7 +16,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup, mask_literals
-from ycsbpy.databases.sql.sample_connection import SamplerConnection
+from ycsbpy.databases.sql.sampler_connection import SamplerConnection
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.waits import LOCK_ACTIVITIES, Activity

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.cancellations import AbandonedCall, CannotCancelError
 from ycsbpy.databases.postgres.login import Handshake
-from ycsbpy.databases.postgres.stream import LoginStream
+from ycsbpy.databases.postgres.login_stream import LoginStream
 
 if TYPE_CHECKING:
     from ycsbpy.databases.postgres.login import ConnectAttempt

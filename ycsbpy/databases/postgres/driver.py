@@ -16,17 +16,17 @@ import asyncpg
 
 from ycsbpy.config.database_url import without_empty
 from ycsbpy.config.masking import safe_text
-from ycsbpy.databases.common.renewals import ReconnectTracker
+from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.postgres.cancel import PostgresAbandonedCall
 from ycsbpy.databases.postgres.counters import FLUSH_STATS_SQL, read_postgres_stats
-from ycsbpy.databases.postgres.design import read_table_design
-from ycsbpy.databases.postgres.hosting import HOSTED_SERVICE_QUERY, adjust_for_hosted_service
+from ycsbpy.databases.postgres.hosted_services import HOSTED_SERVICE_QUERY, adjust_for_hosted_service
 from ycsbpy.databases.postgres.hosts import HostSelector
 from ycsbpy.databases.postgres.login import ROUTE_TO_PRIMARY_HINT, Handshake
-from ycsbpy.databases.postgres.options import describe_timeouts, disable_timeouts
+from ycsbpy.databases.postgres.login_stream import LoginStream, connect_asyncpg
 from ycsbpy.databases.postgres.properties import PROPERTIES
+from ycsbpy.databases.postgres.session_timeouts import describe_timeouts, disable_timeouts
 from ycsbpy.databases.postgres.settings import PostgresSettings
-from ycsbpy.databases.postgres.stream import LoginStream, connect_asyncpg
+from ycsbpy.databases.postgres.table_design import read_table_design
 from ycsbpy.databases.postgres.waits import postgres_sampler
 from ycsbpy.databases.sql.dialect import (
     NO_TABLE,
@@ -51,7 +51,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.config.property_class import Property
-    from ycsbpy.databases.common.native_path import CodecArgs
+    from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.watcher import ServerReading
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.postgres.login import ConnectAttempt

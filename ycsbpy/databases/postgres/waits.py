@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup
-from ycsbpy.databases.sql.sample_connection import SamplerConnection
+from ycsbpy.databases.sql.sampler_connection import SamplerConnection
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.waits import LOCK_ACTIVITIES, Activity
 

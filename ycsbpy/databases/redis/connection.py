@@ -15,7 +15,7 @@ from ycsbpy.databases.common.tls import describe_tls_failure
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ycsbpy.databases.common.renewals import ReconnectTracker
+    from ycsbpy.databases.common.reconnects import ReconnectTracker
     from ycsbpy.databases.redis.properties import Address, RedisSettings
 
 __all__ = ["Connection", "RedisConnector", "check_login", "encode_command"]

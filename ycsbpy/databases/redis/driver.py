@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any, Self
 import hiredis
 
 from ycsbpy.databases.common.calls import READS, WRITES
+from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.common.records import NOT_FOUND_RESULT, OK_RESULT, FieldOrder
-from ycsbpy.databases.common.renewals import ReconnectTracker
 from ycsbpy.databases.redis.catalog import RedisCatalog
 from ycsbpy.databases.redis.checks import check_job_allowed
 from ycsbpy.databases.redis.connection import RedisConnector, encode_command

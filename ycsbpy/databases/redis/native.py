@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from hiredis import ReplyError
 
-from ycsbpy.databases.common.native_path import ServerAdapter
 from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_escapes
+from ycsbpy.databases.common.server_adapter import ServerAdapter
 from ycsbpy.databases.redis.connection import RedisConnector, check_login
 from ycsbpy.databases.redis.layouts import record_key
 from ycsbpy.databases.redis.router import classify_error, parse_node_address
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.native_path import CodecArgs
+    from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.redis.properties import Address, RedisSettings
     from ycsbpy.databases.redis.router import Router

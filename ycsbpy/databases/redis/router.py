@@ -21,7 +21,7 @@ from ycsbpy.ops import Outcome, Result
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from ycsbpy.databases.common.renewals import ReconnectTracker
+    from ycsbpy.databases.common.reconnects import ReconnectTracker
     from ycsbpy.databases.redis.properties import Address, RedisSettings
 
 __all__ = ["REPLICA_ERRORS", "KeyedCommand", "Router", "Server", "classify_error", "parse_node_address", "slot_of"]

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.redis.catalog import PROGRESS_INTERVAL_S
+from ycsbpy.databases.redis.idempotence import is_idempotent
 from ycsbpy.databases.redis.layouts import metadata_key
-from ycsbpy.databases.redis.repeatable import is_idempotent
 from ycsbpy.drivers.own_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
 from ycsbpy.wording import format_count

@@ -18,7 +18,7 @@ from ycsbpy._native.channels import encode_argument, encode_command
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.redis.channels import ConnectionSet, to_statement_error
-from ycsbpy.databases.redis.renames import RenameCheck
+from ycsbpy.databases.redis.rename_check import RenameCheck
 from ycsbpy.databases.redis.router import classify_error, slot_of
 from ycsbpy.databases.redis.scenario_commands import ATOMIC_ADVICE, CommandTable, check_command_args, check_multi
 from ycsbpy.drivers.own_tables import CURRENT_GUARD

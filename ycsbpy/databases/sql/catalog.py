@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED
 from ycsbpy.databases.sql.layout import KeyIndex, TableDesign, TableLayout, TableName
-from ycsbpy.databases.sql.optional import OptionalQueries
+from ycsbpy.databases.sql.optional_queries import OptionalQueries
 from ycsbpy.databases.sql.settings import KEY_COLUMN, KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
 from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
 from ycsbpy.drivers.own_reads import force_leader_reads

@@ -25,7 +25,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ycsbpy.databases.common.native_path import ServerAdapter
+    from ycsbpy.databases.common.server_adapter import ServerAdapter
     from ycsbpy.databases.sql.dialect import Dialect
 
 __all__ = ["SqlChannelConnector"]

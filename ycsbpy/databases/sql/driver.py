@@ -21,8 +21,8 @@ from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
 from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.common.watcher import ServerReading, ServerWatcher
 from ycsbpy.databases.sql.catalog import SqlCatalog
-from ycsbpy.databases.sql.checks import SqlJobChecks
 from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED, NotCommittedError
+from ycsbpy.databases.sql.job_checks import SqlJobChecks
 from ycsbpy.databases.sql.layout import TableLayout, TableName
 from ycsbpy.databases.sql.record_statements import RecordStatements
 from ycsbpy.databases.sql.settings import KEY_LENGTH, NOTES, check_names, value_length
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.channels import SqlChannel
     from ycsbpy.config import Config
-    from ycsbpy.databases.common.native_path import ServerAdapter
+    from ycsbpy.databases.common.server_adapter import ServerAdapter
     from ycsbpy.databases.sql.dialect import Dialect, SqlConnection
     from ycsbpy.databases.sql.record_statements import FieldNames
     from ycsbpy.databases.sql.schema.scenario_tables import SqlTables
@@ -164,10 +164,10 @@ class SqlDriver(Driver):
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
         """Return the session factory for scenarios, which uses native engine connections."""
         from ycsbpy.databases.sql.channels import SqlChannelConnector
-        from ycsbpy.databases.sql.key_calls import SqlKeyValueApi
-        from ycsbpy.databases.sql.key_table import KeyValueTable
+        from ycsbpy.databases.sql.expected_errors import RecoverableTransaction
+        from ycsbpy.databases.sql.key_value_api import SqlKeyValueApi
+        from ycsbpy.databases.sql.key_value_table import KeyValueTable
         from ycsbpy.databases.sql.merged_inserts import LoadBatchTransaction
-        from ycsbpy.databases.sql.refusals import RecoverableTransaction
         from ycsbpy.databases.sql.schema.script_session import ScriptSession
         from ycsbpy.databases.sql.sessions import SqlSessionFactory
 
@@ -187,7 +187,7 @@ class SqlDriver(Driver):
         )
 
     def check_sql(self, text: str, values: Sequence[object]) -> list[str] | None:
-        from ycsbpy.databases.sql.statements.preparation import validate_sql_call
+        from ycsbpy.databases.sql.statements.builder import validate_sql_call
 
         return validate_sql_call(self.dialect.syntax, text, values)
 

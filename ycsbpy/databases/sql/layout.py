@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 __all__ = ["VERSION_COLUMN", "Column", "KeyIndex", "TableDesign", "TableLayout", "TableName"]
 
 VERSION_COLUMN = "ycsbpy_version"
-"""The name of the row version column in a scenario's key-value table (``key_table.py``)."""
+"""The name of the row version column in a scenario's key-value table (``key_value_table.py``)."""
 
 _DEFAULT_COLUMN_TYPES = frozenset({"varchar", "character varying", "longtext"})
 

@@ -19,10 +19,10 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy._native.channels import InsertBuffer, Rows, StatementCounter
-from ycsbpy.databases.sql.plain_inserts import MergeableInsert, parse_mergeable_insert
+from ycsbpy.databases.sql.multi_row_statements import MergeableInsert, parse_mergeable_insert
 from ycsbpy.databases.sql.sessions import SqlTransaction
+from ycsbpy.databases.sql.statements.builder import StatementBuilder
 from ycsbpy.databases.sql.statements.insert_targets import inspect_mysql_table, inspect_postgres_table
-from ycsbpy.databases.sql.statements.preparation import StatementBuilder
 from ycsbpy.databases.sql.statements.values import TextEncodedValue
 from ycsbpy.drivers.sessions import StatementError
 

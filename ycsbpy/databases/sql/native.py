@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.common.native_path import ServerAdapter
+from ycsbpy.databases.common.server_adapter import ServerAdapter
 from ycsbpy.databases.sql.dialect import NO_TABLE, STATEMENT_CACHE_SIZE
 from ycsbpy.drivers.native_path import RecordConstraints
 from ycsbpy.measure.store_facts import is_on_this_machine
@@ -13,7 +13,7 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.databases.common.native_path import CodecArgs
+    from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.sql.driver import SqlDriver
     from ycsbpy.drivers.native_path import SingleStatementOperation
     from ycsbpy.ops import Result

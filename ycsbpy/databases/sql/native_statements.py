@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.databases.common.native_path import ServerAdapter
+from ycsbpy.databases.common.server_adapter import ServerAdapter
 from ycsbpy.databases.sql.statements.parsing import parse
 from ycsbpy.drivers.access import CONFLICT_ERRORS, MAX_BACKOFFS_MS
 from ycsbpy.drivers.native_path import RecordConstraints
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from ycsbpy._native.engine import OperationQueue
     from ycsbpy._native.workload import OperationSource
-    from ycsbpy.databases.common.native_path import CodecArgs
+    from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.statements.parsing import Syntax

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Any, Self, cast
 from ycsbpy._native.channels import SqlSender, SqlStatement, StatementCounter, TransactionSender
 from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.common.connections import Pool
+from ycsbpy.databases.sql.statements.builder import StatementBuilder
 from ycsbpy.databases.sql.statements.mysql_literals import CHARACTER_SETS_QUERY, check_character_sets, check_quotes
 from ycsbpy.databases.sql.statements.parsing import StatementEffect, cache_size_for, parse
-from ycsbpy.databases.sql.statements.preparation import StatementBuilder
 from ycsbpy.databases.sql.statements.session_changes import changes_session, restarts_transaction
 from ycsbpy.drivers.access import ISOLATION_LEVELS, AccessError, unsupported_call_error
 from ycsbpy.drivers.connection_log import connection_log
@@ -301,7 +301,7 @@ class SqlSession(SqlSender, Session):
 class SqlTransaction(TransactionSender, SqlSession):
     """An SQL transaction, which begins lazily at its first statement.
 
-    If its first call uses the key-value API, it delegates all calls to a transaction from ``key_calls.py``.
+    If its first call uses the key-value API, it delegates all calls to a transaction from ``key_value_api.py``.
     """
 
     _outer: SqlSession

@@ -12,7 +12,7 @@ from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler
 from ycsbpy.databases.common.watcher import CounterSample, ServerReading, select_settings, translate_counters
 from ycsbpy.databases.mysql.counters import fetch_variables
 from ycsbpy.databases.mysql.waits import SESSION_TAG_COLUMN, SESSIONS_QUERY, parse_activity_sample
-from ycsbpy.databases.tidb import summary
+from ycsbpy.databases.tidb import statement_summary
 from ycsbpy.databases.tidb.ddl_jobs import DdlJobCollector
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_facts import TIDB_STORE_SETTING, Setup
@@ -21,7 +21,7 @@ from ycsbpy.measure.waits import Activity
 if TYPE_CHECKING:
     from ycsbpy.databases.common.watcher import StatsCollector
     from ycsbpy.databases.mysql.counters import Query
-    from ycsbpy.databases.sql.sample_connection import SamplerConnection
+    from ycsbpy.databases.sql.sampler_connection import SamplerConnection
     from ycsbpy.measure.server_facts import ServerCounters
     from ycsbpy.measure.summary import Summary
 
@@ -75,7 +75,7 @@ class _StatementSummaryCollector:
 
     def __init__(self, query: Query, table: str) -> None:
         self._query, self._table = query, table
-        self._first: dict[str, summary.SummaryRow] = {}
+        self._first: dict[str, statement_summary.SummaryRow] = {}
         self._began_s = 0.0
         self._columns: set[str] = set()
 
@@ -86,21 +86,21 @@ class _StatementSummaryCollector:
 
     async def end(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
         seconds = monotonic() - self._began_s + _LOOKBACK_MARGIN_S
-        rows = summary.row_deltas(self._first, await self._rows(seconds))
-        scans = sorted(filter(summary.reads_many_rows, rows), key=lambda row: -row.sums["ns"])[:_MAX_PLANS]
+        rows = statement_summary.row_deltas(self._first, await self._rows(seconds))
+        scans = sorted(filter(statement_summary.reads_many_rows, rows), key=lambda row: -row.sums["ns"])[:_MAX_PLANS]
         digests = ", ".join(f"'{row.digest}'" for row in scans if row.digest.isalnum())
-        response = await self._query(summary.plans_query(seconds, digests)) if digests else ()
+        response = await self._query(statement_summary.plans_query(seconds, digests)) if digests else ()
         plans = {(digest, plan_digest or ""): plan or "" for digest, plan_digest, plan in response}
         statements = {text for counts in phase.calls.values() for text in counts.statements}
-        growth = summary.counters_of(rows, statements, self._table, plans)
+        growth = statement_summary.counters_of(rows, statements, self._table, plans)
         if not growth:
             return counters, "TiDB's summary has none of them; see tidb_enable_stmt_summary"
-        reasons = summary.why_uncacheable(rows, statements, self._table)
+        reasons = statement_summary.why_uncacheable(rows, statements, self._table)
         counters = replace(counters, growth={**counters.growth, **growth}, why_uncacheable=reasons)
         return counters, _missing_executions(phase, counters)
 
-    async def _rows(self, seconds: float) -> dict[str, summary.SummaryRow]:
-        return summary.parse_rows(await self._query(summary.summary_query(seconds, self._columns)))
+    async def _rows(self, seconds: float) -> dict[str, statement_summary.SummaryRow]:
+        return statement_summary.parse_rows(await self._query(statement_summary.summary_query(seconds, self._columns)))
 
 
 def _missing_executions(phase: Summary, counters: ServerCounters) -> str:

@@ -11,7 +11,7 @@ import math
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.properties import MAX_PRE_SPLIT
-from ycsbpy.databases.mysql.design import NONCLUSTERED
+from ycsbpy.databases.mysql.table_design import NONCLUSTERED
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.jobs.job_checks import job_intent
 from ycsbpy.tables.which_life import lifecycle_for

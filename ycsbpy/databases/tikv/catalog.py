@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import printable
+from ycsbpy.databases.tikv.compaction import reclaim_space
 from ycsbpy.databases.tikv.data_kind import wrong_data_kind_error
 from ycsbpy.databases.tikv.deletion import open_key_deleter
 from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure
-from ycsbpy.databases.tikv.leftovers import reclaim_space
-from ycsbpy.databases.tikv.region_calls import CallFailed
+from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.databases.tikv.storage_api import check_api_version
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.catalog import Catalog

@@ -9,13 +9,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.tikv.region_calls import CallFailed
+from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.errors import PropertyError
 from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.tikv.raw_calls import RawKvClient
+    from ycsbpy.databases.tikv.raw_client import RawKvClient
 
 __all__ = ["check_data_kind", "is_mvcc_key", "wrong_data_kind_error"]
 

@@ -22,7 +22,7 @@ from ycsbpy.databases.tikv.keyspace import KeyCodec, is_tidb_key
 from ycsbpy.databases.tikv.pd_client import PdClient, credentials
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import new_calls
-from ycsbpy.databases.tikv.region_calls import CallFailed, KeysSplitError, StoreRpc
+from ycsbpy.databases.tikv.region_client import CallFailed, KeysSplitError, StoreRpc
 from ycsbpy.databases.tikv.txn.client import TxnClient
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto.memcomparable import memcomparable
@@ -32,8 +32,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.pd_directory import RegionRoute
-    from ycsbpy.databases.tikv.raw_calls import RawKvClient
-    from ycsbpy.databases.tikv.region_calls import RegionClient
+    from ycsbpy.databases.tikv.raw_client import RawKvClient
+    from ycsbpy.databases.tikv.region_client import RegionClient
 
     _SelectKeys = Callable[[list[bytes]], Awaitable[list[bytes]]]
     _Ranges = deque[tuple[bytes, bytes]]

@@ -14,7 +14,7 @@ from ycsbpy.databases.tikv.keyspace import TIDB_RESERVED_TABLES, KeyCodec
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import new_calls
 from ycsbpy.databases.tikv.storage_api import is_ttl_disabled
-from ycsbpy.databases.tikv.transaction_signs import detect_txn_data
+from ycsbpy.databases.tikv.txn_detection import detect_txn_data
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 

@@ -11,7 +11,7 @@ from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, result_from_failures
-from ycsbpy.databases.tikv.region_calls import CallFailed
+from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.drivers.access import (
     CONFLICT_ERRORS,
     Access,

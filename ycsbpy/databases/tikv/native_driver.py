@@ -12,7 +12,7 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.databases.tikv.engine_helpers import CallEngine, TikvEngine
+from ycsbpy.databases.tikv.engine import CallEngine, TikvEngine
 from ycsbpy.databases.tikv.pd_client import read_pem
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers import access as contract

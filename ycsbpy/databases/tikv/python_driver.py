@@ -18,7 +18,7 @@ from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.library_access import RawAccess, TxnAccess
 from ycsbpy.databases.tikv.pd_client import PdClient, credentials
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.raw_calls import CallFailed, RawKvClient
+from ycsbpy.databases.tikv.raw_client import CallFailed, RawKvClient
 from ycsbpy.databases.tikv.txn.client import TxnClient
 from ycsbpy.databases.tikv.txn.commit import CommitOptions
 from ycsbpy.databases.tikv.txn.lock_thread import LockResolverThread
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.clock import Clock
     from ycsbpy.config import TikvSettings
-    from ycsbpy.databases.tikv.lock_questions import LockResolver
+    from ycsbpy.databases.tikv.lock_resolver import LockResolver
     from ycsbpy.drivers.access import Access
 
 __all__ = ["TikvPythonDriver", "check_table", "new_calls"]

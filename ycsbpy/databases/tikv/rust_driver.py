@@ -62,8 +62,8 @@ from ycsbpy.databases.tikv.errors import (
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.library_access import RawAccess, TxnAccess
 from ycsbpy.databases.tikv.python_driver import check_table, new_calls
-from ycsbpy.databases.tikv.raw_calls import CallFailed, RawKvClient
-from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS
+from ycsbpy.databases.tikv.raw_client import CallFailed, RawKvClient
+from ycsbpy.databases.tikv.region_client import MAX_SCAN_ROWS
 from ycsbpy.drivers.access import CONFLICT_ERRORS, Access, Pair, WriteOverlay
 from ycsbpy.errors import DriverError, NotSupportedError
 from ycsbpy.ops import Outcome

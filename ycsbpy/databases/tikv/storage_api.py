@@ -6,14 +6,14 @@ import asyncio
 import re
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.tikv.region_calls import CallFailed, StoreRpc
+from ycsbpy.databases.tikv.region_client import CallFailed, StoreRpc
 from ycsbpy.errors import PropertyError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
     from ycsbpy.databases.tikv.errors import Failure
-    from ycsbpy.databases.tikv.region_calls import RegionClient
+    from ycsbpy.databases.tikv.region_client import RegionClient
 
 __all__ = ["check_api_version", "is_ttl_disabled"]
 

@@ -62,7 +62,7 @@ def test_asyncmy(server, table, monkeypatch):
 
 
 def hide_in_pymongo(monkeypatch, member):
-    from ycsbpy.databases.mongodb.sessions import MongoConnector
+    from ycsbpy.databases.mongodb.connector import MongoConnector
 
     initialize = MongoConnector.__init__
 
@@ -83,7 +83,7 @@ def test_pymongo_without_its_tls_context(server, table, monkeypatch):
 
 @on(MongoDB)
 def test_pymongo_without_its_topology(server, monkeypatch):
-    from ycsbpy.databases.mongodb.sessions import PROPERTIES, MongoConnector
+    from ycsbpy.databases.mongodb.connector import PROPERTIES, MongoConnector
 
     async def connect_after_failover():
         connector = MongoConnector(make_config(server.properties, extra=PROPERTIES))

@@ -5,7 +5,7 @@ from serverkit import invoke
 from servers import PostgreSQL
 from shared_servers import on
 
-from ycsbpy.databases.postgres.options import disable_timeouts
+from ycsbpy.databases.postgres.session_timeouts import disable_timeouts
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from shared_servers import on
 from slow_disk import SlowPostgreSQL
 
 from ycsbpy.databases.postgres.counters import _derive_durability
-from ycsbpy.databases.postgres.hosting import adjust_for_hosted_service
+from ycsbpy.databases.postgres.hosted_services import adjust_for_hosted_service
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.report.write_cost import describe_acknowledgement
 

@@ -17,7 +17,7 @@ from scripted_cluster import ScriptedCluster
 
 from ycsbpy.config import make_config
 from ycsbpy.databases.tikv import driver as tikv_driver
-from ycsbpy.databases.tikv import region_calls
+from ycsbpy.databases.tikv import region_client
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.drivers.registry import driver_class
 from ycsbpy.errors import ClusterError
@@ -229,8 +229,8 @@ def test_a_silent_store_is_left_when_another_one_leads(
     kind: str, ends: Result | Outcome, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A write that may have reached the silent store is not sent to the new leader."""
-    monkeypatch.setattr(region_calls, "_OVERDUE_AFTER_S", 0.01)
-    monkeypatch.setattr(region_calls, "_MIN_WRITE_WAIT_S", 0.01)
+    monkeypatch.setattr(region_client, "_OVERDUE_AFTER_S", 0.01)
+    monkeypatch.setattr(region_client, "_MIN_WRITE_WAIT_S", 0.01)
 
     async def test() -> None:
         async with ScriptedCluster(stores=2) as cluster, opened("python", cluster, tikv_timeout=30) as driver:
@@ -250,8 +250,8 @@ def test_a_silent_store_is_left_when_another_one_leads(
 
 def test_a_write_waits_for_a_slow_store_although_another_one_leads(monkeypatch: pytest.MonkeyPatch) -> None:
     """A read that was sent later goes to the new leader meanwhile."""
-    monkeypatch.setattr(region_calls, "_OVERDUE_AFTER_S", 0.01)
-    monkeypatch.setattr(region_calls, "_MIN_WRITE_WAIT_S", 1000.0)
+    monkeypatch.setattr(region_client, "_OVERDUE_AFTER_S", 0.01)
+    monkeypatch.setattr(region_client, "_MIN_WRITE_WAIT_S", 1000.0)
 
     async def test() -> None:
         async with ScriptedCluster(stores=2) as cluster, opened("python", cluster, tikv_timeout=30) as driver:

@@ -10,7 +10,7 @@ import pytest
 from scripted_cluster import ScriptedCluster
 
 from ycsbpy.config import make_config
-from ycsbpy.databases.tikv import region_calls
+from ycsbpy.databases.tikv import region_client
 from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
 from ycsbpy.ops import Outcome
 
@@ -85,7 +85,7 @@ def test_a_read_is_tried_again_and_never_unknown(fault: str) -> None:
 
 
 def test_a_leader_that_moved_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(region_calls, "_OVERDUE_AFTER_S", 60.0)  # PD is also asked if an answer is late
+    monkeypatch.setattr(region_client, "_OVERDUE_AFTER_S", 60.0)  # PD is also asked if an answer is late
 
     async def test(cluster: ScriptedCluster, driver: TikvNativeDriver) -> None:
         await driver.insert("usertable", b"user1", ROW)

@@ -12,7 +12,7 @@ from scripted_cluster import ScriptedCluster, run
 from ycsbpy.clock import SystemClock
 from ycsbpy.config import make_config
 from ycsbpy.databases.tikv.native_driver import TikvNativeDriver
-from ycsbpy.databases.tikv.raw_calls import CallFailed
+from ycsbpy.databases.tikv.raw_client import CallFailed
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import Outcome, Phase

@@ -9,12 +9,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.sql.key_table import KeyValueTable
+from ycsbpy.databases.sql.key_value_table import KeyValueTable
 from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, object_family
 from ycsbpy.databases.sql.schema.batch_log import BatchLog
-from ycsbpy.databases.sql.schema.definitions import find_defined_objects
 from ycsbpy.databases.sql.schema.objects import SHARED_OBJECT_KINDS, build_drop_sql, group_for_drop
 from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
+from ycsbpy.databases.sql.schema.source_analysis import find_defined_objects
 from ycsbpy.drivers.own_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.long_work import run_concurrently

@@ -1,7 +1,7 @@
 """Validates a whole script before its first statement is sent, and tracks the objects that it creates.
 
 A script may not leave the URL's database, and may not drop, truncate or replace an existing object unless that
-verifiably belongs to the scenario. ``ledger.py`` tracks the owners.
+verifiably belongs to the scenario. ``ownership_tracker.py`` tracks the owners.
 """
 
 from __future__ import annotations
@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, parse_actions, unquoted
-from ycsbpy.databases.sql.schema.definitions import parse_source_strings
-from ycsbpy.databases.sql.schema.ledger import ObjectReference, Owner, OwnershipTracker, object_references
 from ycsbpy.databases.sql.schema.objects import name_parts, object_key
-from ycsbpy.databases.sql.schema.script_reader import CREATING_ACTIONS, DESTRUCTIVE_ACTIONS, ScriptAnalyzer
+from ycsbpy.databases.sql.schema.ownership_tracker import ObjectReference, Owner, OwnershipTracker, object_references
+from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, DESTRUCTIVE_ACTIONS, ScriptAnalyzer
+from ycsbpy.databases.sql.schema.source_analysis import parse_source_strings
 from ycsbpy.databases.sql.statements.scripts import tokens_of
 from ycsbpy.drivers.own_tables import RUNTIME_PLACEHOLDER, OwnedObjects, SchemaGuard, SchemaHook, ScriptRefusedError
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.databases.sql.schema.objects import SchemaObjects, SessionState
-    from ycsbpy.databases.sql.schema.script_reader import AnalyzedStatement
+    from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
     from ycsbpy.databases.sql.statements.scripts import ScriptStatement
     from ycsbpy.drivers.own_tables import DatabaseObject, HookPermissions
     from ycsbpy.drivers.sessions import SessionFactory

@@ -23,8 +23,8 @@ from ycsbpy.ops import Outcome
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
+    from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
     from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
-    from ycsbpy.databases.sql.schema.script_reader import AnalyzedStatement
 
 __all__ = ["ScriptSession"]
 

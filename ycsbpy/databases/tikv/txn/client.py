@@ -10,7 +10,7 @@ import asyncio
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.tikv.errors import ApplyGuarantee
-from ycsbpy.databases.tikv.region_calls import CallFailed, RegionClient
+from ycsbpy.databases.tikv.region_client import CallFailed, RegionClient
 from ycsbpy.databases.tikv.txn.commit import CommitOptions, Committer
 from ycsbpy.databases.tikv.txn.locks import LockManager
 from ycsbpy.databases.tikv.txn.pessimistic import PessimisticLocks

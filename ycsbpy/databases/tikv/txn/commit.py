@@ -18,8 +18,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.tikv.errors import LOST_ATTEMPT, WRITE_CONFLICT, ApplyGuarantee, Failure, key_failure
-from ycsbpy.databases.tikv.lock_questions import LockState
-from ycsbpy.databases.tikv.region_calls import CallFailed, KeysSplitError, StoreRpc
+from ycsbpy.databases.tikv.lock_resolver import LockState
+from ycsbpy.databases.tikv.region_client import CallFailed, KeysSplitError, StoreRpc
 from ycsbpy.databases.tikv.txn.locks import LockBackoff, background_deadline
 from ycsbpy.databases.tikv.txn.timestamps import add_ms
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb

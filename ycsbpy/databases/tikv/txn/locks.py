@@ -14,15 +14,15 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, key_failure
-from ycsbpy.databases.tikv.lock_questions import LockResolution, LockState
-from ycsbpy.databases.tikv.region_calls import CallFailed, StoreRpc
+from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockState
+from ycsbpy.databases.tikv.region_client import CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, ms_between
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine, Iterable, Sequence
 
-    from ycsbpy.databases.tikv.region_calls import RegionClient
+    from ycsbpy.databases.tikv.region_client import RegionClient
     from ycsbpy.databases.tikv.txn.timestamps import TsoClient
 
 __all__ = ["LockBackoff", "LockManager", "background_deadline", "check_key_error"]

@@ -12,7 +12,7 @@ import asyncio
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure
-from ycsbpy.databases.tikv.region_calls import CallFailed, StoreRpc
+from ycsbpy.databases.tikv.region_client import CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.commit import wait_for_locks
 from ycsbpy.databases.tikv.txn.locks import LockBackoff
 from ycsbpy.drivers import access

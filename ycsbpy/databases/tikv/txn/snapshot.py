@@ -6,8 +6,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.tikv.errors import key_failure
-from ycsbpy.databases.tikv.lock_questions import LockState
-from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS, CallFailed, StoreRpc
+from ycsbpy.databases.tikv.lock_resolver import LockState
+from ycsbpy.databases.tikv.region_client import MAX_SCAN_ROWS, CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.locks import LockBackoff
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 

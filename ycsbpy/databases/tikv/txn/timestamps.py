@@ -13,7 +13,7 @@ import grpc
 
 from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure
 from ycsbpy.databases.tikv.pd_client import PdCallGroup
-from ycsbpy.databases.tikv.region_calls import CallFailed, connect
+from ycsbpy.databases.tikv.region_client import CallFailed, connect
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import pdpb_pb2 as pdpb
 

@@ -22,14 +22,14 @@ from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.pd_client import UnimplementedError
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import new_calls
-from ycsbpy.databases.tikv.region_calls import CallFailed, StoreRpc
+from ycsbpy.databases.tikv.region_client import CallFailed, StoreRpc
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto.memcomparable import from_memcomparable, memcomparable
 
 if TYPE_CHECKING:
     from ycsbpy.config import TikvSettings
-    from ycsbpy.databases.tikv.region_calls import RegionClient
+    from ycsbpy.databases.tikv.region_client import RegionClient
 
 __all__ = ["TxnDataEvidence", "detect_txn_data"]
 

@@ -8,7 +8,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.sql.schema.actions import ActionKind, object_family
-from ycsbpy.databases.sql.schema.script_reader import CREATING_ACTIONS, ScriptAnalyzer
+from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
 from ycsbpy.drivers.own_tables import RUNTIME_PLACEHOLDER, DefinedObjects
 from ycsbpy.errors import UsageError
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.schema.actions import ObjectAction
     from ycsbpy.databases.sql.schema.objects import SchemaObjects, SessionState
-    from ycsbpy.databases.sql.schema.script_reader import AnalyzedStatement
+    from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.drivers.own_tables import DatabaseObject
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.schema.actions import ObjectAction
     from ycsbpy.databases.sql.schema.objects import SchemaObjects
-    from ycsbpy.databases.sql.schema.script_reader import AnalyzedStatement
+    from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
 
 __all__ = ["ObjectReference", "Owner", "OwnershipTracker", "object_references"]
 

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.channels import SqlStatement
 from ycsbpy.databases.sql.statements.parsing import PlaceholderContext, find_placeholders, parse, reject_unsupported_sql
 from ycsbpy.databases.sql.statements.postgres_types import ParameterTypes
+from ycsbpy.databases.sql.statements.rewriting import StatementRewriter
 from ycsbpy.databases.sql.statements.scripts import split_script
-from ycsbpy.databases.sql.statements.shapes import StatementRewriter
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:

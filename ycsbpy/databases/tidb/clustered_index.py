@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.mysql.design import NONCLUSTERED
+from ycsbpy.databases.mysql.table_design import NONCLUSTERED
 
 if TYPE_CHECKING:
     from ycsbpy.databases.sql.layout import TableDesign

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from concurrent.futures import Future
 
     from ycsbpy._native.engine import Engine
-    from ycsbpy.databases.tikv.lock_questions import LockResolution, LockResolver
+    from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockResolver
 
 __all__ = ["LockRequestDispatcher"]
 

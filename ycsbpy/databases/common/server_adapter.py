@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
 from ycsbpy.databases.common.connections import one_line_message
-from ycsbpy.databases.common.renewals import ReconnectTracker
+from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.drivers.native_path import EngineAdapter
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.ops import Outcome, Phase, Result

@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from uuid import UUID
 
 from ycsbpy._native.channels import BufferedInsert, SqlStatement, build_multirow_insert, encode_copy_data
+from ycsbpy.databases.sql.statements.builder import StatementBuilder
 from ycsbpy.databases.sql.statements.parsing import StatementEffect
-from ycsbpy.databases.sql.statements.preparation import StatementBuilder
 from ycsbpy.databases.sql.statements.values import json_text
 
 if TYPE_CHECKING:

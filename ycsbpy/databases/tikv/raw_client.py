@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.tikv.errors import store_failure
-from ycsbpy.databases.tikv.region_calls import MAX_SCAN_ROWS, CallFailed, RegionClient, StoreRpc
+from ycsbpy.databases.tikv.region_client import MAX_SCAN_ROWS, CallFailed, RegionClient, StoreRpc
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 if TYPE_CHECKING:

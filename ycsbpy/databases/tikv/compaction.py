@@ -17,7 +17,7 @@ import grpc
 from ycsbpy.databases.tikv.errors import failure_by_status
 from ycsbpy.databases.tikv.pd_client import credentials
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.databases.tikv.region_calls import connect
+from ycsbpy.databases.tikv.region_client import connect
 from ycsbpy.errors import ClusterError
 from ycsbpy.proto import debugpb_pb2 as debugpb
 from ycsbpy.wording import format_count

@@ -16,14 +16,14 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar, cast
 
-from ycsbpy.databases.sql.key_table import fits_one_statement
+from ycsbpy.databases.sql.key_value_table import fits_one_statement
 from ycsbpy.drivers.access import AccessError, AutoCommit, unsupported_call_error
 from ycsbpy.drivers.buffered import BufferedTransaction, checked_keys, checked_pairs, write_conflict
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 
-    from ycsbpy.databases.sql.key_table import KeyValueTable, VersionedRow
+    from ycsbpy.databases.sql.key_value_table import KeyValueTable, VersionedRow
     from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
     from ycsbpy.drivers.access import Pair, Transaction
 

@@ -14,7 +14,7 @@ from decimal import Decimal
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.sql.statements.mysql_zones import find_utc_placeholders
+from ycsbpy.databases.sql.statements.mysql_time_zones import find_utc_placeholders
 from ycsbpy.databases.sql.statements.parsing import MAX_PARAMETERS, PlaceholderContext
 from ycsbpy.databases.sql.statements.values import ADVICE_ON_LISTS, MICROSECOND
 

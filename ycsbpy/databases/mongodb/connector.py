@@ -24,7 +24,7 @@ from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind, printable
 from ycsbpy.databases.common.cancellations import CallCanceller
 from ycsbpy.databases.common.connections import Connector, one_line_message
-from ycsbpy.databases.common.renewals import ReconnectTracker
+from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.common.sampler import session_application_name
 from ycsbpy.databases.common.settings import format_address, tag_as_go_ycsb, timeout_property
 from ycsbpy.databases.common.tls import tls_context
