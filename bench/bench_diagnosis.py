@@ -25,7 +25,7 @@ from recordings import files, recorded
 from status_ports import status_ports
 
 from ycsbpy.config import make_config
-from ycsbpy.diagnosis.keys import KeySamples
+from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.diagnosis.phases import run_diagnosed
 from ycsbpy.diagnosis.scraper import Scraper, scrape_interval_s
 from ycsbpy.jobs.bench import run_job

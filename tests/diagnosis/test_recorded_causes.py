@@ -8,7 +8,7 @@ from recordings import recorded
 
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.diagnosis.conclusion import diagnose
-from ycsbpy.diagnosis.keys import KeySamples
+from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, IN_STORES
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.measure.store_facts import diff_stores

@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from ycsbpy._native.recording import LatencyCounts
-from ycsbpy.diagnosis.figures import PhaseMetrics
-from ycsbpy.diagnosis.metrics import THREAD_POOLS
+from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
 from ycsbpy.diagnosis.rules import find_tikv_causes
+from ycsbpy.diagnosis.store_metrics import THREAD_POOLS
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import Breakdown, KeyMap
 from ycsbpy.measure.objectives import Objective, Verdict

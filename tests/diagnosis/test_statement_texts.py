@@ -8,7 +8,7 @@ import pytest
 import reportkit
 from planted_causes import recorded
 
-from ycsbpy.diagnosis.calls import CallProfile, choose_headline_call
+from ycsbpy.diagnosis.call_profiles import CallProfile, choose_headline_call
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import counters_of, dominant_call_of

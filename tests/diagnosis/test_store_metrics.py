@@ -4,9 +4,9 @@ import random
 
 import pytest
 
-from ycsbpy.diagnosis.keys import KeySamples
-from ycsbpy.diagnosis.metrics import MetricDeltas, parse_metrics
+from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.diagnosis.scraper import scrape_interval_s, status_address
+from ycsbpy.diagnosis.store_metrics import MetricDeltas, parse_metrics
 from ycsbpy.measure.store_facts import Store
 
 TEXT = b"""process_cpu_seconds_total 27

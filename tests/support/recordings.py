@@ -11,8 +11,8 @@ from functools import cache
 from pathlib import Path
 
 from ycsbpy.diagnosis.conclusion import diagnose
-from ycsbpy.diagnosis.metrics import MetricDeltas, parse_metrics
 from ycsbpy.diagnosis.scraper import flatten_settings, parse_store
+from ycsbpy.diagnosis.store_metrics import MetricDeltas, parse_metrics
 from ycsbpy.report.document import from_json
 
 

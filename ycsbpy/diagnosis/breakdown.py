@@ -10,8 +10,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.client_waits import with_parts
-from ycsbpy.diagnosis.figures import ping_times_s, round_trip_ns
-from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
+from ycsbpy.diagnosis.phase_metrics import ping_times_s, round_trip_ns
+from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.measure.diagnosis import IN_STORES, PARTS, Breakdown
 from ycsbpy.measure.windows import added

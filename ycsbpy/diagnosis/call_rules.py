@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.diagnosis.calls import Cause
-from ycsbpy.diagnosis.causes import SLOW_ROUND_TRIP_NS
+from ycsbpy.diagnosis.call_profiles import Cause
+from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import SLOW_NETWORK, Finding
 from ycsbpy.ops import TOTAL
@@ -14,8 +14,8 @@ from ycsbpy.wording import format_count, format_latency
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.diagnosis.calls import CallProfile
-    from ycsbpy.diagnosis.figures import PhaseMetrics
+    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
 __all__ = ["LARGE_RESULT_BYTES", "detect_large_results", "detect_many_round_trips", "detect_slow_network"]

@@ -6,16 +6,16 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.diagnosis.breakdown import breakdown_of, compute_breakdowns
-from ycsbpy.diagnosis.calls import choose_headline_call
+from ycsbpy.diagnosis.call_profiles import choose_headline_call
 from ycsbpy.diagnosis.client_waits import with_client_waits
-from ycsbpy.diagnosis.division import server_breakdowns
-from ycsbpy.diagnosis.figures import PhaseMetrics
-from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
+from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
 from ycsbpy.diagnosis.plan_cache import low_hit_rates
 from ycsbpy.diagnosis.rules import find_tikv_causes
-from ycsbpy.diagnosis.server_figures import ServerMetrics
+from ycsbpy.diagnosis.server_breakdown import server_breakdowns
+from ycsbpy.diagnosis.server_metrics import ServerMetrics
 from ycsbpy.diagnosis.server_rules import find_server_causes, server_event_findings
 from ycsbpy.diagnosis.server_time import attribute_server_time
+from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
 from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, MIN_DIAGNOSED_DURATION_S, Diagnosis, counters_of
 from ycsbpy.measure.server_facts import Setup
 from ycsbpy.measure.store_facts import shift_timestamps
@@ -25,7 +25,7 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from ycsbpy.diagnosis.calls import Cause
+    from ycsbpy.diagnosis.call_profiles import Cause
     from ycsbpy.measure.diagnosis import Breakdown, DominantCall, Finding, KeyMap
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary

@@ -5,17 +5,22 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.calls import Cause
-from ycsbpy.diagnosis.causes import CONTENTION_ADVICE, NOTABLE_FRACTION, format_possible_causes, format_time_fraction
-from ycsbpy.diagnosis.server_figures import MIN_EVENTS
+from ycsbpy.diagnosis.call_profiles import Cause
+from ycsbpy.diagnosis.common_findings import (
+    CONTENTION_ADVICE,
+    NOTABLE_FRACTION,
+    format_possible_causes,
+    format_time_fraction,
+)
+from ycsbpy.diagnosis.server_metrics import MIN_EVENTS
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY, LOCK_ACTIVITIES, Activity
 from ycsbpy.runner.contention import conflict_costs, count_conflict_failures
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.calls import CallProfile
-    from ycsbpy.diagnosis.server_figures import ServerMetrics
+    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
 __all__ = ["detect_conflicts", "detect_frequent_aborts", "may_be_caused_by_slow_calls"]

@@ -16,7 +16,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import MASK, masked
 from ycsbpy.diagnosis import scraper
 from ycsbpy.diagnosis.conclusion import diagnose
-from ycsbpy.diagnosis.keys import KeySamples
+from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.diagnosis.store_setup import setup_of_stores
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.progress import NullObserver

@@ -12,9 +12,10 @@ from dataclasses import replace
 from statistics import fmean, median
 from typing import TYPE_CHECKING
 
+from ycsbpy.diagnosis.call_profiles import Cause
 from ycsbpy.diagnosis.call_rules import detect_large_results, detect_many_round_trips, detect_slow_network
-from ycsbpy.diagnosis.calls import Cause
-from ycsbpy.diagnosis.causes import (
+from ycsbpy.diagnosis.client_waits import busiest_thread_load, is_builtin_scenario, scenario_thread_fraction
+from ycsbpy.diagnosis.common_findings import (
     CONTENTION_ADVICE,
     NOTABLE_FRACTION,
     SPREAD_WRITES_ADVICE,
@@ -23,9 +24,8 @@ from ycsbpy.diagnosis.causes import (
     other_traffic_finding,
     slow_disk_finding,
 )
-from ycsbpy.diagnosis.client_waits import busiest_thread_load, is_builtin_scenario, scenario_thread_fraction
-from ycsbpy.diagnosis.figures import pool_size
-from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES, SLOW_SYNC_S, THREAD_POOLS
+from ycsbpy.diagnosis.phase_metrics import pool_size
+from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_SYNC_S, THREAD_POOLS
 from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, FEW_CLIENTS, SLOW_NETWORK, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE, ProblemKind, has_problem
 from ycsbpy.measure.silences import has_outage
@@ -37,7 +37,7 @@ from ycsbpy.wording import format_count, format_latency, format_seconds
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.diagnosis.figures import HostLoad, LatencyComponent, PhaseMetrics
+    from ycsbpy.diagnosis.phase_metrics import HostLoad, LatencyComponent, PhaseMetrics
     from ycsbpy.measure.store_facts import Store
 
 __all__ = [

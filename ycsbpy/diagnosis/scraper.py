@@ -19,7 +19,7 @@ from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.diagnosis.metrics import MetricDeltas, parse_metrics
+from ycsbpy.diagnosis.store_metrics import MetricDeltas, parse_metrics
 from ycsbpy.diagnosis.store_ping import round_trip_s
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.store_facts import Store, host_of, is_on_this_machine, stores_to_json

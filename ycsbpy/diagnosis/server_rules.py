@@ -10,9 +10,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.diagnosis import call_rules, lock_rules, tidb_rules, wait_rules, work_rules
-from ycsbpy.diagnosis.calls import Cause
-from ycsbpy.diagnosis.causes import NOTABLE_FRACTION, other_traffic_finding
+from ycsbpy.diagnosis.call_profiles import Cause
 from ycsbpy.diagnosis.client_waits import busiest_thread_load
+from ycsbpy.diagnosis.common_findings import NOTABLE_FRACTION, other_traffic_finding
 from ycsbpy.diagnosis.rules import detect_client_cpu, detect_too_few_clients
 from ycsbpy.measure.diagnosis import (
     CLIENT_WAIT_PARTS,
@@ -30,7 +30,7 @@ from ycsbpy.wording import format_count, format_latency
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from ycsbpy.diagnosis.server_figures import ServerMetrics
+    from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.server_facts import ServerCounters
 

@@ -12,7 +12,7 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.server_figures import MIN_EVENTS, TOLERANCE
+from ycsbpy.diagnosis.server_metrics import MIN_EVENTS, TOLERANCE
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS
 from ycsbpy.measure.statement_words import normalize_statement
 from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY, Activity
@@ -21,8 +21,8 @@ from ycsbpy.ops import READING_KINDS
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.diagnosis.calls import CallProfile
-    from ycsbpy.diagnosis.server_figures import ActivityTimesByCall, ServerMetrics
+    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.server_metrics import ActivityTimesByCall, ServerMetrics
 
 __all__ = ["attribute_server_time", "call_of_command", "calls_matching", "is_driver_command", "timed_sync_ns"]
 

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis import rules
-from ycsbpy.diagnosis.calls import Cause
-from ycsbpy.diagnosis.causes import NOTABLE_FRACTION, format_possible_causes, format_time_fraction
-from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES
-from ycsbpy.diagnosis.server_figures import MIN_EVENTS
+from ycsbpy.diagnosis.call_profiles import Cause
+from ycsbpy.diagnosis.common_findings import NOTABLE_FRACTION, format_possible_causes, format_time_fraction
+from ycsbpy.diagnosis.server_metrics import MIN_EVENTS
+from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES
 from ycsbpy.diagnosis.work_rules import is_slow, rows_per_call
 from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES, TIDB_STORE_WAIT_PARTS, Finding
 from ycsbpy.measure.store_facts import host_of
@@ -26,8 +26,8 @@ from ycsbpy.wording import format_count, format_latency
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.diagnosis.figures import LatencyComponent
-    from ycsbpy.diagnosis.server_figures import ServerMetrics
+    from ycsbpy.diagnosis.phase_metrics import LatencyComponent
+    from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.store_facts import Store
 

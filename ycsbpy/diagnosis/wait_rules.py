@@ -9,8 +9,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.calls import Cause
-from ycsbpy.diagnosis.causes import (
+from ycsbpy.diagnosis.call_profiles import Cause
+from ycsbpy.diagnosis.common_findings import (
     NOTABLE_FRACTION,
     cache_miss_finding,
     format_possible_causes,
@@ -23,8 +23,8 @@ from ycsbpy.measure.waits import ACTIVITY_LABELS, LOCK_ACTIVITIES, Activity
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.figures import LatencyComponent
-    from ycsbpy.diagnosis.server_figures import ServerMetrics
+    from ycsbpy.diagnosis.phase_metrics import LatencyComponent
+    from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
 __all__ = [

@@ -10,11 +10,11 @@ import re
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
+from ycsbpy.diagnosis.call_profiles import Cause
 from ycsbpy.diagnosis.call_rules import LARGE_RESULT_BYTES
-from ycsbpy.diagnosis.calls import Cause
-from ycsbpy.diagnosis.causes import NOTABLE_FRACTION, format_possible_causes
-from ycsbpy.diagnosis.figures import stalled_ns
-from ycsbpy.diagnosis.server_figures import MIN_EVENTS
+from ycsbpy.diagnosis.common_findings import NOTABLE_FRACTION, format_possible_causes
+from ycsbpy.diagnosis.phase_metrics import stalled_ns
+from ycsbpy.diagnosis.server_metrics import MIN_EVENTS
 from ycsbpy.diagnosis.server_time import call_of_command, calls_matching, is_driver_command
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNATTRIBUTED_PARTS, UNEXPLAINED_TIME, Finding
@@ -26,8 +26,8 @@ from ycsbpy.ops import READING_KINDS
 from ycsbpy.wording import format_latency
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.calls import CallProfile
-    from ycsbpy.diagnosis.server_figures import ServerMetrics
+    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
 
 __all__ = [

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.breakdown import stages_of_request
-from ycsbpy.diagnosis.causes import SLOW_ROUND_TRIP_NS
 from ycsbpy.diagnosis.client_waits import with_client_waits, with_parts
-from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
+from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
+from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.measure.call_counts import BEGINNINGS
 from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY
 from ycsbpy.runner.contention import conflict_fraction
@@ -22,8 +22,8 @@ from ycsbpy.runner.contention import conflict_fraction
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.diagnosis.calls import CallProfile
-    from ycsbpy.diagnosis.server_figures import ServerMetrics
+    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.store_facts import Store
 

@@ -11,8 +11,8 @@ from statistics import median
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.calls import profile_calls
-from ycsbpy.diagnosis.metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
+from ycsbpy.diagnosis.call_profiles import profile_calls
+from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.store_facts import host_of
 from ycsbpy.measure.window_index import index_windows
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
 
     from ycsbpy._native.recording import CoarseCounts
-    from ycsbpy.diagnosis.calls import CallProfile
+    from ycsbpy.diagnosis.call_profiles import CallProfile
     from ycsbpy.measure.diagnosis import Breakdown, KeyMap
     from ycsbpy.measure.store_facts import Store
     from ycsbpy.measure.summary import Summary

@@ -9,7 +9,7 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_latency
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.figures import LatencyComponent
+    from ycsbpy.diagnosis.phase_metrics import LatencyComponent
 
 __all__ = [
     "CONTENTION_ADVICE",

@@ -11,14 +11,14 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.figures import round_trip_ns
-from ycsbpy.diagnosis.metrics import SLOW_SYNC_S
+from ycsbpy.diagnosis.phase_metrics import round_trip_ns
+from ycsbpy.diagnosis.store_metrics import SLOW_SYNC_S
 from ycsbpy.measure.waits import Activity, Waits
 from ycsbpy.ops import READING_KINDS
 
 if TYPE_CHECKING:
-    from ycsbpy.diagnosis.calls import CallProfile
-    from ycsbpy.diagnosis.figures import PhaseMetrics
+    from ycsbpy.diagnosis.call_profiles import CallProfile
+    from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
     from ycsbpy.measure.server_facts import ServerCounters, Setup
 
