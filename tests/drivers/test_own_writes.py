@@ -6,7 +6,7 @@ import random
 import pytest
 
 from ycsbpy.drivers.memory_access import MemoryAccess, MemoryPairs
-from ycsbpy.drivers.own_writes import WriteOverlay
+from ycsbpy.drivers.write_overlay import WriteOverlay
 
 
 def key(number):
@@ -19,7 +19,7 @@ def scanned(model, start, end, count, reverse):
 
 @pytest.mark.parametrize("seed", range(6))
 def test_scans_answer_like_a_dictionary_while_others_write(seed, monkeypatch):
-    monkeypatch.setattr("ycsbpy.drivers.own_writes._MAX_EXTRA_SCAN_PAIRS", 1)
+    monkeypatch.setattr("ycsbpy.drivers.write_overlay._MAX_EXTRA_SCAN_PAIRS", 1)
     monkeypatch.setattr("ycsbpy.drivers.sorted_keys._KEYS_PER_BLOCK", 2)
     dice, keys = random.Random(seed), [b"", b"\0", b"k000001\0", *map(key, range(40))]
 

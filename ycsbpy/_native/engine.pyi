@@ -11,7 +11,7 @@ from ycsbpy._native.calls import Caller
 from ycsbpy._native.recording import Recorder
 from ycsbpy._native.workload import OperationSource, StrictData
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.native_path import RecordConstraints
+from ycsbpy.drivers.engine_adapter import RecordConstraints
 
 HAS_TLS: bool
 """Whether this build supports TLS."""

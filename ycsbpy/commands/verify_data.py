@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import WorkloadSettings
-from ycsbpy.drivers.own_reads import force_leader_reads
+from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking

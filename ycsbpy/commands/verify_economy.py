@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
 from ycsbpy.drivers.base import Driver
-from ycsbpy.drivers.own_reads import force_leader_reads
+from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, UsageError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.ops import Outcome

@@ -13,7 +13,7 @@ import time
 from abc import abstractmethod
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from ycsbpy.drivers.own_writes import WriteOverlay
+from ycsbpy.drivers.write_overlay import WriteOverlay
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Outcome, Result
 

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Command, Config
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.drivers.native_path import EngineAdapter
-    from ycsbpy.drivers.own_tables import ScenarioTableManager
+    from ycsbpy.drivers.engine_adapter import EngineAdapter
+    from ycsbpy.drivers.scenario_tables import ScenarioTableManager
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
     from ycsbpy.ops import Result

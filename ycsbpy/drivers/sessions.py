@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Self
 from ycsbpy._native.channels import StatementCounter
 from ycsbpy.config.masking import safe_data
 from ycsbpy.drivers.access import Access, AccessError
+from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.drivers.catalog import UNMEASURED_S
-from ycsbpy.drivers.places import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.statement_groups import group_key
 from ycsbpy.measure.statement_words import statement_name

@@ -14,7 +14,7 @@ from contextlib import AsyncExitStack, contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
-from ycsbpy.drivers.own_reads import force_leader_reads
+from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
 from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_phases import run_phases

@@ -13,7 +13,7 @@ from ycsbpy.config.config import URL_SCHEME_ORIGIN
 from ycsbpy.config.masking import MASK
 from ycsbpy.config.property_class import Section
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.own_reads import force_leader_reads
+from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem

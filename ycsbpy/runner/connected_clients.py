@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
-from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import NeedsPythonError
 from ycsbpy.measure.long_work import report_elapsed_time
 from ycsbpy.runner.blocking import run_to_completion
 from ycsbpy.runner.native_choice import check_python_allowed, engine_unsupported_reason
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable
 
     from ycsbpy.drivers.base import Driver
-    from ycsbpy.drivers.native_path import EngineAdapter
+    from ycsbpy.drivers.engine_adapter import EngineAdapter
     from ycsbpy.measure.sinks import Sinks
     from ycsbpy.runner.engine import EngineCountsReader, ReadyEngine
     from ycsbpy.runner.look_ahead import LookAhead

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.engine import OperationQueue, PhaseEngine
     from ycsbpy._native.recording import Recorder
     from ycsbpy.clock import Clock
-    from ycsbpy.drivers.native_path import EngineAdapter, NativeEngine
+    from ycsbpy.drivers.engine_adapter import EngineAdapter, NativeEngine
     from ycsbpy.measure.sinks import Sinks
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.runner.stop import StopSignal

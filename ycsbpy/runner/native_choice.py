@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import engine_adapter_of
-from ycsbpy.drivers.native_path import EngineRequirements
+from ycsbpy.drivers.engine_adapter import EngineRequirements
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import KIND_NAMES, Phase
 from ycsbpy.workload.base import Workload

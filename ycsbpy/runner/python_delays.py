@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from types import FrameType
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.native_path import EngineAdapter
+    from ycsbpy.drivers.engine_adapter import EngineAdapter
 
 __all__ = ["EventLoopWatch", "GenerationLagWatch", "GilContentionWatch", "saturation_problem"]
 

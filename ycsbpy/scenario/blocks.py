@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator
 
     from ycsbpy._native.workload import Draw
-    from ycsbpy.drivers.own_tables import LoadLog
+    from ycsbpy.drivers.scenario_tables import LoadLog
     from ycsbpy.scenario.db import Db, TableHandle
     from ycsbpy.scenario.definition import Function, Step
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.own_tables import LoadLog, ScenarioTableManager
+    from ycsbpy.drivers.scenario_tables import LoadLog, ScenarioTableManager
     from ycsbpy.ops import Result
     from ycsbpy.scenario.db import TableHandle
     from ycsbpy.scenario.definition import Function, Scenario, Step

@@ -12,15 +12,15 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import Rows
-from ycsbpy.drivers.native_path import SingleStatementOperation
-from ycsbpy.drivers.places import record_call_site
+from ycsbpy.drivers.call_sites import record_call_site
+from ycsbpy.drivers.engine_adapter import SingleStatementOperation
 from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES
 from ycsbpy.scenario.model_identity import find_builtin_identity
 from ycsbpy.scenario.steps import bind_parameters, result_of_exception
 
 if TYPE_CHECKING:
     from ycsbpy._native.workload import DrawSource
-    from ycsbpy.drivers.native_path import SqlCall
+    from ycsbpy.drivers.engine_adapter import SqlCall
     from ycsbpy.ops import Phase
     from ycsbpy.scenario.definition import Function, Scenario, Step
     from ycsbpy.scenario.load_config import LoadConfig

@@ -17,7 +17,7 @@ from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING
 
-from ycsbpy.drivers.own_tables import RUNTIME_PLACEHOLDER
+from ycsbpy.drivers.scenario_tables import RUNTIME_PLACEHOLDER
 from ycsbpy.scenario.script import source_file_of
 
 if TYPE_CHECKING:

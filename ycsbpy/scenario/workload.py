@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from typing import Self
 
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.native_path import SingleStatementOperation
+    from ycsbpy.drivers.engine_adapter import SingleStatementOperation
     from ycsbpy.drivers.sessions import SessionFactory
     from ycsbpy.ops import Operation, Result
     from ycsbpy.scenario.definition import Scenario

@@ -8,7 +8,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_tables import DatabaseObject
+from ycsbpy.drivers.scenario_tables import DatabaseObject
 from ycsbpy.formats import Format
 
 if TYPE_CHECKING:

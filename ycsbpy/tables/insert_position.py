@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.properties import MAX_COUNT
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.own_reads import force_leader_reads
+from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.ops import Outcome
 from ycsbpy.runner.blocking import run_to_completion

@@ -12,7 +12,7 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_tables import DatabaseObject, SchemaHook
+from ycsbpy.drivers.scenario_tables import DatabaseObject, SchemaHook
 from ycsbpy.formats import Format
 from ycsbpy.tables.created_note import parse_object
 

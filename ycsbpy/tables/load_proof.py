@@ -23,7 +23,7 @@ from ycsbpy.tables.scenario_tables import ScenarioCatalog
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ycsbpy.drivers.own_tables import LoadLog
+    from ycsbpy.drivers.scenario_tables import LoadLog
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import ErrorCount, Summary
     from ycsbpy.runner.stop import StopSignal

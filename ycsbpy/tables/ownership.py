@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_tables import CURRENT_GUARD, HookPermissions, SchemaHook, ScriptRefusedError
+from ycsbpy.drivers.scenario_tables import CURRENT_GUARD, HookPermissions, SchemaHook, ScriptRefusedError
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.tables.created_note import CreatedObjects, SchemaStage
 from ycsbpy.tables.description import CREATED_OBJECTS_ENTRY, MANIFEST_ENTRY, Manifest
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.drivers.own_tables import ScenarioTableManager, SchemaGuard
+    from ycsbpy.drivers.scenario_tables import ScenarioTableManager, SchemaGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.kept_note import KeptObjects
 

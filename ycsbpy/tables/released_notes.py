@@ -18,7 +18,7 @@ from ycsbpy.tables.kept_note import KeepReason
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ycsbpy.drivers.own_tables import DatabaseObject, ScenarioTableManager
+    from ycsbpy.drivers.scenario_tables import DatabaseObject, ScenarioTableManager
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.tables.kept_note import KeptObjects
 

@@ -13,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_tables import SchemaHook
+from ycsbpy.drivers.scenario_tables import SchemaHook
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.tables.created_note import CreatedObjects, SchemaStage
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Selection
-    from ycsbpy.drivers.own_tables import DatabaseObject
+    from ycsbpy.drivers.scenario_tables import DatabaseObject
     from ycsbpy.tables.kept_note import KeptObjects
     from ycsbpy.tables.ownership import ObjectInventory, Ownership
 

@@ -9,8 +9,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.drivers.own_tables import SchemaHook
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
+from ycsbpy.drivers.scenario_tables import SchemaHook
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.scenario.after_load import call_after_load
 from ycsbpy.scenario.before_drop import drop_with_hooks
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.capabilities import Capabilities, JobIntent
     from ycsbpy.drivers.catalog import Selection
-    from ycsbpy.drivers.own_tables import SchemaGuard
+    from ycsbpy.drivers.scenario_tables import SchemaGuard
     from ycsbpy.scenario.workload import ScenarioWorkload
     from ycsbpy.tables.load_parts import LoadPart
     from ycsbpy.tables.load_progress import Checkpointer

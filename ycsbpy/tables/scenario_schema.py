@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_tables import SchemaHook
+from ycsbpy.drivers.scenario_tables import SchemaHook
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.scenario.model_identity import find_builtin_identity
 from ycsbpy.scenario.source_texts import collect_literals, literals_checksum
@@ -21,7 +21,7 @@ from ycsbpy.tables.ownership import use_guard
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
-    from ycsbpy.drivers.own_tables import DatabaseObject, OwnedObjects, SchemaGuard
+    from ycsbpy.drivers.scenario_tables import DatabaseObject, OwnedObjects, SchemaGuard
     from ycsbpy.scenario.load_config import LoadConfig
     from ycsbpy.tables.created_note import CreatedObjects
     from ycsbpy.tables.kept_note import KeptObjects

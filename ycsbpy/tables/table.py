@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_reads import force_leader_reads
+from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError
 from ycsbpy.tables.description import MANIFEST_ENTRY, Manifest
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.drivers.catalog import Catalog
-    from ycsbpy.drivers.own_tables import LoadLog
+    from ycsbpy.drivers.scenario_tables import LoadLog
     from ycsbpy.formats import Format
     from ycsbpy.tables.disturbances import FailoverWatch
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource, StrictData
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
-    from ycsbpy.drivers.native_path import SingleStatementOperation
+    from ycsbpy.drivers.engine_adapter import SingleStatementOperation
     from ycsbpy.measure.load_steps import LoadStepSize
     from ycsbpy.ops import Operation, OpKind, Phase, Result
     from ycsbpy.workload.explain import Explanation

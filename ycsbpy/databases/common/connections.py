@@ -10,7 +10,7 @@ from typing import Generic, TypeVar
 from ycsbpy.config.masking import safe_text
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.drivers.connection_log import connection_log
-from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import NeedsPythonError
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.shared_limits import max_logins
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Protocol
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.wire import Wire
 from ycsbpy.drivers.connection_log import connection_log, use_connection_log
-from ycsbpy.drivers.native_path import NativeEngine, NeedsPythonError
+from ycsbpy.drivers.engine_adapter import NativeEngine, NeedsPythonError
 from ycsbpy.errors import ClusterError
 from ycsbpy.processes.shared_limits import max_logins
 

@@ -10,7 +10,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.masking import safe_text
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.common.reconnects import ReconnectTracker
-from ycsbpy.drivers.native_path import EngineAdapter
+from ycsbpy.drivers.engine_adapter import EngineAdapter
 from ycsbpy.errors import ClusterError, YcsbpyError
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.processes.open_files import raise_file_limit
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.workload import OperationSource
     from ycsbpy.databases.common.engine_connections import EngineConnections
     from ycsbpy.databases.common.wire import Wire
-    from ycsbpy.drivers.native_path import EngineRequirements, NativeEngine
+    from ycsbpy.drivers.engine_adapter import EngineRequirements, NativeEngine
 
     CodecArgs = Sequence[bytes | str | int]
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy._native import engine
 from ycsbpy.databases.common.keepalive import enable_keepalive
 from ycsbpy.databases.common.settings import format_address
-from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import NeedsPythonError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

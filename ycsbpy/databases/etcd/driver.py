@@ -30,7 +30,7 @@ from ycsbpy.databases.etcd.watcher import MemberWatcher
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.own_reads import must_read_leader
+from ycsbpy.drivers.leader_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import record_key, table_prefix, table_range
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.proto.etcdpb_pb2 import Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest

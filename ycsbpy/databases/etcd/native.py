@@ -14,8 +14,8 @@ from ycsbpy.databases.common.records import json_unsupported_reason, needs_no_es
 from ycsbpy.databases.common.server_adapter import ServerAdapter
 from ycsbpy.databases.etcd.catalog import MAX_TXN_BYTES, MAX_TXN_REQUESTS
 from ycsbpy.databases.etcd.members import NO_SUCH_KEY, STALE_TOKEN_ERRORS, classify_status
-from ycsbpy.drivers.native_path import RecordConstraints
-from ycsbpy.drivers.own_reads import must_read_leader
+from ycsbpy.drivers.engine_adapter import RecordConstraints
+from ycsbpy.drivers.leader_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import field_names, table_range
 from ycsbpy.errors import ClusterError
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.etcd.members import MemberConnections
-    from ycsbpy.drivers.native_path import EngineRequirements
+    from ycsbpy.drivers.engine_adapter import EngineRequirements
     from ycsbpy.ops import Result
 
 __all__ = ["EtcdAdapter"]

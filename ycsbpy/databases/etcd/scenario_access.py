@@ -15,8 +15,8 @@ from ycsbpy.databases.common.calls import READS, WRITES
 from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, split_batch
 from ycsbpy.databases.etcd.members import Channel
 from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommit, unsupported_call_error
-from ycsbpy.drivers.buffered import BufferedTransaction, checked_keys, checked_pairs, write_conflict
-from ycsbpy.drivers.own_reads import must_read_leader
+from ycsbpy.drivers.buffered_transaction import BufferedTransaction, checked_keys, checked_pairs, write_conflict
+from ycsbpy.drivers.leader_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.proto.etcdpb_pb2 import (

@@ -33,7 +33,7 @@ from ycsbpy.databases.mongodb.waits import mongodb_sampler
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.own_reads import force_leader_reads, must_read_leader
+from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_leader
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import bson
 
 from ycsbpy.databases.common.connections import one_line_message
-from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import NeedsPythonError
 from ycsbpy.drivers.server_entry import install_command
 from ycsbpy.version import __version__
 

@@ -25,8 +25,8 @@ from ycsbpy.databases.mongodb.connector import (
     short_error_message,
 )
 from ycsbpy.databases.mongodb.login import MECHANISMS, Credentials, handshake, log_in
-from ycsbpy.drivers.native_path import NeedsPythonError, RecordConstraints
-from ycsbpy.drivers.own_reads import must_read_leader
+from ycsbpy.drivers.engine_adapter import NeedsPythonError, RecordConstraints
+from ycsbpy.drivers.leader_reads import must_read_leader
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.ops import Outcome, Result
 
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.mongodb.connector import Document, MongoConnector
     from ycsbpy.databases.mongodb.databases import DatabaseLocator
-    from ycsbpy.drivers.native_path import EngineRequirements
+    from ycsbpy.drivers.engine_adapter import EngineRequirements
 
 __all__ = ["MongoAdapter", "is_plain_name"]
 

@@ -33,7 +33,7 @@ from ycsbpy.databases.mongodb.scenario_commands import (
     to_statement_error,
 )
 from ycsbpy.drivers.access import unsupported_call_error as access_refusal
-from ycsbpy.drivers.own_tables import CURRENT_GUARD, ScriptRefusedError
+from ycsbpy.drivers.scenario_tables import CURRENT_GUARD, ScriptRefusedError
 from ycsbpy.drivers.sessions import (
     READ_ONLY_HOOK_MESSAGE,
     UNMEASURED_S,

@@ -18,7 +18,7 @@ from ycsbpy.databases.mongodb.databases import METADATA_COLLECTION, first_batch
 from ycsbpy.databases.mongodb.idempotence import is_idempotent
 from ycsbpy.databases.mongodb.write_concern import is_router
 from ycsbpy.drivers.catalog import UNMEASURED_S
-from ycsbpy.drivers.own_tables import ScenarioTableManager
+from ycsbpy.drivers.scenario_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.catalog import MongoCatalog
     from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.databases.mongodb.databases import TableDatabase
-    from ycsbpy.drivers.own_tables import DatabaseObject
+    from ycsbpy.drivers.scenario_tables import DatabaseObject
 
 __all__ = ["MongoTables"]
 

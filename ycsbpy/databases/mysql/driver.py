@@ -58,7 +58,7 @@ from ycsbpy.databases.tidb import errors as tidb_errors
 from ycsbpy.databases.tidb.cancel import CLUSTER_SESSION_IDENTITY_QUERY, TidbAbandonedCall
 from ycsbpy.databases.tidb.clustered_index import KeyClustering
 from ycsbpy.databases.tidb.limits import parse_table_limits
-from ycsbpy.drivers.own_reads import force_leader_reads, must_read_leader
+from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_leader
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Outcome, Result
 

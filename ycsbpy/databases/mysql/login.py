@@ -11,7 +11,7 @@ from asyncmy.constants import CLIENT, COMMAND, ER
 from ycsbpy.databases.mysql.cancel import SessionIdentity, parse_session_identity
 from ycsbpy.databases.mysql.passwords import encrypted_password, scramble_native_password, scramble_sha2_password
 from ycsbpy.databases.mysql.session_setup import set_up_session
-from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import NeedsPythonError
 from ycsbpy.drivers.server_entry import install_command
 
 if TYPE_CHECKING:

@@ -30,7 +30,7 @@ from ycsbpy.databases.sql.schema.objects import (
     name_parts,
     object_key,
 )
-from ycsbpy.drivers.own_tables import DatabaseObject
+from ycsbpy.drivers.scenario_tables import DatabaseObject
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:

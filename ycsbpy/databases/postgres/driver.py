@@ -41,8 +41,8 @@ from ycsbpy.databases.sql.layout import Column, KeyIndex, TableDesign
 from ycsbpy.databases.sql.native import SqlAdapter
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.databases.sql.statements.parsing import POSTGRES
-from ycsbpy.drivers.native_path import NeedsPythonError
-from ycsbpy.drivers.own_reads import force_leader_reads, must_read_leader
+from ycsbpy.drivers.engine_adapter import NeedsPythonError
+from ycsbpy.drivers.leader_reads import force_leader_reads, must_read_leader
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, TypeVar
 from ycsbpy.databases.postgres.login import ConnectAttempt, RejectedBeforeAuthError, WrongRoleError
 from ycsbpy.databases.sql.dialect import NoTlsError
 from ycsbpy.drivers.connection_log import connection_log
-from ycsbpy.drivers.native_path import NeedsPythonError
-from ycsbpy.drivers.own_reads import must_read_leader
+from ycsbpy.drivers.engine_adapter import NeedsPythonError
+from ycsbpy.drivers.leader_reads import must_read_leader
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

@@ -11,7 +11,7 @@ import struct
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.databases.sql.dialect import NoTlsError
-from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import NeedsPythonError
 from ycsbpy.drivers.server_entry import install_command
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ import asyncpg
 from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.keepalive import enable_keepalive
 from ycsbpy.databases.postgres.login import Handshake, WrongRoleError
-from ycsbpy.drivers.native_path import NeedsPythonError
+from ycsbpy.drivers.engine_adapter import NeedsPythonError
 
 if TYPE_CHECKING:
     import socket

@@ -13,7 +13,7 @@ from ycsbpy.databases.sql.schema.objects import (
     build_drop_sql,
     drop_in_passes,
 )
-from ycsbpy.drivers.own_tables import DatabaseObject
+from ycsbpy.drivers.scenario_tables import DatabaseObject
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from ycsbpy.databases.common.server_adapter import ServerAdapter
 from ycsbpy.databases.redis.connection import RedisConnector, check_login
 from ycsbpy.databases.redis.layouts import record_key
 from ycsbpy.databases.redis.router import classify_error, parse_node_address
-from ycsbpy.drivers.native_path import RecordConstraints
+from ycsbpy.drivers.engine_adapter import RecordConstraints
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import OpKind
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.redis.properties import Address, RedisSettings
     from ycsbpy.databases.redis.router import Router
-    from ycsbpy.drivers.native_path import EngineRequirements
+    from ycsbpy.drivers.engine_adapter import EngineRequirements
     from ycsbpy.ops import Operation, Result
 
 __all__ = ["RedisAdapter", "log_in"]

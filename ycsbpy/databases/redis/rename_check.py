@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 from ycsbpy._native.channels import encode_argument
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.own_tables import ScriptRefusedError
+from ycsbpy.drivers.scenario_tables import ScriptRefusedError
 
 if TYPE_CHECKING:
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
-    from ycsbpy.drivers.own_tables import HookPermissions
+    from ycsbpy.drivers.scenario_tables import HookPermissions
 
 __all__ = ["RenameCheck"]
 

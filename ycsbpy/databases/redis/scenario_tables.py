@@ -13,7 +13,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.redis.catalog import PROGRESS_INTERVAL_S
 from ycsbpy.databases.redis.idempotence import is_idempotent
 from ycsbpy.databases.redis.layouts import metadata_key
-from ycsbpy.drivers.own_tables import ScenarioTableManager
+from ycsbpy.drivers.scenario_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
 from ycsbpy.wording import format_count
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Callable, Sequence
 
     from ycsbpy.databases.redis.catalog import RedisCatalog
-    from ycsbpy.drivers.own_tables import DatabaseObject
+    from ycsbpy.drivers.scenario_tables import DatabaseObject
 
 __all__ = ["RedisPrefixes"]
 

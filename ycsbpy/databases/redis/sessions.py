@@ -21,8 +21,8 @@ from ycsbpy.databases.redis.channels import ConnectionSet, to_statement_error
 from ycsbpy.databases.redis.rename_check import RenameCheck
 from ycsbpy.databases.redis.router import classify_error, slot_of
 from ycsbpy.databases.redis.scenario_commands import ATOMIC_ADVICE, CommandTable, check_command_args, check_multi
-from ycsbpy.drivers.own_tables import CURRENT_GUARD
-from ycsbpy.drivers.places import MAX_CALL_SITE_SAMPLES
+from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES
+from ycsbpy.drivers.scenario_tables import CURRENT_GUARD
 from ycsbpy.drivers.sessions import (
     READ_ONLY_HOOK_MESSAGE,
     UNMEASURED_S,

@@ -13,7 +13,7 @@ from ycsbpy.databases.sql.layout import KeyIndex, TableDesign, TableLayout, Tabl
 from ycsbpy.databases.sql.optional_queries import OptionalQueries
 from ycsbpy.databases.sql.settings import KEY_COLUMN, KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
 from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
-from ycsbpy.drivers.own_reads import force_leader_reads
+from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Result
 

@@ -29,7 +29,7 @@ from ycsbpy.databases.sql.settings import KEY_LENGTH, NOTES, check_names, value_
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities, engine_adapter_of
 from ycsbpy.drivers.data_limits import DataLimits
-from ycsbpy.drivers.own_reads import force_leader_reads
+from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_facts import Setup

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, TypeVar, cast
 
 from ycsbpy.databases.sql.key_value_table import fits_one_statement
 from ycsbpy.drivers.access import AccessError, AutoCommit, unsupported_call_error
-from ycsbpy.drivers.buffered import BufferedTransaction, checked_keys, checked_pairs, write_conflict
+from ycsbpy.drivers.buffered_transaction import BufferedTransaction, checked_keys, checked_pairs, write_conflict
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.server_adapter import ServerAdapter
 from ycsbpy.databases.sql.dialect import NO_TABLE, STATEMENT_CACHE_SIZE
-from ycsbpy.drivers.native_path import RecordConstraints
+from ycsbpy.drivers.engine_adapter import RecordConstraints
 from ycsbpy.measure.store_facts import is_on_this_machine
 from ycsbpy.ops import Outcome
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.common.server_adapter import CodecArgs
     from ycsbpy.databases.sql.driver import SqlDriver
-    from ycsbpy.drivers.native_path import SingleStatementOperation
+    from ycsbpy.drivers.engine_adapter import SingleStatementOperation
     from ycsbpy.ops import Result
 
 __all__ = ["SqlAdapter"]

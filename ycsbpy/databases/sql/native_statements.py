@@ -11,7 +11,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.common.server_adapter import ServerAdapter
 from ycsbpy.databases.sql.statements.parsing import parse
 from ycsbpy.drivers.access import CONFLICT_ERRORS, MAX_BACKOFFS_MS
-from ycsbpy.drivers.native_path import RecordConstraints
+from ycsbpy.drivers.engine_adapter import RecordConstraints
 from ycsbpy.drivers.sessions import MAX_RESULT_BYTES
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.statement_words import statement_name
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.wire import Wire
     from ycsbpy.databases.sql.channels import SqlChannelConnector
     from ycsbpy.databases.sql.statements.parsing import Syntax
-    from ycsbpy.drivers.native_path import NativeEngine, SingleStatementOperation
+    from ycsbpy.drivers.engine_adapter import NativeEngine, SingleStatementOperation
 
 __all__ = ["StatementAdapter"]
 

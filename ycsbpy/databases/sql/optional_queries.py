@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED
-from ycsbpy.drivers.own_reads import force_leader_reads
+from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.databases.tikv.lock_dispatcher import LockRequestDispatcher
 from ycsbpy.databases.tikv.lookups import PdLookupThread
-from ycsbpy.drivers.native_path import NativeEngine
+from ycsbpy.drivers.engine_adapter import NativeEngine
 from ycsbpy.drivers.rowcodec import table_range
 
 if TYPE_CHECKING:

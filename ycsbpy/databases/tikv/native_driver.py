@@ -16,7 +16,7 @@ from ycsbpy.databases.tikv.engine import CallEngine, TikvEngine
 from ycsbpy.databases.tikv.pd_client import read_pem
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers import access as contract
-from ycsbpy.drivers.native_path import EngineAdapter, EngineRequirements, NativeEngine, RecordConstraints
+from ycsbpy.drivers.engine_adapter import EngineAdapter, EngineRequirements, NativeEngine, RecordConstraints
 from ycsbpy.drivers.rowcodec import table_range
 from ycsbpy.errors import DriverError
 from ycsbpy.processes.shared_limits import max_engine_threads

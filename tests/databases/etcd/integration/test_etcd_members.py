@@ -12,7 +12,7 @@ from servers import PASSWORD, UP_S, Etcd
 from slow_proxy import Proxy
 
 import ycsbpy
-from ycsbpy.drivers.own_reads import force_leader_reads
+from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.proto.etcdpb_pb2 import RangeRequest
 from ycsbpy.report.document import read_document
 

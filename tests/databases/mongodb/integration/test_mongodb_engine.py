@@ -14,7 +14,7 @@ from servers import UP_S, MongoDB
 from slow_proxy import Proxy
 
 import ycsbpy
-from ycsbpy.drivers.own_reads import force_leader_reads
+from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Operation, OpKind, Outcome
 

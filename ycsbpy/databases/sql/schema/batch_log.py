@@ -13,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.sql.dialect import NO_TABLE
-from ycsbpy.drivers.own_tables import LoadLog
+from ycsbpy.drivers.scenario_tables import LoadLog
 from ycsbpy.ops import Result
 
 if TYPE_CHECKING:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.catalog import SqlCatalog
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.schema.actions import ObjectAction
-    from ycsbpy.drivers.own_tables import DatabaseObject
+    from ycsbpy.drivers.scenario_tables import DatabaseObject
 
 __all__ = [
     "SHARED_OBJECT_KINDS",

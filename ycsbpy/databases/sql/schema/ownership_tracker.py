@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.sql.schema.actions import ActionKind
 from ycsbpy.databases.sql.schema.objects import object_key
-from ycsbpy.drivers.own_tables import DatabaseObject
+from ycsbpy.drivers.scenario_tables import DatabaseObject
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

@@ -15,7 +15,7 @@ from ycsbpy.databases.sql.schema.batch_log import BatchLog
 from ycsbpy.databases.sql.schema.objects import SHARED_OBJECT_KINDS, build_drop_sql, group_for_drop
 from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
 from ycsbpy.databases.sql.schema.source_analysis import find_defined_objects
-from ycsbpy.drivers.own_tables import ScenarioTableManager
+from ycsbpy.drivers.scenario_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.long_work import run_concurrently
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.dialect import Dialect
     from ycsbpy.databases.sql.schema.objects import SchemaObjects
     from ycsbpy.databases.sql.sessions import SqlSession
-    from ycsbpy.drivers.own_tables import DatabaseObject, DefinedObjects, HookPermissions, LoadLog, SchemaGuard
+    from ycsbpy.drivers.scenario_tables import DatabaseObject, DefinedObjects, HookPermissions, LoadLog, SchemaGuard
     from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = ["SqlTables", "query_as_client"]

@@ -19,7 +19,13 @@ from ycsbpy.databases.sql.schema.ownership_tracker import ObjectReference, Owner
 from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, DESTRUCTIVE_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.schema.source_analysis import parse_source_strings
 from ycsbpy.databases.sql.statements.scripts import tokens_of
-from ycsbpy.drivers.own_tables import RUNTIME_PLACEHOLDER, OwnedObjects, SchemaGuard, SchemaHook, ScriptRefusedError
+from ycsbpy.drivers.scenario_tables import (
+    RUNTIME_PLACEHOLDER,
+    OwnedObjects,
+    SchemaGuard,
+    SchemaHook,
+    ScriptRefusedError,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -27,7 +33,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.schema.objects import SchemaObjects, SessionState
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
     from ycsbpy.databases.sql.statements.scripts import ScriptStatement
-    from ycsbpy.drivers.own_tables import DatabaseObject, HookPermissions
+    from ycsbpy.drivers.scenario_tables import DatabaseObject, HookPermissions
     from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = ["ScriptGuard"]

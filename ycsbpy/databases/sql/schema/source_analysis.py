@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.sql.schema.actions import ActionKind, object_family
 from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
-from ycsbpy.drivers.own_tables import RUNTIME_PLACEHOLDER, DefinedObjects
+from ycsbpy.drivers.scenario_tables import RUNTIME_PLACEHOLDER, DefinedObjects
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.sql.schema.objects import SchemaObjects, SessionState
     from ycsbpy.databases.sql.schema.script_analyzer import AnalyzedStatement
     from ycsbpy.databases.sql.statements.parsing import Syntax
-    from ycsbpy.drivers.own_tables import DatabaseObject
+    from ycsbpy.drivers.scenario_tables import DatabaseObject
 
 __all__ = ["find_defined_objects", "parse_source_strings"]
 

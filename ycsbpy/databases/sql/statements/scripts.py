@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.statements.parsing import MYSQL, POSTGRES
-from ycsbpy.drivers.own_tables import ScriptRefusedError
+from ycsbpy.drivers.scenario_tables import ScriptRefusedError
 from ycsbpy.errors import UsageError
 
 if TYPE_CHECKING:

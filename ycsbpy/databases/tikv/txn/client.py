@@ -16,7 +16,7 @@ from ycsbpy.databases.tikv.txn.locks import LockManager
 from ycsbpy.databases.tikv.txn.pessimistic import PessimisticLocks
 from ycsbpy.databases.tikv.txn.snapshot import Snapshot
 from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, TsoClient
-from ycsbpy.drivers.own_writes import WriteOverlay
+from ycsbpy.drivers.write_overlay import WriteOverlay
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
