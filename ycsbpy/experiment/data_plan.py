@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
+from ycsbpy.experiment.existing_data import ExistingData, check_table_names_unused, find_existing_data
 from ycsbpy.experiment.plan import checksum
-from ycsbpy.experiment.users_data import ExistingData, check_table_names_unused, find_existing_data
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
 from ycsbpy.report.comparable import DATA_SIZE_PROPERTIES

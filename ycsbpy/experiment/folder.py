@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.experiment.other_settings import describe_changed_settings
+from ycsbpy.experiment.changed_settings import describe_changed_settings
+from ycsbpy.experiment.legacy import legacy_checksums
 from ycsbpy.experiment.plan import SweepRun
-from ycsbpy.experiment.released_sweeps import legacy_checksums
 from ycsbpy.jobs.job_files import input_files, measurement_files
 from ycsbpy.report.distinct_files import SWEEP_STATE_ROLE, check_distinct, files_with_role
 from ycsbpy.report.files import check_writable

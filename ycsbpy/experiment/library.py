@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config import Placed
 from ycsbpy.config.masking import safe_text
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties
+from ycsbpy.experiment.execute import run_sweep
 from ycsbpy.experiment.plan import SweepOptions, SweepPlan, parse_vary
-from ycsbpy.experiment.sweeping import run_sweep
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import load_config_with_scenario

@@ -10,7 +10,7 @@ from ycsbpy.commands.drop import drop
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.data_plan import USER_TABLES_ORIGIN, DataPlan, config_for_load, without_read_only
-from ycsbpy.experiment.users_data import check_table_names_unused, has_table
+from ycsbpy.experiment.existing_data import check_table_names_unused, has_table
 from ycsbpy.jobs.bench import exit_error
 from ycsbpy.jobs.described_job import LoadComplete, build_resume_job
 from ycsbpy.jobs.existing_table import fetch_manifest, is_empty

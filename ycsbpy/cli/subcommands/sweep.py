@@ -23,10 +23,10 @@ from ycsbpy.cli.terminal import echo
 from ycsbpy.cli.terminal.signals import exit_immediately
 from ycsbpy.config.masking import safe_text
 from ycsbpy.experiment.data_plan import DataPlan
+from ycsbpy.experiment.execute import run_sweep
 from ycsbpy.experiment.folder import SweepFolder
+from ycsbpy.experiment.legacy import default_folder
 from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_vary
-from ycsbpy.experiment.released_sweeps import default_folder
-from ycsbpy.experiment.sweeping import run_sweep
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.progress import NullObserver

@@ -15,7 +15,7 @@ from ycsbpy.commands.html_report import write_sweep_reports
 from ycsbpy.config.masking import masked_arguments
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
-from ycsbpy.experiment.before import run_before_hook
+from ycsbpy.experiment.before_hook import run_before_hook
 from ycsbpy.experiment.clusters import SweepClusters
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
 from ycsbpy.experiment.tables import SweepTables
