@@ -29,7 +29,7 @@ cdef extern from "servers/worker/byte_stream.hpp" namespace "ycsbpy::servers" no
         const char* problem()
 
 
-cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
+cdef extern from "servers/sql/scenario_statements.hpp" namespace "ycsbpy::sql" nogil:
     cdef enum class Type(uint8_t):
         null
         boolean
@@ -84,19 +84,19 @@ cdef extern from "servers/sql/own_statements.hpp" namespace "ycsbpy::sql" nogil:
         void leave() except +
 
 
-cdef extern from "servers/postgres/own_statements.hpp" nogil:
+cdef extern from "servers/postgres/scenario_statements.hpp" nogil:
     cdef cppclass PostgresStatements "ycsbpy::postgres::ScenarioStatementCodec"(StatementCodec):
         PostgresStatements(string, size_t) except +
 
 
-cdef extern from "servers/mysql/own_statements.hpp" nogil:
+cdef extern from "servers/mysql/scenario_statements.hpp" nogil:
     cdef cppclass MysqlStatements "ycsbpy::mysql::ScenarioStatementCodec"(StatementCodec):
         MysqlStatements(size_t) except +
 
     bool write_with_literals "ycsbpy::mysql::write_with_literals"(Output&, string_view, vector[Parameter]&) except +
 
 
-cdef extern from "servers/redis/own_replies.hpp" namespace "ycsbpy::redis" nogil:
+cdef extern from "servers/redis/scenario_replies.hpp" namespace "ycsbpy::redis" nogil:
     cdef enum class ReplyKind "ycsbpy::redis::Reply::Kind"(char):
         status
         error

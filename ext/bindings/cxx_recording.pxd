@@ -70,7 +70,7 @@ cdef extern from "common/recording/samples.hpp" namespace "ycsbpy" nogil:
         int64_t blocked_ns()
 
 
-cdef extern from "common/recording/sample_text.hpp" namespace "ycsbpy" nogil:
+cdef extern from "common/recording/sample_csv.hpp" namespace "ycsbpy" nogil:
     cdef cppclass SampleName "ycsbpy::SampleCsvFormatter::Name":
         string text
         string outcome

@@ -62,7 +62,7 @@ cdef extern from "servers/worker/server_engine.hpp" namespace "ycsbpy::servers" 
         void disconnect() except +
 
 
-cdef extern from "servers/sql/own_statements.hpp" nogil:
+cdef extern from "servers/sql/scenario_statements.hpp" nogil:
     cdef enum class ParameterType "ycsbpy::sql::Type"(uint8_t):
         integer
         text

@@ -58,7 +58,7 @@ cdef class _Future:
         self._resume_with(callback, context)
 
     cpdef _resume_with(self, callback, context):
-        """Register the completion callback. `DirectResumeCoroutine` (shortcut.pxi) recognises native calls by this method."""
+        """Register the completion callback. `DirectResumeCoroutine` (direct_resume.pxi) recognises native calls by this method."""
         if self.callback is not None:
             raise RuntimeError("the call is being awaited already")
         self.callback = callback

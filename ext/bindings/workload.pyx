@@ -356,8 +356,8 @@ cdef list _ranges(list runs):
 
 
 include "draws.pxi"
-include "relay.pxi"
-include "shortcut.pxi"
+include "delegating_coroutine.pxi"
+include "direct_resume.pxi"
 include "clients.pxi"
 include "db.pxi"
 include "steps.pxi"

@@ -16,11 +16,11 @@
 #include <vector>
 
 #include "check.hpp"
-#include "tikv/kvproto/answers.hpp"
 #include "tikv/kvproto/commands.hpp"
 #include "tikv/kvproto/context.hpp"
 #include "tikv/kvproto/region_error.hpp"
-#include "tikv/regions/verdict.hpp"
+#include "tikv/kvproto/responses.hpp"
+#include "tikv/regions/retry_verdict.hpp"
 
 using namespace ycsbpy;
 

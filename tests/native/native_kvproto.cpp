@@ -8,13 +8,13 @@
 #include <vector>
 
 #include "check.hpp"
-#include "tikv/kvproto/answers.hpp"
 #include "tikv/kvproto/commands.hpp"
 #include "tikv/kvproto/context.hpp"
 #include "tikv/kvproto/region_error.hpp"
+#include "tikv/kvproto/responses.hpp"
 #include "tikv/regions/backoff.hpp"
 #include "tikv/regions/memcomparable.hpp"
-#include "tikv/regions/verdict.hpp"
+#include "tikv/regions/retry_verdict.hpp"
 #include "tikv/worker/row_check.hpp"
 #include "tikv/worker/row_update.hpp"
 

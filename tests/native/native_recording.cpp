@@ -14,7 +14,7 @@
 #include "check.hpp"
 #include "common/recording/hdr_counts.hpp"
 #include "common/recording/recorder.hpp"
-#include "common/recording/sample_text.hpp"
+#include "common/recording/sample_csv.hpp"
 #include "common/recording/samples.hpp"
 
 using namespace ycsbpy;

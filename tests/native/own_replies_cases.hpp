@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "mutations.hpp"
-#include "servers/redis/own_replies.hpp"
+#include "servers/redis/scenario_replies.hpp"
 
 namespace own_replies {
 

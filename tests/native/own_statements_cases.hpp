@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "mutations.hpp"
-#include "servers/mysql/own_statements.hpp"
-#include "servers/postgres/own_statements.hpp"
+#include "servers/mysql/scenario_statements.hpp"
+#include "servers/postgres/scenario_statements.hpp"
 #include "sql_kit.hpp"
 
 namespace own_statements {

@@ -1,6 +1,6 @@
 """Checks that the native engine and the Python drivers interpret errors in the same way.
 
-The test compares ``ext/tikv/regions/verdict.hpp`` with ``ycsbpy/databases/tikv/errors.py`` for every kind of region
+The test compares ``ext/tikv/regions/retry_verdict.hpp`` with ``ycsbpy/databases/tikv/errors.py`` for every kind of region
 error, alone and with others, and for the messages of stores.
 """
 

@@ -268,7 +268,7 @@ class Engine(PhaseEngine):
     def take_times(self) -> list[tuple[int, str, int]]:
         """Return and reset the latency breakdown, as (operation kind, component name, sum).
 
-        Rows with the same kind and name must be added. See ``ext/tikv/worker/time_sums.hpp``.
+        Rows with the same kind and name must be added. See ``ext/tikv/worker/time_breakdown.hpp``.
         """
 
     def take_keys(self) -> list[tuple[bytes, int, int]]:

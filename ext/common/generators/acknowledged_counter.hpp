@@ -27,7 +27,7 @@
 #include <mutex>
 #include <shared_mutex>
 
-#include "common/generators/runs.hpp"
+#include "common/generators/integer_ranges.hpp"
 
 namespace ycsbpy {
 

@@ -8,7 +8,7 @@
 #include "common/generators/key_names.hpp"
 #include "common/generators/live_keys.hpp"
 #include "common/generators/permutation.hpp"
-#include "common/generators/popular_places.hpp"
+#include "common/generators/popularity_slots.hpp"
 #include "common/generators/portable_math.hpp"
 #include "common/generators/rng.hpp"
 #include "common/generators/workload_spec.hpp"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "common/generators/acknowledged_counter.hpp"
-#include "common/generators/runs.hpp"
+#include "common/generators/integer_ranges.hpp"
 #include "common/generators/shard_inserts.hpp"
 #include "common/generators/workload_spec.hpp"
 

@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "common/generators/key_chooser.hpp"
-#include "common/generators/key_endings.hpp"
 #include "common/generators/key_names.hpp"
+#include "common/generators/key_suffixes.hpp"
 #include "common/generators/lengths.hpp"
 #include "common/generators/live_keys.hpp"
 #include "common/generators/loaded_records.hpp"

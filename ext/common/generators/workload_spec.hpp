@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
+#include "common/generators/integer_ranges.hpp"
 #include "common/generators/key_names.hpp"
 #include "common/generators/operation.hpp"
-#include "common/generators/runs.hpp"
 #include "common/generators/zipfian.hpp"
 
 namespace ycsbpy {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "servers/sql/number_text.hpp"
-#include "servers/sql/own_statements.hpp"
+#include "servers/sql/scenario_statements.hpp"
 
 namespace ycsbpy::mysql {
 

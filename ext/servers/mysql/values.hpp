@@ -11,7 +11,7 @@
 
 #include "servers/mysql/packets.hpp"
 #include "servers/sql/number_text.hpp"
-#include "servers/sql/own_statements.hpp"
+#include "servers/sql/scenario_statements.hpp"
 
 namespace ycsbpy::mysql {
 

@@ -20,7 +20,7 @@
 #include <utility>
 #include <vector>
 
-#include "servers/sql/own_statements.hpp"
+#include "servers/sql/scenario_statements.hpp"
 #include "servers/sql/sql_session.hpp"
 #include "servers/worker/codec.hpp"
 

@@ -14,8 +14,8 @@
 
 #include "servers/worker/bytes.hpp"
 #include "servers/worker/call.hpp"
+#include "servers/worker/connection_lost.hpp"
 #include "servers/worker/context.hpp"
-#include "servers/worker/lost.hpp"
 #include "servers/worker/statement_counts.hpp"
 
 namespace ycsbpy::servers {

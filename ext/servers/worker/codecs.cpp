@@ -5,9 +5,9 @@
 
 #include "servers/etcd/codec.hpp"
 #include "servers/mongodb/codec.hpp"
-#include "servers/mysql/own_statements.hpp"
+#include "servers/mysql/scenario_statements.hpp"
 #include "servers/mysql/session.hpp"
-#include "servers/postgres/own_statements.hpp"
+#include "servers/postgres/scenario_statements.hpp"
 #include "servers/postgres/session.hpp"
 #include "servers/redis/codec.hpp"
 #include "servers/sql/single_statements.hpp"

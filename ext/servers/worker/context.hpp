@@ -12,7 +12,7 @@
 #include "common/generators/operation_source.hpp"
 #include "common/phase/phase_client.hpp"
 #include "common/phase/violations.hpp"
-#include "servers/worker/words.hpp"
+#include "servers/worker/codec_args.hpp"
 
 namespace ycsbpy::servers {
 

@@ -15,8 +15,8 @@
 #include "common/phase/phase_engine.hpp"
 #include "network/loop/tls_files.hpp"
 #include "servers/worker/byte_stream.hpp"
+#include "servers/worker/codec_args.hpp"
 #include "servers/worker/statement_counts.hpp"
-#include "servers/worker/words.hpp"
 
 namespace ycsbpy::loop {
 class Wire;

@@ -20,8 +20,8 @@
 #include "network/loop/reactor.hpp"
 #include "network/loop/socket.hpp"
 #include "tikv/kvproto/timestamps.hpp"
-#include "tikv/nullstore/answers.hpp"
 #include "tikv/nullstore/delays.hpp"
+#include "tikv/nullstore/responses.hpp"
 
 namespace ycsbpy::nullstore {
 

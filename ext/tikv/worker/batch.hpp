@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "common/phase/batch_rows.hpp"
-#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/responses.hpp"
 #include "tikv/regions/region_map.hpp"
 #include "tikv/worker/client.hpp"
 

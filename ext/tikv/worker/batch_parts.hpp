@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/responses.hpp"
 #include "tikv/worker/batch.hpp"
 #include "tikv/worker/calls.hpp"
 #include "tikv/worker/client.hpp"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/phase/phase_client.hpp"
-#include "tikv/worker/time_sums.hpp"
+#include "tikv/worker/time_breakdown.hpp"
 
 namespace ycsbpy::engine {
 

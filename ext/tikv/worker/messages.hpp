@@ -78,7 +78,7 @@ struct StoreStatsRow {
     std::uint64_t failed = 0;
 };
 
-/// One component of the latency breakdown, summed over the operations of one kind (`time_sums.hpp`).
+/// One component of the latency breakdown, summed over the operations of one kind (`time_breakdown.hpp`).
 struct TimeBreakdownRow {
     std::uint32_t kind = 0;
     std::string name;

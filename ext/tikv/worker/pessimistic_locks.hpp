@@ -18,8 +18,8 @@
 #include <utility>
 #include <vector>
 
-#include "tikv/kvproto/answers.hpp"
 #include "tikv/kvproto/pessimistic.hpp"
+#include "tikv/kvproto/responses.hpp"
 #include "tikv/regions/region_map.hpp"
 #include "tikv/worker/batch.hpp"
 #include "tikv/worker/calls.hpp"

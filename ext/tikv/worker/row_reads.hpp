@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/responses.hpp"
 #include "tikv/regions/region_map.hpp"
 #include "tikv/worker/client.hpp"
 #include "tikv/worker/row_check.hpp"

@@ -24,9 +24,9 @@
 #include "network/loop/resolver.hpp"
 #include "network/loop/tls.hpp"
 #include "tikv/regions/region_map.hpp"
-#include "tikv/worker/lock_questions.hpp"
+#include "tikv/worker/lock_queries.hpp"
+#include "tikv/worker/pd_queries.hpp"
 #include "tikv/worker/plan.hpp"
-#include "tikv/worker/region_questions.hpp"
 
 namespace ycsbpy::engine {
 

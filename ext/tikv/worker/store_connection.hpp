@@ -17,8 +17,8 @@
 #include <utility>
 #include <vector>
 
-#include "tikv/kvproto/answers.hpp"
 #include "tikv/kvproto/commands.hpp"
+#include "tikv/kvproto/responses.hpp"
 #include "tikv/kvproto/swap.hpp"
 #include "tikv/worker/client.hpp"
 #include "tikv/worker/server_stream.hpp"

@@ -6,7 +6,8 @@
 // commit, which needs all keys in one request, or an async commit. Background clients, which have no operation, commit
 // the secondary keys (after an async commit, all keys) while the client continues.
 //
-// A transaction from Python takes the same steps in several calls (`served_calls.hpp`), and may lock its keys first
+// A transaction from Python takes the same steps in several calls (`python_call_handler.hpp`), and may lock its keys
+// first
 // (`pessimistic_locks.hpp`).
 //
 // All requests are idempotent. A transaction may have been committed although its last response is an error or was
@@ -21,12 +22,12 @@
 #include <utility>
 #include <vector>
 
-#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/responses.hpp"
 #include "tikv/kvproto/transactions.hpp"
 #include "tikv/regions/backoff.hpp"
-#include "tikv/regions/verdict.hpp"
+#include "tikv/regions/retry_verdict.hpp"
 #include "tikv/worker/client.hpp"
-#include "tikv/worker/lock_questions.hpp"
+#include "tikv/worker/lock_queries.hpp"
 #include "tikv/worker/timestamps.hpp"
 #include "tikv/worker/transaction_writer.hpp"
 

@@ -20,7 +20,7 @@
 #include "tikv/regions/backoff.hpp"
 #include "tikv/regions/follower_reads.hpp"
 #include "tikv/regions/region_map.hpp"
-#include "tikv/regions/verdict.hpp"
+#include "tikv/regions/retry_verdict.hpp"
 #include "tikv/worker/batch_parts.hpp"
 #include "tikv/worker/client.hpp"
 #include "tikv/worker/command_writer.hpp"
@@ -29,16 +29,16 @@
 #include "tikv/worker/key_sample.hpp"
 #include "tikv/worker/messages.hpp"
 #include "tikv/worker/pessimistic_locks.hpp"
-#include "tikv/worker/region_search.hpp"
+#include "tikv/worker/python_call_handler.hpp"
+#include "tikv/worker/region_lookup.hpp"
 #include "tikv/worker/request_queue.hpp"
 #include "tikv/worker/row_reads.hpp"
-#include "tikv/worker/served_calls.hpp"
 #include "tikv/worker/shared.hpp"
-#include "tikv/worker/silent_stores.hpp"
 #include "tikv/worker/store_connection.hpp"
 #include "tikv/worker/store_times.hpp"
 #include "tikv/worker/timestamps.hpp"
 #include "tikv/worker/transactions.hpp"
+#include "tikv/worker/unresponsive_stores.hpp"
 
 namespace ycsbpy::engine {
 

@@ -6,14 +6,14 @@
 
 #include "check.hpp"
 #include "input.hpp"
-#include "tikv/kvproto/answers.hpp"
 #include "tikv/kvproto/region_error.hpp"
+#include "tikv/kvproto/responses.hpp"
 #include "tikv/kvproto/timestamps.hpp"
 #include "tikv/kvproto/transactions.hpp"
-#include "tikv/nullstore/answers.hpp"
+#include "tikv/nullstore/responses.hpp"
 #include "tikv/regions/memcomparable.hpp"
 #include "tikv/regions/region_map.hpp"
-#include "tikv/regions/verdict.hpp"
+#include "tikv/regions/retry_verdict.hpp"
 
 using namespace ycsbpy;
 

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "common/generators/rng.hpp"
-#include "tikv/kvproto/answers.hpp"
 #include "tikv/kvproto/exec_details.hpp"
+#include "tikv/kvproto/responses.hpp"
 #include "tikv/worker/messages.hpp"
 
 namespace ycsbpy::engine {

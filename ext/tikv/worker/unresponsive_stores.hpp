@@ -12,9 +12,9 @@
 
 #include "network/loop/clock.hpp"
 #include "tikv/regions/region_map.hpp"
-#include "tikv/regions/verdict.hpp"
+#include "tikv/regions/retry_verdict.hpp"
 #include "tikv/worker/client.hpp"
-#include "tikv/worker/store_contacts.hpp"
+#include "tikv/worker/store_health.hpp"
 
 namespace ycsbpy::engine {
 

@@ -16,8 +16,8 @@
 #include "servers/mysql/literals.hpp"
 #include "servers/mysql/packets.hpp"
 #include "servers/mysql/values.hpp"
-#include "servers/sql/own_statements.hpp"
-#include "servers/worker/lost.hpp"
+#include "servers/sql/scenario_statements.hpp"
+#include "servers/worker/connection_lost.hpp"
 
 namespace ycsbpy::mysql {
 

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "network/loop/clock.hpp"
-#include "tikv/kvproto/answers.hpp"
 #include "tikv/kvproto/region_error.hpp"
+#include "tikv/kvproto/responses.hpp"
 #include "tikv/regions/region_map.hpp"
-#include "tikv/regions/verdict.hpp"
+#include "tikv/regions/retry_verdict.hpp"
 #include "tikv/worker/client.hpp"
 #include "tikv/worker/shared.hpp"
 

@@ -16,8 +16,8 @@
 
 #include "servers/postgres/messages.hpp"
 #include "servers/sql/number_text.hpp"
-#include "servers/sql/own_statements.hpp"
-#include "servers/worker/lost.hpp"
+#include "servers/sql/scenario_statements.hpp"
+#include "servers/worker/connection_lost.hpp"
 
 namespace ycsbpy::postgres {
 

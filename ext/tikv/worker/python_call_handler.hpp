@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "network/loop/clock.hpp"
-#include "tikv/kvproto/answers.hpp"
+#include "tikv/kvproto/responses.hpp"
 #include "tikv/kvproto/swap.hpp"
 #include "tikv/regions/region_map.hpp"
 #include "tikv/worker/batch.hpp"
