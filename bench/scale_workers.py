@@ -26,11 +26,11 @@ from typing import NamedTuple
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.clock import NS_PER_SECOND, SystemClock
 from ycsbpy.config import make_config
-from ycsbpy.fleet.counts import pack_series, with_total
-from ycsbpy.fleet.crew import WorkerPool, _plan_for_shard
-from ycsbpy.fleet.live import CombinedProgress
-from ycsbpy.fleet.member import WorkerLink
+from ycsbpy.fleet.combined_progress import CombinedProgress
 from ycsbpy.fleet.messages import Tick, WindowHistograms
+from ycsbpy.fleet.packed_histograms import pack_series, with_total
+from ycsbpy.fleet.worker_pool import WorkerPool, _plan_for_shard
+from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.jobs.conclusion import finalize_report, with_reports
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans

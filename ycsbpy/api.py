@@ -35,7 +35,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, driver_specific_properties
 from ycsbpy.errors import Interrupted, UsageError
-from ycsbpy.fleet.workers import make_worker_executor
+from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.jobs.bench import run_job
 from ycsbpy.jobs.conclusion import finalize_report, read_baseline, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, build_job, build_resume_job

@@ -15,11 +15,12 @@ from ycsbpy.config.shard import Shard
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.fleet import local, worker, workers
-from ycsbpy.fleet.crew import WorkerPool
-from ycsbpy.fleet.member import WorkerLink
+from ycsbpy.fleet import launcher as workers
+from ycsbpy.fleet import local_workers, worker
+from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.fleet.messages import WorkerResult, unpack
-from ycsbpy.fleet.workers import make_worker_executor
+from ycsbpy.fleet.worker_pool import WorkerPool
+from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.jobs.bench import run_job, run_job_async
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
@@ -61,7 +62,7 @@ def links(monkeypatch):
         made.extend(TaskLink() for _ in range(count))
         yield made[-count:]
 
-    monkeypatch.setattr(local, "local_workers", tasks)
+    monkeypatch.setattr(local_workers, "local_workers", tasks)
     seen.clear()
     return made
 
@@ -285,7 +286,7 @@ def test_workers_share_the_logins_and_the_cpu_quota(count, threads, monkeypatch)
         logins.pop()
 
     monkeypatch.setattr(MemoryDriver, "expect_clients", expect_clients, raising=False)
-    monkeypatch.setattr("ycsbpy.fleet.crew.MAX_LOGINS", 4)
+    monkeypatch.setattr("ycsbpy.fleet.worker_pool.MAX_LOGINS", 4)
     monkeypatch.setattr(shared_limits, "MAX_LOGINS", 4)
     monkeypatch.setattr("ycsbpy.processes.cpus.usable_cpus", lambda: 64)
     monkeypatch.setattr("ycsbpy.processes.cpus.cpu_quota", lambda: 4)

@@ -13,12 +13,12 @@ from ycsbpy._native.recording import HIGHEST_NS, LatencyCounts
 from ycsbpy.config import make_config
 from ycsbpy.config.shard import Shard
 from ycsbpy.errors import ClusterError
-from ycsbpy.fleet.counts import SeriesSum, pack_series
-from ycsbpy.fleet.crew import WorkerPool
+from ycsbpy.fleet.combined_progress import CombinedProgress
 from ycsbpy.fleet.dask_workers import _fetch_hostnames, _measure_clock_offset_ns
-from ycsbpy.fleet.live import CombinedProgress
-from ycsbpy.fleet.member import WorkerLink, WorkerState
 from ycsbpy.fleet.messages import Tick, WindowHistograms
+from ycsbpy.fleet.packed_histograms import SeriesSum, pack_series
+from ycsbpy.fleet.worker_pool import WorkerPool
+from ycsbpy.fleet.worker_state import WorkerLink, WorkerState
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob
@@ -80,7 +80,7 @@ def look(live):
         looking.cancel()
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("ycsbpy.fleet.live._POLL_INTERVAL_S", 0)
+        patch.setattr("ycsbpy.fleet.combined_progress._POLL_INTERVAL_S", 0)
         asyncio.run(for_a_moment())
 
 

@@ -7,7 +7,13 @@ from typing import NamedTuple
 
 NOT_IN_A_PLAIN_RUN = (
     *("ycsbpy.scenario.config", "ycsbpy.scenario.definition", "ycsbpy.scenario.script", "ycsbpy.tables.scenario_life"),
-    *("ycsbpy.fleet.crew", "ycsbpy.report.page", "ycsbpy.report.junit", "ycsbpy.jobs.baseline", "ycsbpy.experiment"),
+    *(
+        "ycsbpy.fleet.worker_pool",
+        "ycsbpy.report.page",
+        "ycsbpy.report.junit",
+        "ycsbpy.jobs.baseline",
+        "ycsbpy.experiment",
+    ),
     *(
         "ycsbpy.databases.sql.schema.scenario_tables",
         "ycsbpy.workload.trace",

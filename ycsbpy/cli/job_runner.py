@@ -13,7 +13,7 @@ from ycsbpy.cli.terminal.printers import printer_for
 from ycsbpy.cli.terminal.signals import exit_immediately, ignore_first_interrupt, sigterm_as_interrupt
 from ycsbpy.cli.terminal.streams import tolerate_output_errors
 from ycsbpy.errors import ClusterError
-from ycsbpy.fleet.workers import make_worker_executor
+from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.jobs.bench import exit_error, run_job
 from ycsbpy.jobs.conclusion import finalize_report, with_reports
 from ycsbpy.jobs.described_job import LoadComplete, build_job, build_resume_job

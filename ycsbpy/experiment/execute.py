@@ -19,7 +19,7 @@ from ycsbpy.experiment.before_hook import run_before_hook
 from ycsbpy.experiment.clusters import SweepClusters
 from ycsbpy.experiment.folder import SweepFolder, lock_folder
 from ycsbpy.experiment.tables import SweepTables
-from ycsbpy.fleet.workers import check_scheduler, make_worker_executor
+from ycsbpy.fleet.launcher import check_scheduler, make_worker_executor
 from ycsbpy.jobs.database import make_database
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem

@@ -22,7 +22,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
-from ycsbpy.fleet.workers import make_launcher
+from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job

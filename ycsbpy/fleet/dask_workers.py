@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import ClusterError, DriverError
-from ycsbpy.fleet.member import HEARTBEAT_TIMEOUT_S, STARTUP_TIMEOUT_S, WorkerLink
 from ycsbpy.fleet.worker import Worker
+from ycsbpy.fleet.worker_state import HEARTBEAT_TIMEOUT_S, STARTUP_TIMEOUT_S, WorkerLink
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close
 from ycsbpy.version import __version__
 

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Command, Config
     from ycsbpy.config.shard import Shard
     from ycsbpy.errors import YcsbpyError
-    from ycsbpy.fleet.counts import PackedSeries
+    from ycsbpy.fleet.packed_histograms import PackedSeries
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import Progress
     from ycsbpy.ops import Phase

@@ -16,7 +16,7 @@ from ycsbpy import errors
 from ycsbpy.config.masking import register_secrets
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.fleet import messages
-from ycsbpy.fleet.counts import pack_series
+from ycsbpy.fleet.packed_histograms import pack_series
 from ycsbpy.jobs.bench import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_checks import check_job

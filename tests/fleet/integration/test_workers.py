@@ -96,7 +96,7 @@ class When(NullObserver):
 
 
 def run(stores: NullCluster, workers: str, observer: Any = None, **properties: Any) -> Document:
-    from ycsbpy.fleet.workers import make_worker_executor
+    from ycsbpy.fleet.launcher import make_worker_executor
 
     values = {"recordcount": 1000, "operationcount": 9000, "threadcount": 12, "target": 3000}
     config = make_config({**values, "tikv.pd": stores.endpoint, **properties})

@@ -11,7 +11,7 @@ from ycsbpy.cli.flags.options import bench_options, remove_options, set_help, wo
 from ycsbpy.cli.job_runner import run_and_report
 from ycsbpy.cli.subcommands.load_run import ci_options
 from ycsbpy.commands.find_capacity import capacity_job, capacity_search
-from ycsbpy.fleet.workers import make_worker_executor
+from ycsbpy.fleet.launcher import make_worker_executor
 
 if TYPE_CHECKING:
     from ycsbpy.cli.flags.options import BenchArguments

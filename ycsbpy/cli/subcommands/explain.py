@@ -22,7 +22,7 @@ from ycsbpy.config.stages import mean_rate
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import NotSupportedError, UsageError
-from ycsbpy.fleet.workers import make_launcher
+from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.conclusion import with_reports
 from ycsbpy.jobs.described_job import build_resume_job
 from ycsbpy.jobs.job import Job

@@ -171,7 +171,7 @@ def _verify_and_print(
     config: Config, arguments: BenchArguments, logs: Sequence[str], workers: str | None = None
 ) -> str:
     from ycsbpy.commands.verify_data import verify_data
-    from ycsbpy.fleet.workers import make_worker_executor
+    from ycsbpy.fleet.launcher import make_worker_executor
     from ycsbpy.jobs.bench import run_job
     from ycsbpy.jobs.conclusion import finalize_report, with_reports
 

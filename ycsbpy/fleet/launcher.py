@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from contextlib import AsyncExitStack
 
     from ycsbpy.config import Config
-    from ycsbpy.fleet.crew import WorkerPool
+    from ycsbpy.fleet.worker_pool import WorkerPool
     from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.job import JobExecutor, Notify
     from ycsbpy.jobs.running_job import RunningJob
@@ -116,9 +116,9 @@ class _WorkerLauncher:
         if count == 1 and not self.are_remote:
             return None
 
-        from ycsbpy.fleet.crew import WorkerPool
-        from ycsbpy.fleet.local import local_workers
+        from ycsbpy.fleet.local_workers import local_workers
         from ycsbpy.fleet.worker import IS_WORKER
+        from ycsbpy.fleet.worker_pool import WorkerPool
 
         if IS_WORKER.get():
             raise UsageError('its module starts workers when it is imported; do that under if __name__ == "__main__":')

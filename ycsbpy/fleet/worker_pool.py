@@ -16,9 +16,9 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.shard import Shard
 from ycsbpy.errors import ClusterError, DriverError, Interrupted
 from ycsbpy.fleet import messages
-from ycsbpy.fleet.live import CombinedProgress
-from ycsbpy.fleet.member import WorkerMetrics, WorkerState
+from ycsbpy.fleet.combined_progress import CombinedProgress
 from ycsbpy.fleet.merge import merge_shards
+from ycsbpy.fleet.worker_state import WorkerMetrics, WorkerState
 from ycsbpy.ops import Phase
 from ycsbpy.processes.shared_limits import MAX_LOGINS
 from ycsbpy.report.document import revise_document
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from contextlib import AbstractContextManager
 
     from ycsbpy.errors import YcsbpyError
-    from ycsbpy.fleet.member import WorkerLink
+    from ycsbpy.fleet.worker_state import WorkerLink
     from ycsbpy.jobs.job import Notify
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary

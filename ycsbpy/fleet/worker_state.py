@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
-from ycsbpy.fleet.counts import SeriesSum, with_total
+from ycsbpy.fleet.packed_histograms import SeriesSum, with_total
 from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import LoadGenerator

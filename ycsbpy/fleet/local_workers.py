@@ -17,8 +17,8 @@ from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, suppress
 from typing import TYPE_CHECKING, cast
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.fleet.member import WorkerLink
 from ycsbpy.fleet.worker_process import FRAME_HEADER
+from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.processes.open_files import raise_file_limit
 from ycsbpy.scenario.own_modules import ScenarioModules
 

@@ -8,8 +8,8 @@ from functools import reduce
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.fleet.counts import SeriesSum, with_total
 from ycsbpy.fleet.merge import problem_group_key
+from ycsbpy.fleet.packed_histograms import SeriesSum, with_total
 from ycsbpy.measure.adding_up import merge_fields
 from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.load_steps import RecordDeltaCounter, mean_batch_sizes
@@ -22,8 +22,8 @@ from ycsbpy.runner.live_objectives import SloMonitor
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ycsbpy.fleet.member import WorkerState
     from ycsbpy.fleet.messages import Tick
+    from ycsbpy.fleet.worker_state import WorkerState
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Series
