@@ -28,7 +28,7 @@ from ycsbpy.config import make_config
 from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.diagnosis.phases import run_diagnosed
 from ycsbpy.diagnosis.scraper import Scraper, scrape_interval_s
-from ycsbpy.jobs.bench import run_job
+from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.store_facts import StorePoint
 from ycsbpy.minicluster import NullCluster

@@ -31,7 +31,7 @@ from ycsbpy.fleet.messages import Tick, WindowHistograms
 from ycsbpy.fleet.packed_histograms import pack_series, with_total
 from ycsbpy.fleet.worker_pool import WorkerPool, _plan_for_shard
 from ycsbpy.fleet.worker_state import WorkerLink
-from ycsbpy.jobs.conclusion import finalize_report, with_reports
+from ycsbpy.jobs.finalize import finalize_report, with_reports
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.running_job import RunningJob

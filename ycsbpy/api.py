@@ -36,10 +36,10 @@ from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_properties, driver_specific_properties
 from ycsbpy.errors import Interrupted, UsageError
 from ycsbpy.fleet.launcher import make_worker_executor
-from ycsbpy.jobs.bench import run_job
-from ycsbpy.jobs.conclusion import finalize_report, read_baseline, with_reports
-from ycsbpy.jobs.described_job import LoadComplete, build_job, build_resume_job
+from ycsbpy.jobs.build import LoadComplete, build_job, build_resume_job
 from ycsbpy.jobs.event_loop import run_blocking
+from ycsbpy.jobs.execute import run_job
+from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_reports
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.report.document import non_problem_warnings

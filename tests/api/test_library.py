@@ -39,7 +39,7 @@ def test_a_run_is_saved_as_a_document_or_as_a_page(tmp_path: Path) -> None:
 def test_a_file_that_cannot_be_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(ycsbpy.errors.UsageError, match="cannot be written: No such file"):
         run(save=tmp_path / "missing" / "run.json")
-    monkeypatch.setattr("ycsbpy.jobs.conclusion.check_writable", lambda path: None)
+    monkeypatch.setattr("ycsbpy.jobs.finalize.check_writable", lambda path: None)
     assert [problem.title for problem in run(save=tmp_path).problems] == ["File not written"]
 
 

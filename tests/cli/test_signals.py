@@ -19,7 +19,7 @@ import ycsbpy
 from ycsbpy.cli.terminal.signals import ignore_first_interrupt, sigterm_as_interrupt
 from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryTables
-from ycsbpy.jobs.bench import run_job, run_job_async
+from ycsbpy.jobs.execute import run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.processes.child import python_environment
 from ycsbpy.report.document import write_whole

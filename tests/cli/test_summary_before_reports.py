@@ -6,7 +6,7 @@ from click.testing import CliRunner
 from ycsbpy.cli import job_runner
 from ycsbpy.cli.app import app
 from ycsbpy.errors import RunError
-from ycsbpy.jobs import conclusion
+from ycsbpy.jobs import finalize
 
 
 @pytest.mark.parametrize("summary", ["--summary", ""])
@@ -15,7 +15,7 @@ def test_a_page_that_fails_after_the_summary_fails_the_command(summary, monkeypa
         raise RunError("the disk is full")
 
     monkeypatch.setattr(job_runner, "_LONG_RUN_WINDOWS", -1)
-    monkeypatch.setattr(conclusion, "_write_html", fail)
+    monkeypatch.setattr(finalize, "_write_html", fail)
     command = f"load memory -p recordcount=5 {summary} --report {tmp_path}/page.html"
     result = CliRunner().invoke(app, command)
     before, after = result.output.split("writing the report")

@@ -14,8 +14,8 @@ import ycsbpy
 from ycsbpy.config import load_config, make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError, NoClusterError
-from ycsbpy.jobs import existing_table
-from ycsbpy.jobs.conclusion import with_resume_advice
+from ycsbpy.jobs import table_queries
+from ycsbpy.jobs.finalize import with_resume_advice
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.ops import Outcome, Result
@@ -40,9 +40,9 @@ def test_a_description_that_cannot_be_read_is_not_taken_for_a_missing_one(monkey
     async def connected(*_: object, **__: object) -> AsyncIterator[MemoryDriver]:
         yield Failing(MemoryTables(["field0"]))
 
-    monkeypatch.setattr(existing_table, "connect_driver", connected)
+    monkeypatch.setattr(table_queries, "connect_driver", connected)
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):
-        existing_table.fetch_table_config("tikv", make_config({"recordcount": "100"}))
+        table_queries.fetch_table_config("tikv", make_config({"recordcount": "100"}))
     monkeypatch.setattr("ycsbpy.databases.tikv.database.TikvDatabase.find_or_start", lambda *_, **__: nullcontext())
     with pytest.raises(ClusterError, match="cannot be read: not_leader"):
         ycsbpy.run("workloada", driver=Failing())
@@ -57,18 +57,18 @@ def test_only_without_a_cluster_there_is_no_table(monkeypatch: pytest.MonkeyPatc
     def connected(*_: object, **__: object) -> NoReturn:
         raise error
 
-    monkeypatch.setattr(existing_table, "connect_driver", connected)
+    monkeypatch.setattr(table_queries, "connect_driver", connected)
     config = make_config({"recordcount": "100"})
     with nullcontext() if isinstance(error, NoClusterError) else pytest.raises(ClusterError, match="no PD responds"):
-        assert existing_table.fetch_table_config("tikv", config) == config
+        assert table_queries.fetch_table_config("tikv", config) == config
 
 
 def test_workers_may_reach_a_cluster_that_this_machine_cannot(monkeypatch: pytest.MonkeyPatch) -> None:
     def connected(*_: object, **__: object) -> NoReturn:
         raise ClusterError("no PD responds")
 
-    monkeypatch.setattr(existing_table, "connect_driver", connected)
-    [warning] = existing_table.fetch_table_config("tikv", make_config({"recordcount": "100"}), on_workers=True).warnings
+    monkeypatch.setattr(table_queries, "connect_driver", connected)
+    [warning] = table_queries.fetch_table_config("tikv", make_config({"recordcount": "100"}), on_workers=True).warnings
     assert "(no PD responds), so set recordcount as for the load" in warning
 
 

@@ -8,7 +8,7 @@ from blocking import BlockingMemoryDriver
 
 import ycsbpy
 from ycsbpy.drivers.memory import MemoryTables
-from ycsbpy.jobs import opening
+from ycsbpy.jobs import driver_context
 from ycsbpy.jobs.database import Database
 from ycsbpy.jobs.job import Job
 from ycsbpy.report.details import phase_details
@@ -30,7 +30,7 @@ def test_a_driver_that_cannot_close_does_not_cost_the_result(how, monkeypatch):
 
     driver = Blocking(MemoryTables()) if how == "blocks" else Waiting()
     monkeypatch.setattr(Database, "_new_driver", lambda *_: driver)
-    monkeypatch.setattr(opening, "CLOSE_TIMEOUT_S", 0.01)
+    monkeypatch.setattr(driver_context, "CLOSE_TIMEOUT_S", 0.01)
     try:
         summary = ycsbpy.load(database="memory", recordcount=10)
     finally:

@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 import ycsbpy.cluster.locate as locating
-import ycsbpy.jobs.bench
+import ycsbpy.jobs.execute
 import ycsbpy.minicluster
 from ycsbpy.cli.app import app
 from ycsbpy.cluster.locate import ClusterSource, LocatedCluster
@@ -52,7 +52,7 @@ def test_it_reads_every_record_also_with_the_properties_of_a_shorter_run(
         jobs.append(job)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(ycsbpy.jobs.bench, "run_job", performed)
+    monkeypatch.setattr(ycsbpy.jobs.execute, "run_job", performed)
     properties = [word for text in limit for word in ("-p", text)]
     CliRunner().invoke(app, ["verify", "data", "memory", "-P", "workloada", *properties])
     (job,) = jobs

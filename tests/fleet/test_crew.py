@@ -21,8 +21,8 @@ from ycsbpy.fleet.launcher import make_worker_executor
 from ycsbpy.fleet.messages import WorkerResult, unpack
 from ycsbpy.fleet.worker_pool import WorkerPool
 from ycsbpy.fleet.worker_state import WorkerLink
-from ycsbpy.jobs.bench import run_job, run_job_async
 from ycsbpy.jobs.database import make_database
+from ycsbpy.jobs.execute import run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.prepare_table import prepared_table
 from ycsbpy.measure.problems import ProblemKind
@@ -162,7 +162,7 @@ def test_workers_agree(monkeypatch):
         if index:
             answers.append(await running.all_workers_ok(is_ok=True))  # the first worker ends instead
 
-    monkeypatch.setattr("ycsbpy.jobs.bench.prepared_table", asking)
+    monkeypatch.setattr("ycsbpy.jobs.execute.prepared_table", asking)
     run(workers=3)
     assert answers == [(True, False)] * 3 + [False] * 2
 

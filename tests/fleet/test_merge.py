@@ -20,7 +20,7 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import UsageError
 from ycsbpy.fleet.merge import merge_documents
-from ycsbpy.jobs.bench import run_job
+from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, Series, Summary

@@ -15,7 +15,7 @@ from ycsbpy.config import RunSettings, make_config
 from ycsbpy.config.shard import Shard, start_time_ns
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.bench import run_job, run_job_async
+from ycsbpy.jobs.execute import run_job, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase, Result
 from ycsbpy.runner.common_start import PHASE_GAP_NS, CommonStart

@@ -10,8 +10,8 @@ from ycsbpy.cli.app import app
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import UsageError
-from ycsbpy.jobs.checks_after import with_hint_for_checks
 from ycsbpy.jobs.job import Job
+from ycsbpy.jobs.workload_checks import with_hint_for_checks
 from ycsbpy.scenario.config import load_config_with_scenario
 
 COUNTER = """

@@ -14,7 +14,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
 from ycsbpy.drivers.registry import driver_class, driver_properties
 from ycsbpy.drivers.server_names import missing_library_message
-from ycsbpy.jobs import existing_table
+from ycsbpy.jobs import table_queries
 from ycsbpy.processes.child import python_environment
 from ycsbpy.testing.driver_contract import Session
 
@@ -89,7 +89,7 @@ def impatient_session_on(server: Server, name: str, /, **properties: object) -> 
 def ask(server, table, question):
     """Await ``question(driver, opened_table)`` on a connection of its own."""
     config = make_config({**server.properties, "table": table}, extra=driver_properties(server.database))
-    return existing_table.query_table(server.database, config, None, question, None)
+    return table_queries.query_table(server.database, config, None, question, None)
 
 
 def notes(server, table):

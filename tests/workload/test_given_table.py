@@ -11,7 +11,7 @@ from ycsbpy import Operation, OpKind, Outcome, Result
 from ycsbpy.cli.app import app
 from ycsbpy.config import make_config
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.job_checks import check_job
+from ycsbpy.jobs.offline_checks import check_job
 
 FEW = {"recordcount": 2, "operationcount": 2}
 

@@ -12,7 +12,7 @@ from ycsbpy.commands.replay import replay_job
 from ycsbpy.config import make_config
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
-from ycsbpy.jobs.bench import run_job
+from ycsbpy.jobs.execute import run_job
 from ycsbpy.ops import Operation, OpKind
 from ycsbpy.workload.key_order import KeyOrder
 

@@ -17,7 +17,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.commands.replay import replay_job
 from ycsbpy.config import make_config
 from ycsbpy.errors import UsageError
-from ycsbpy.jobs.bench import run_job
+from ycsbpy.jobs.execute import run_job
 from ycsbpy.ops import Operation, OpKind, Phase
 from ycsbpy.workload.trace_formats.own import format_trace_line
 from ycsbpy.workload.trace_formats.reader import TraceReader

@@ -14,9 +14,9 @@ from ycsbpy.cli.terminal.signals import exit_immediately, ignore_first_interrupt
 from ycsbpy.cli.terminal.streams import tolerate_output_errors
 from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.launcher import make_worker_executor
-from ycsbpy.jobs.bench import exit_error, run_job
-from ycsbpy.jobs.conclusion import finalize_report, with_reports
-from ycsbpy.jobs.described_job import LoadComplete, build_job, build_resume_job
+from ycsbpy.jobs.build import LoadComplete, build_job, build_resume_job
+from ycsbpy.jobs.execute import exit_error, run_job
+from ycsbpy.jobs.finalize import finalize_report, with_reports
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import ProblemKind, has_problem

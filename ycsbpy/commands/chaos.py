@@ -18,7 +18,7 @@ from itertools import cycle
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.errors import ClusterError, RunError, UsageError, YcsbpyError
-from ycsbpy.jobs.bench import run_job_async
+from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.recovery import REPLICAS_COMPLETE_TEXT

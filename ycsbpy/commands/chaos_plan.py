@@ -24,7 +24,7 @@ from ycsbpy.commands.verify_history import check_history
 from ycsbpy.config import load_config
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.errors import ClusterError
-from ycsbpy.jobs.bench import exit_error, run_job
+from ycsbpy.jobs.execute import exit_error, run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.observe.pd_http import PdHttp
 from ycsbpy.observe.verification import verify_replication

@@ -19,8 +19,8 @@ from ycsbpy.config.values import AllowedErrors
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.drivers.base import SyncDriver
 from ycsbpy.errors import ClusterError, Interrupted, ObjectiveMissed, RunError, UsageError
-from ycsbpy.jobs.bench import run_job_async
-from ycsbpy.jobs.described_job import build_run_job
+from ycsbpy.jobs.build import build_run_job
+from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.diagnosis import counters_of

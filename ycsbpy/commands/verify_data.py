@@ -11,9 +11,9 @@ from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, DataIntegrityError, DriverError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.jobs.existing_table import fetch_expected_records, fetch_table_config
 from ycsbpy.jobs.job import Job, Notify
 from ycsbpy.jobs.strict_checks import RecordMismatch, strict_result, workload_from_write_logs
+from ycsbpy.jobs.table_queries import fetch_expected_records, fetch_table_config
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.distinct_files import files_with_role
 from ycsbpy.tables.extent import ExpectedRecords

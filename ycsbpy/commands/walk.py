@@ -34,7 +34,7 @@ from ycsbpy.config.user_folders import state_folder
 from ycsbpy.deprecated import keep_old_names
 from ycsbpy.errors import ClusterError, Interrupted, YcsbpyError
 from ycsbpy.formats import Format
-from ycsbpy.jobs.bench import exit_error, run_job
+from ycsbpy.jobs.execute import exit_error, run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.summary import TOTAL, LatencyStats
 from ycsbpy.observe.pd_http import PdHttp

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config import Rank
 from ycsbpy.errors import ClusterError
 from ycsbpy.jobs.database import Database, make_database
-from ycsbpy.jobs.existing_table import is_empty
+from ycsbpy.jobs.table_queries import is_empty
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

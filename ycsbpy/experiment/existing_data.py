@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.existing_table import fetch_manifest, fetch_table_config, is_empty, query_table
+from ycsbpy.jobs.table_queries import fetch_manifest, fetch_table_config, is_empty, query_table
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED_OBJECTS_ENTRY, Manifest, is_explicit

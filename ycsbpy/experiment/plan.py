@@ -25,8 +25,8 @@ from ycsbpy.errors import UsageError
 from ycsbpy.fleet.launcher import make_launcher
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_files import measurement_files
+from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.report.variants import WORKLOAD_VARIABLE, variant_name

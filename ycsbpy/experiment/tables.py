@@ -11,11 +11,11 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.experiment.data_plan import USER_TABLES_ORIGIN, DataPlan, config_for_load, without_read_only
 from ycsbpy.experiment.existing_data import check_table_names_unused, has_table
-from ycsbpy.jobs.bench import exit_error
-from ycsbpy.jobs.described_job import LoadComplete, build_resume_job
-from ycsbpy.jobs.existing_table import fetch_manifest, is_empty
+from ycsbpy.jobs.build import LoadComplete, build_resume_job
+from ycsbpy.jobs.execute import exit_error
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.table_queries import fetch_manifest, is_empty
 from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.bench import exit_error, run_job_async
+from ycsbpy.jobs.execute import exit_error, run_job_async
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import workers_unsupported_error

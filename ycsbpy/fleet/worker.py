@@ -17,9 +17,9 @@ from ycsbpy.config.masking import register_secrets
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.fleet import messages
 from ycsbpy.fleet.packed_histograms import pack_series
-from ycsbpy.jobs.bench import run_job_async
+from ycsbpy.jobs.execute import run_job_async
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.job_checks import check_job
+from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.measure.progress import NullObserver, Progress
 from ycsbpy.measure.summary import Accounting, counts_of
 from ycsbpy.processes.shared_limits import WORKERS, WORKERS_ON_HOST

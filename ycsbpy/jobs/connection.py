@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy.jobs.database import make_database
-from ycsbpy.jobs.opening import open_driver
+from ycsbpy.jobs.driver_context import open_driver
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable

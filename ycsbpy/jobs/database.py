@@ -18,7 +18,7 @@ from ycsbpy.drivers.base import Driver, SyncDriver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DriverChoice, choose_driver
 from ycsbpy.errors import DriverError, NotSupportedError
-from ycsbpy.jobs.opening import open_driver
+from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.observe.events import record_cluster_events
 
 if TYPE_CHECKING:

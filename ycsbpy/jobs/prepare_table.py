@@ -5,9 +5,9 @@ from __future__ import annotations
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING
 
-from ycsbpy.jobs.checks_after import run_workload_checks
 from ycsbpy.jobs.ordered_load import finish_load
 from ycsbpy.jobs.server_checks import writer_info
+from ycsbpy.jobs.workload_checks import run_workload_checks
 from ycsbpy.tables.analysis import analyze
 from ycsbpy.tables.deleted_records import track_deletes
 from ycsbpy.tables.deletion import TableDropper

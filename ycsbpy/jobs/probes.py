@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.errors import YcsbpyError
-from ycsbpy.jobs.opening import open_driver
+from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.server_facts import LivenessProbe
 from ycsbpy.measure.window_index import has_responses

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.clock import SystemClock
 from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, NoClusterError, NotSupportedError, RunError
-from ycsbpy.jobs.conclusion import check_files
-from ycsbpy.jobs.job_checks import check_driver, job_intent
-from ycsbpy.jobs.opening import open_driver, wait_for_cancellations
+from ycsbpy.jobs.driver_context import open_driver, wait_for_cancellations
+from ycsbpy.jobs.finalize import check_files
+from ycsbpy.jobs.offline_checks import check_driver, job_intent
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.calls import get_custom_calls

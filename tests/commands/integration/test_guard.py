@@ -23,7 +23,7 @@ from ycsbpy.databases.tikv.pd_directory import Disk, PdDirectory
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.databases.tikv.region_client import CallFailed
 from ycsbpy.errors import ClusterError, UsageError
-from ycsbpy.jobs.existing_table import is_empty, query_table
+from ycsbpy.jobs.table_queries import is_empty, query_table
 from ycsbpy.measure.progress import Progress
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.proto import pdpb_pb2 as pdpb

@@ -6,7 +6,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy.errors import DataIntegrityError, NotSupportedError, PropertyError, RunError, UsageError
-from ycsbpy.jobs.existing_table import query_table
+from ycsbpy.jobs.table_queries import query_table
 from ycsbpy.tables.description import manifest_properties
 from ycsbpy.tables.load_parts import LoadPart
 

@@ -13,7 +13,7 @@ from slow_proxy import Proxy
 import ycsbpy
 from ycsbpy.config import make_config
 from ycsbpy.diagnosis.store_ping import round_trip_s
-from ycsbpy.jobs.bench import run_job
+from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.diagnosis import IN_STORES
 from ycsbpy.measure.progress import NullObserver

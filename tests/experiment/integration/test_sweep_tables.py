@@ -13,7 +13,7 @@ from click.testing import CliRunner
 import ycsbpy
 from ycsbpy.cli.app import app
 from ycsbpy.experiment.library import sweep
-from ycsbpy.jobs.existing_table import is_empty
+from ycsbpy.jobs.table_queries import is_empty
 
 
 def tables_of(result):

@@ -15,7 +15,7 @@ from processes import until
 
 import ycsbpy
 from ycsbpy.config import make_config
-from ycsbpy.jobs.bench import run_job
+from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.minicluster import NullCluster

@@ -17,7 +17,7 @@ from ycsbpy.config import make_config
 from ycsbpy.config.settings import TikvSettings
 from ycsbpy.databases.tikv.pd_client import PdClient
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
-from ycsbpy.jobs import bench
+from ycsbpy.jobs import execute
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto import tikvpb_pb2 as tikvpb
@@ -159,13 +159,13 @@ def test_no_latency_is_shorter_than_what_the_store_says_it_took(monkeypatch: pyt
         properties: dict[str, Any] = {"tikv.pd": delayed.endpoint, "tikv.driver": "native"}
         properties |= {"fieldcount": 2, "fieldlength": 4}
         assert delayed.times()["count"] == 0
-        run_phases = bench.run_phases
+        run_phases = execute.run_phases
 
         def without_earlier_calls(*arguments, **keywords):
             delayed.times()  # those of the guard, and for the table's description
             return run_phases(*arguments, **keywords)
 
-        monkeypatch.setattr(bench, "run_phases", without_earlier_calls)
+        monkeypatch.setattr(execute, "run_phases", without_earlier_calls)
         summary = ycsbpy.run("workloadc", properties=properties, operationcount=2_000, threadcount=32)
         took = delayed.times()
         assert delayed.times()["count"] == 0

@@ -4,7 +4,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy.errors import DataIntegrityError, PropertyError, RunError
-from ycsbpy.jobs.existing_table import query_table
+from ycsbpy.jobs.table_queries import query_table
 from ycsbpy.tables.insert_position import records_exist
 from ycsbpy.workload.registry import make_workload
 

@@ -12,9 +12,9 @@ from processes import until
 import ycsbpy
 from ycsbpy.databases.tikv.catalog import TikvCatalog
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.jobs.bench import run_job
-from ycsbpy.jobs.described_job import build_job
-from ycsbpy.jobs.existing_table import query_table
+from ycsbpy.jobs.build import build_job
+from ycsbpy.jobs.execute import run_job
+from ycsbpy.jobs.table_queries import query_table
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.tables import users
 

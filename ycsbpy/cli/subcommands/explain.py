@@ -23,11 +23,11 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.fleet.launcher import make_launcher
-from ycsbpy.jobs.conclusion import with_reports
-from ycsbpy.jobs.described_job import build_resume_job
+from ycsbpy.jobs.build import build_resume_job
+from ycsbpy.jobs.finalize import with_reports
 from ycsbpy.jobs.job import Job
-from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_files import input_files
+from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.distinct_files import check_distinct, check_files, report_files
 from ycsbpy.report.files import write_whole

@@ -45,7 +45,7 @@ def ci_options(command: Callable[..., None]) -> Callable[..., None]:
         junit: str | None,
         **rest: Any,
     ) -> None:
-        from ycsbpy.jobs.conclusion import read_baseline
+        from ycsbpy.jobs.finalize import read_baseline
 
         earlier = read_baseline(baseline or None, fail_on, fail_inconclusive=fail_inconclusive)
         command(*arguments, baseline=earlier, junit_file=junit or "", **rest)

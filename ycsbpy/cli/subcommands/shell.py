@@ -17,7 +17,7 @@ from ycsbpy.config.input_files import MIB, numbered_lines
 from ycsbpy.config.masking import safe_data
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import Interrupted, YcsbpyError
-from ycsbpy.jobs.existing_table import fetch_table_config
+from ycsbpy.jobs.table_queries import fetch_table_config
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

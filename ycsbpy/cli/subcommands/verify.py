@@ -172,8 +172,8 @@ def _verify_and_print(
 ) -> str:
     from ycsbpy.commands.verify_data import verify_data
     from ycsbpy.fleet.launcher import make_worker_executor
-    from ycsbpy.jobs.bench import run_job
-    from ycsbpy.jobs.conclusion import finalize_report, with_reports
+    from ycsbpy.jobs.execute import run_job
+    from ycsbpy.jobs.finalize import finalize_report, with_reports
 
     notify = echo.notify
 
@@ -221,7 +221,7 @@ def economy(arguments: BenchArguments) -> None:
     """
     from ycsbpy.commands.verify_economy import verify_total_balance
     from ycsbpy.jobs.event_loop import run_blocking
-    from ycsbpy.jobs.existing_table import fetch_table_config
+    from ycsbpy.jobs.table_queries import fetch_table_config
 
     config = fetch_table_config(arguments.database, arguments.config())
     with sigterm_as_interrupt():

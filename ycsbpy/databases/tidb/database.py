@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, cast
 from ycsbpy.config import Rank, TikvSettings
 from ycsbpy.databases.tidb.pre_split import check_pre_split, check_server_can_split, pre_split
 from ycsbpy.jobs.database import Database
-from ycsbpy.jobs.opening import open_driver
+from ycsbpy.jobs.driver_context import open_driver
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence

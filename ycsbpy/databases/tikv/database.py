@@ -19,7 +19,7 @@ from ycsbpy.databases.tikv.pre_split import check_pre_split, pre_split
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.registry import DriverChoice
 from ycsbpy.jobs.database import Database
-from ycsbpy.jobs.opening import open_driver
+from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.observe.clock_check import clock_warnings
 from ycsbpy.ops import Phase

@@ -14,7 +14,7 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.registry import driver_class, driver_properties
 from ycsbpy.errors import UsageError
-from ycsbpy.jobs.existing_table import query_table
+from ycsbpy.jobs.table_queries import query_table
 from ycsbpy.tables import users
 
 on_all = on(TIKV, *FIVE_DATABASES)
@@ -177,7 +177,7 @@ def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loade
         raise UsageError("the last refusal")
 
     with monkeypatch.context() as patch:
-        patch.setattr("ycsbpy.jobs.bench._prepare_and_run", lambda *arguments, **_: refuse())
+        patch.setattr("ycsbpy.jobs.execute._prepare_and_run", lambda *arguments, **_: refuse())
         assert "the last refusal" in refusal(loaded, "run")
     assert contents(loaded)[0]["user-killed"] == killed
     monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 2)

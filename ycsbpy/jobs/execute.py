@@ -1,10 +1,10 @@
 """Executes one load or run in three steps, and returns its report.
 
-1. Validate the job without a server (``jobs/job_checks.py``).
+1. Validate the job without a server (``jobs/offline_checks.py``).
 2. Connect, and validate it against the server with reads only (``jobs/server_checks.py``).
 3. Prepare the table and run the phases (``jobs/prepare_table.py``, ``jobs/job_phases.py``).
 
-So nothing is written until every check has passed. Each worker takes these steps too (``jobs/on_workers.py``).
+So nothing is written until every check has passed. Each worker takes these steps too (``jobs/worker_parent.py``).
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ from typing import TYPE_CHECKING
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
-from ycsbpy.jobs.job_checks import check_job
 from ycsbpy.jobs.job_phases import run_phases
 from ycsbpy.jobs.memory_check import check_memory
-from ycsbpy.jobs.on_workers import WorkerLauncher, connect_if_possible, prepare_for_workers, run_on_workers
+from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.prepare_table import prepared_table
 from ycsbpy.jobs.running_job import RunningJob
 from ycsbpy.jobs.server_checks import JobResources, check_server, connect, find_or_start_database
 from ycsbpy.jobs.watchers import with_metrics, with_watcher
+from ycsbpy.jobs.worker_parent import WorkerLauncher, connect_if_possible, prepare_for_workers, run_on_workers
 from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
 from ycsbpy.processes.memory_limit import translate_memory_errors
 from ycsbpy.report.recording import MeasurementWriters, open_measurement_writers

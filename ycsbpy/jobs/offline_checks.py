@@ -11,10 +11,10 @@ from ycsbpy.config.resume_origin import set_by_resume
 from ycsbpy.drivers.capabilities import JobIntent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import check_recordable
-from ycsbpy.jobs.checks_after import validate_check_option
 from ycsbpy.jobs.database import make_database
 from ycsbpy.jobs.memory_check import check_memory
 from ycsbpy.jobs.plans import phase_plans
+from ycsbpy.jobs.workload_checks import validate_check_option
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
 from ycsbpy.runner.native_choice import check_python_allowed, engine_unsupported_reason, phase_operation_names

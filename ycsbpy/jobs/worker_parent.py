@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Protocol
 
 from ycsbpy.clock import SystemClock
 from ycsbpy.errors import ClusterError, DriverError, Interrupted
-from ycsbpy.jobs.existing_table import with_manifest_warning
 from ycsbpy.jobs.job_phases import finish_files
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.prepare_table import drop_data
 from ycsbpy.jobs.server_checks import check_server, connect
+from ycsbpy.jobs.table_queries import with_manifest_warning
 from ycsbpy.report.document import non_problem_warnings
 from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.phases import check_clients_connect

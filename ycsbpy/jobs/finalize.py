@@ -6,12 +6,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import RunError, UsageError
-from ycsbpy.jobs.checks_after import with_hint_for_checks
 from ycsbpy.jobs.conflicts import with_conflicts_allowed
-from ycsbpy.jobs.existing_table import uses_metadata
 from ycsbpy.jobs.job_files import input_files, measurement_files
 from ycsbpy.jobs.journal import RecoveryJournal
 from ycsbpy.jobs.running_job import file_write_problem
+from ycsbpy.jobs.table_queries import uses_metadata
+from ycsbpy.jobs.workload_checks import with_hint_for_checks
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.distinct_files import check_distinct, report_files
 from ycsbpy.report.document import write_document
