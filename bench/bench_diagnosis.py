@@ -30,7 +30,7 @@ from ycsbpy.diagnosis.phases import run_diagnosed
 from ycsbpy.diagnosis.scraper import Scraper, scrape_interval_s
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.job import Job
-from ycsbpy.measure.store_facts import StorePoint
+from ycsbpy.measure.store_info import StorePoint
 from ycsbpy.minicluster import NullCluster
 from ycsbpy.report.document import write_document
 from ycsbpy.report.page.run_report import write_page

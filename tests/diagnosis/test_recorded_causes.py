@@ -10,8 +10,8 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, IN_STORES
-from ycsbpy.measure.server_facts import Setup
-from ycsbpy.measure.store_facts import diff_stores
+from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.measure.summary import Series
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.document import from_json, to_json

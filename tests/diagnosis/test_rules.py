@@ -11,7 +11,7 @@ from ycsbpy.diagnosis.store_metrics import THREAD_POOLS
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.diagnosis import Breakdown, KeyMap
 from ycsbpy.measure.objectives import Objective, Verdict
-from ycsbpy.measure.store_facts import Store, StorePoint
+from ycsbpy.measure.store_info import Store, StorePoint
 from ycsbpy.measure.summary import Accounting, Attempts, ClientLoad, Series, Summary
 from ycsbpy.measure.windows import StoreWindow, Window
 

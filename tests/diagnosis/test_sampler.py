@@ -9,8 +9,8 @@ from planted_causes import recorded
 
 from ycsbpy.databases.common.sampler import ActivitySample, ActivitySampler, SessionGroup
 from ycsbpy.databases.common.watcher import CounterSample, ServerReading, ServerWatcher
+from ycsbpy.measure.dataclass_json import to_json_value
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.known_fields import to_json_value
 from ycsbpy.measure.waits import Activity, Wait
 
 TELLERS = "UPDATE tpcb_tellers SET tbalance = tbalance + $1 WHERE tid = $2"

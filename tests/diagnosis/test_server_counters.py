@@ -11,7 +11,7 @@ from phasekit import MS, Numbered, go, taking
 from ycsbpy.databases.common.watcher import CounterSample, ServerReading, ServerWatcher
 from ycsbpy.diagnosis.conclusion import diagnose_merged, diagnose_recorded
 from ycsbpy.measure.diagnosis import Diagnosis, counters_of
-from ycsbpy.measure.server_facts import ServerCounters, Setup
+from ycsbpy.measure.server_info import ServerCounters, Setup
 from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.why import describe_measurement_gap

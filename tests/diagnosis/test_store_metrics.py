@@ -7,7 +7,7 @@ import pytest
 from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.diagnosis.scraper import scrape_interval_s, status_address
 from ycsbpy.diagnosis.store_metrics import MetricDeltas, parse_metrics
-from ycsbpy.measure.store_facts import Store
+from ycsbpy.measure.store_info import Store
 
 TEXT = b"""process_cpu_seconds_total 27
 # TYPE tikv_grpc_msg_duration_seconds histogram

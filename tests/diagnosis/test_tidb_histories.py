@@ -14,7 +14,7 @@ from ycsbpy.databases.tidb.counters import read_tidb_stats
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.statement_words import normalize_statement, statement_name
+from ycsbpy.measure.statement_names import normalize_statement, statement_name
 from ycsbpy.observe.events import with_ddl_jobs
 from ycsbpy.report.details import phase_details
 from ycsbpy.report.document import from_json, to_json

@@ -5,7 +5,7 @@ from dataclasses import asdict, replace
 
 import pytest
 
-from ycsbpy.measure.known_fields import dataclass_from_json
+from ycsbpy.measure.dataclass_json import dataclass_from_json
 from ycsbpy.measure.problems import Problem, ProblemCause, ProblemKind, has_problem, make_problem
 
 

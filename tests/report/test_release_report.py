@@ -12,7 +12,7 @@ import reportkit
 import ycsbpy
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.problems import Problem, ProblemKind
-from ycsbpy.measure.statement_words import statement_name
+from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.measure.summary import Accounting, ClientLoad
 from ycsbpy.report.compare_documents import FailOn, compare_documents
 from ycsbpy.report.comparison_text import comparison_json, comparison_lines

@@ -10,7 +10,7 @@ import reportkit
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.diagnosis import Diagnosis, Finding
 from ycsbpy.measure.problems import Problem
-from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.server_info import Setup
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.details import phase_details

@@ -9,8 +9,8 @@ from phasekit import MS, OK, SECOND, go, taking
 from ycsbpy.measure.call_counts import CallCounts
 from ycsbpy.measure.count_types import LoadGenerator
 from ycsbpy.measure.diagnosis import Diagnosis
-from ycsbpy.measure.server_facts import LivenessProbe, ServerCounters
-from ycsbpy.measure.silences import stall_warning
+from ycsbpy.measure.server_info import LivenessProbe, ServerCounters
+from ycsbpy.measure.stalls import stall_warning
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.runner.client_estimate import too_few_clients

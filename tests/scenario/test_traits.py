@@ -8,7 +8,7 @@ import ycsbpy
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.databases.tidb.pre_split import _key_at
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.long_work import run_concurrently
+from ycsbpy.measure.statement_progress import run_concurrently
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.tables.which_life import lifecycle_for
 

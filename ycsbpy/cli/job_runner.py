@@ -18,8 +18,8 @@ from ycsbpy.jobs.build import LoadComplete, build_job, build_resume_job
 from ycsbpy.jobs.execute import exit_error, run_job
 from ycsbpy.jobs.finalize import finalize_report, with_reports
 from ycsbpy.jobs.running_job import file_write_problem
-from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import ProblemKind, has_problem
+from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
 from ycsbpy.report.file_names import files_written_message
 from ycsbpy.report.live import make_live_progress
 from ycsbpy.runner.stop import StopSignal

@@ -22,7 +22,7 @@ from ycsbpy.measure.problems import (
     make_problem,
     worst_first,
 )
-from ycsbpy.measure.silences import total_stall_ns
+from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, memory_shortage_message
 from ycsbpy.report.distinct_files import files_with_role

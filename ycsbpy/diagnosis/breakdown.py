@@ -20,7 +20,7 @@ from ycsbpy.ops import TOTAL, Outcome
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
-    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Series, Summary
 
 __all__ = ["breakdown_of", "compute_breakdowns", "stages_of_request"]

@@ -17,8 +17,8 @@ from ycsbpy.diagnosis.server_rules import find_server_causes, server_event_findi
 from ycsbpy.diagnosis.server_time import attribute_server_time
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
 from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, MIN_DIAGNOSED_DURATION_S, Diagnosis, counters_of
-from ycsbpy.measure.server_facts import Setup
-from ycsbpy.measure.store_facts import shift_timestamps
+from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.store_info import shift_timestamps
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_count
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.diagnosis.call_profiles import Cause
     from ycsbpy.measure.diagnosis import Breakdown, DominantCall, Finding, KeyMap
-    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["diagnose", "diagnose_merged", "diagnose_recorded"]

@@ -14,7 +14,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.call_profiles import profile_calls
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, THREAD_POOLS, WRITE_REQUEST_TYPES
 from ycsbpy.measure.series_names import is_successful
-from ycsbpy.measure.store_facts import host_of
+from ycsbpy.measure.store_info import host_of
 from ycsbpy.measure.window_index import index_windows
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ycsbpy._native.recording import CoarseCounts
     from ycsbpy.diagnosis.call_profiles import CallProfile
     from ycsbpy.measure.diagnosis import Breakdown, KeyMap
-    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import StoreWindow
 

@@ -20,7 +20,7 @@ from ycsbpy.diagnosis.key_heatmap import KeySamples
 from ycsbpy.diagnosis.store_setup import setup_of_stores
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.store_facts import stores_from_json
+from ycsbpy.measure.store_info import stores_from_json
 from ycsbpy.runner.run_problems import with_diagnosis
 
 if TYPE_CHECKING:
@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.config.tls import TlsFiles
     from ycsbpy.measure.progress import Progress
-    from ycsbpy.measure.server_facts import Setup
-    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.server_info import Setup
+    from ycsbpy.measure.store_info import Store
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner
 

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.server_facts import LowHitRate
+from ycsbpy.measure.server_info import LowHitRate
 from ycsbpy.measure.statement_groups import group_statements
-from ycsbpy.measure.statement_words import normalize_statement
+from ycsbpy.measure.statement_names import normalize_statement
 
 if TYPE_CHECKING:
-    from ycsbpy.measure.server_facts import ServerCounters
+    from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["low_hit_rates"]

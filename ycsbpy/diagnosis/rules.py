@@ -28,7 +28,7 @@ from ycsbpy.diagnosis.phase_metrics import pool_size
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, SLOW_SYNC_S, THREAD_POOLS
 from ycsbpy.measure.diagnosis import CLIENT_WAIT_PARTS, FEW_CLIENTS, SLOW_NETWORK, Finding
 from ycsbpy.measure.problems import BUSY_MACHINE, ProblemKind, has_problem
-from ycsbpy.measure.silences import has_outage
+from ycsbpy.measure.stalls import has_outage
 from ycsbpy.runner.client_estimate import too_few_clients
 from ycsbpy.runner.contention import conflict_costs, count_conflict_failures, count_conflicts
 from ycsbpy.runner.run_problems import cpu_advice, is_client_bound
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.diagnosis.phase_metrics import HostLoad, LatencyComponent, PhaseMetrics
-    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.store_info import Store
 
 __all__ = [
     "RULES",

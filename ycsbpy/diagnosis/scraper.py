@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.diagnosis.store_metrics import MetricDeltas, parse_metrics
 from ycsbpy.diagnosis.store_ping import round_trip_s
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.store_facts import Store, host_of, is_on_this_machine, stores_to_json
+from ycsbpy.measure.store_info import Store, host_of, is_on_this_machine, stores_to_json
 from ycsbpy.observe.pd_http import PdHttp, ssl_context
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.processes.cpus import machine_ticks

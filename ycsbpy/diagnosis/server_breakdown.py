@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.call_profiles import CallProfile
     from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
-    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.store_info import Store
 
 __all__ = ["server_breakdowns"]
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.call_profiles import CallProfile
     from ycsbpy.diagnosis.phase_metrics import PhaseMetrics
     from ycsbpy.measure.diagnosis import Breakdown
-    from ycsbpy.measure.server_facts import ServerCounters, Setup
+    from ycsbpy.measure.server_info import ServerCounters, Setup
 
     ActivityTimesByCall = dict[CallProfile, dict[str, float]]
 

@@ -23,7 +23,7 @@ from ycsbpy.measure.diagnosis import (
     Finding,
 )
 from ycsbpy.measure.problems import BUSY_MACHINE, ProblemKind, has_problem
-from ycsbpy.measure.silences import has_outage
+from ycsbpy.measure.stalls import has_outage
 from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY
 from ycsbpy.wording import format_count, format_latency
 
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
-    from ycsbpy.measure.server_facts import ServerCounters
+    from ycsbpy.measure.server_info import ServerCounters
 
     Rule = Callable[[ServerMetrics, Breakdown], Cause | None]
 

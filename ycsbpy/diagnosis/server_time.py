@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, TypeVar
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.server_metrics import MIN_EVENTS, TOLERANCE
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS
-from ycsbpy.measure.statement_words import normalize_statement
+from ycsbpy.measure.statement_names import normalize_statement
 from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY, Activity
 from ycsbpy.ops import READING_KINDS
 

@@ -13,7 +13,7 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.measure.store_facts import Store, StorePoint
+from ycsbpy.measure.store_info import Store, StorePoint
 from ycsbpy.observe.thinned import DownsampledList
 
 if TYPE_CHECKING:

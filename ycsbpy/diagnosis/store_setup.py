@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.server_facts import Setup
-from ycsbpy.measure.store_facts import summarize_stores
+from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.store_info import summarize_stores
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.store_info import Store
 
 __all__ = ["setup_of_stores"]
 

@@ -19,7 +19,7 @@ from ycsbpy.diagnosis.server_metrics import MIN_EVENTS
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES
 from ycsbpy.diagnosis.work_rules import is_slow, rows_per_call
 from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES, TIDB_STORE_WAIT_PARTS, Finding
-from ycsbpy.measure.store_facts import host_of
+from ycsbpy.measure.store_info import host_of
 from ycsbpy.measure.waits import Activity
 from ycsbpy.wording import format_count, format_latency
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.phase_metrics import LatencyComponent
     from ycsbpy.diagnosis.server_metrics import ServerMetrics
     from ycsbpy.measure.diagnosis import Breakdown
-    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.store_info import Store
 
 __all__ = [
     "CLUSTER_LATENCY_PARTS",

@@ -18,9 +18,9 @@ from ycsbpy.diagnosis.server_metrics import MIN_EVENTS
 from ycsbpy.diagnosis.server_time import call_of_command, calls_matching, is_driver_command
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNATTRIBUTED_PARTS, UNEXPLAINED_TIME, Finding
-from ycsbpy.measure.silences import has_outage, total_stall_ns
+from ycsbpy.measure.stalls import has_outage, total_stall_ns
 from ycsbpy.measure.statement_groups import wildcard_table_name
-from ycsbpy.measure.statement_words import TRUNCATION_SUFFIX, normalize_statement
+from ycsbpy.measure.statement_names import TRUNCATION_SUFFIX, normalize_statement
 from ycsbpy.measure.waits import Activity
 from ycsbpy.ops import READING_KINDS
 from ycsbpy.wording import format_latency

@@ -17,7 +17,7 @@ from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES, record_call_site
 from ycsbpy.drivers.catalog import UNMEASURED_S
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.statement_groups import group_key
-from ycsbpy.measure.statement_words import statement_name
+from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:

@@ -21,8 +21,8 @@ from ycsbpy.experiment.folder import SweepFolder, lock_folder
 from ycsbpy.experiment.tables import SweepTables
 from ycsbpy.fleet.launcher import check_scheduler, make_worker_executor
 from ycsbpy.jobs.database import make_database
-from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
+from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
 from ycsbpy.report.capacity_curve import describe_capacity
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import write_with_fallback

@@ -16,7 +16,7 @@ from ycsbpy.jobs.execute import exit_error
 from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.table_queries import fetch_manifest, is_empty
-from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
+from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep_state import OwnTable
 from ycsbpy.report.variants import variant_name

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.fleet.merge import problem_group_key
 from ycsbpy.fleet.packed_histograms import SeriesSum, with_total
-from ycsbpy.measure.adding_up import merge_fields
 from ycsbpy.measure.collector import make_window
 from ycsbpy.measure.load_steps import RecordDeltaCounter, mean_batch_sizes
-from ycsbpy.measure.stage_figures import mean_target
+from ycsbpy.measure.merge_rules import merge_fields
+from ycsbpy.measure.stage_metrics import mean_target
 from ycsbpy.measure.summary import Interval
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import Window, WindowLog, added

@@ -20,9 +20,9 @@ from ycsbpy.jobs.ordered_load import steps_in_order
 from ycsbpy.jobs.plans import phase_plans, with_load_steps
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.jobs.strict_checks import save_write_log
-from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem
 from ycsbpy.measure.progress import ObserverGroup
+from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
 from ycsbpy.ops import Phase
 from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.phases import run_phase

@@ -13,7 +13,7 @@ from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
 from ycsbpy.errors import YcsbpyError
 from ycsbpy.jobs.driver_context import open_driver
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.server_facts import LivenessProbe
+from ycsbpy.measure.server_info import LivenessProbe
 from ycsbpy.measure.window_index import has_responses
 
 if TYPE_CHECKING:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.database import Database
     from ycsbpy.jobs.job import Job, Notify
     from ycsbpy.measure.diagnosis import Diagnosis
-    from ycsbpy.measure.server_facts import LivenessProbe
+    from ycsbpy.measure.server_info import LivenessProbe
     from ycsbpy.measure.summary import Summary
     from ycsbpy.runner.phase_runner import PhaseRequest
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, fields
 from typing import Any
 
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
-from ycsbpy.measure.statement_words import legacy_statement_name
+from ycsbpy.measure.statement_names import legacy_statement_name
 from ycsbpy.measure.windows import added
 
 __all__ = [

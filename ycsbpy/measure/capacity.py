@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.measure.known_fields import dataclass_from_json
+from ycsbpy.measure.dataclass_json import dataclass_from_json
 from ycsbpy.measure.objectives import Objective
 
 if TYPE_CHECKING:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.measure.known_fields import from_json_value, to_json_value
-from ycsbpy.measure.server_facts import ServerCounters, Setup
-from ycsbpy.measure.store_facts import Store, stores_from_json, stores_to_json
+from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
+from ycsbpy.measure.server_info import ServerCounters, Setup
+from ycsbpy.measure.store_info import Store, stores_from_json, stores_to_json
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

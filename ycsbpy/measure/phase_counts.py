@@ -13,7 +13,8 @@ import operator
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.adding_up import (
+from ycsbpy.measure.count_types import Accounting, ClientLoad, merge_errors
+from ycsbpy.measure.merge_rules import (
     counter_delta,
     first_nonempty_field,
     merge_fields,
@@ -22,7 +23,6 @@ from ycsbpy.measure.adding_up import (
     summed_field,
     summed_mapping_field,
 )
-from ycsbpy.measure.count_types import Accounting, ClientLoad, merge_errors
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.windows import added, merged_windows

@@ -8,8 +8,8 @@ import operator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
-from ycsbpy.measure.adding_up import merged_field, optional_merged_field, summed_field, summed_mapping_field
 from ycsbpy.measure.load_steps import mean_batch_sizes
+from ycsbpy.measure.merge_rules import merged_field, optional_merged_field, summed_field, summed_mapping_field
 from ycsbpy.measure.phase_counts import PhaseCounts
 
 if TYPE_CHECKING:

@@ -30,7 +30,7 @@ from ycsbpy.measure.problems import Problem  # noqa: TC001  reports are read by 
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.skipped_records import skipped_records
 from ycsbpy.measure.sql_throughput import count_queries
-from ycsbpy.measure.stage_figures import StageFigures, compute_stage_metrics
+from ycsbpy.measure.stage_metrics import StageFigures, compute_stage_metrics
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import WindowSeries, added, without_short_end
 from ycsbpy.ops import KIND_NAMES, TOTAL, OpKind, Outcome

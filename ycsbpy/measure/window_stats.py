@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, cast
 
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.known_fields import from_json_value, to_json_value
+from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
 from ycsbpy.measure.summary import INTENDED, TOTAL, LatencyStats
 from ycsbpy.measure.windows import Window, WindowSeries
 

@@ -18,9 +18,9 @@ from ycsbpy.drivers.access import CONFLICT_ERRORS
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.mistakes import filter_script_errors
 from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.measure.recovery import PD_RECOVERED_TEXT, REPLICAS_COMPLETE_TEXT, measure_recovery
+from ycsbpy.measure.script_errors import filter_script_errors
 from ycsbpy.ops import Outcome
 from ycsbpy.wording import format_count
 

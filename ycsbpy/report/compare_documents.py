@@ -10,7 +10,7 @@ from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_first
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.measure.store_facts import diff_stores
+from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.ops import TOTAL
 from ycsbpy.report.caveats import (
     ClientEngine,

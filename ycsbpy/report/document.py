@@ -23,14 +23,14 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import Format
 from ycsbpy.measure.capacity import Capacity
-from ycsbpy.measure.events import ClusterEvent
-from ycsbpy.measure.known_fields import (
+from ycsbpy.measure.dataclass_json import (
     InvalidFieldError,
     dataclass_from_json,
     dataclass_to_json,
     from_json_value,
     register_field_types,
 )
+from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem, worst_first
 from ycsbpy.measure.summary import Summary

@@ -20,7 +20,7 @@ from ycsbpy.wording import format_count
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ycsbpy.measure.server_facts import Setup
+    from ycsbpy.measure.server_info import Setup
     from ycsbpy.report.document import Document
     from ycsbpy.report.measured import NamedDocument
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.values import AllowedErrors
 from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
-from ycsbpy.measure.known_fields import from_json_value
+from ycsbpy.measure.dataclass_json import from_json_value
 from ycsbpy.measure.problems import (
     Problem,
     ProblemKind,

@@ -8,7 +8,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import CallCounts, timed_calls
 from ycsbpy.measure.diagnosis import dominant_call_of
 from ycsbpy.measure.statement_groups import sum_statement_groups
-from ycsbpy.measure.statement_words import legacy_statement_name
+from ycsbpy.measure.statement_names import legacy_statement_name
 from ycsbpy.measure.windows import added
 from ycsbpy.wording import format_latency
 

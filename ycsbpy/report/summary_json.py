@@ -6,8 +6,7 @@ from dataclasses import astuple, replace
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.measure.histogram import decode, encode
-from ycsbpy.measure.known_fields import (
+from ycsbpy.measure.dataclass_json import (
     InvalidFieldError,
     dataclass_from_json,
     dataclass_to_json,
@@ -15,9 +14,10 @@ from ycsbpy.measure.known_fields import (
     register_field_types,
     to_json_value,
 )
-from ycsbpy.measure.mistakes import filter_script_errors
+from ycsbpy.measure.histogram import decode, encode
 from ycsbpy.measure.objectives import Objective, Verdict
 from ycsbpy.measure.recovery import Recovery
+from ycsbpy.measure.script_errors import filter_script_errors
 from ycsbpy.measure.summary import TOTAL, LatencyStats, Series, Summary
 from ycsbpy.measure.window_stats import WindowStats
 from ycsbpy.measure.windows import Window, WindowLog

@@ -10,7 +10,7 @@ from ycsbpy.config.input_files import MIB, read_json
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.formats import Format
-from ycsbpy.measure.known_fields import from_json_value, to_json_value
+from ycsbpy.measure.dataclass_json import from_json_value, to_json_value
 from ycsbpy.measure.problems import Problem  # noqa: TC001  the annotations are read
 from ycsbpy.report.files import write_whole
 

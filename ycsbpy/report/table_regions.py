@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.server_facts import TIDB_STORE_SETTING
+from ycsbpy.measure.server_info import TIDB_STORE_SETTING
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ycsbpy.measure.server_facts import RegionCounts
+    from ycsbpy.measure.server_info import RegionCounts
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["regions_of", "store_lines"]

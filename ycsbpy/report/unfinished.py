@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.input_files import MIB, numbered_lines, parse_json
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.known_fields import from_json_value
+from ycsbpy.measure.dataclass_json import from_json_value
 from ycsbpy.measure.windows import Window, WindowLog, window_json_lines
 from ycsbpy.report.document import read_document, write_document
 from ycsbpy.report.files import write_with_fallback

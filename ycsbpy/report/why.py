@@ -21,7 +21,7 @@ from ycsbpy.measure.diagnosis import (
     explained_operation,
 )
 from ycsbpy.measure.problems import PROBLEM_KIND_BY_RULE, ProblemKind, has_problem
-from ycsbpy.measure.silences import total_stall_ns
+from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import TOTAL
 from ycsbpy.wording import format_latency, format_rate
 

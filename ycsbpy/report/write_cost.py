@@ -11,7 +11,7 @@ from ycsbpy.report.caveats import format_first_names
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ycsbpy.measure.server_facts import Setup
+    from ycsbpy.measure.server_info import Setup
     from ycsbpy.measure.summary import Summary
 
 __all__ = [

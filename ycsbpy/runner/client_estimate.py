@@ -26,8 +26,8 @@ from ycsbpy.measure.problems import (
     has_problem,
     make_problem,
 )
-from ycsbpy.measure.silences import total_stall_ns
 from ycsbpy.measure.skipped_records import skipped_records
+from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import READING_KINDS, TOTAL
 from ycsbpy.runner.contention import describe_contention
 from ycsbpy.wording import format_count, format_latency, format_rate

@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.mistakes import RARE_OPERATION_FRACTION
+from ycsbpy.measure.script_errors import RARE_OPERATION_FRACTION
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

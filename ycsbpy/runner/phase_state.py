@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
 from ycsbpy.measure.collector import ErrorLog, new_recorder
-from ycsbpy.measure.mistakes import ScriptErrorResult
+from ycsbpy.measure.script_errors import ScriptErrorResult
 from ycsbpy.ops import OpKind, Outcome, Result
 from ycsbpy.runner.batches import BatchedWorkload, check_batches
 from ycsbpy.runner.dispenser import OperationDispenser

@@ -24,7 +24,7 @@ from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.problems import worst_first
 from ycsbpy.measure.progress import NullObserver, Observer, Progress
 from ycsbpy.measure.sinks import Sinks
-from ycsbpy.measure.stage_figures import mean_target
+from ycsbpy.measure.stage_metrics import mean_target
 from ycsbpy.measure.summary import Accounting, Attempts
 from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import ClientCountCheck

@@ -7,7 +7,7 @@ import os
 from typing import TYPE_CHECKING
 
 from ycsbpy.drivers.capabilities import capabilities_of
-from ycsbpy.measure.store_facts import is_on_this_machine
+from ycsbpy.measure.store_info import is_on_this_machine
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.processes.memory_limit import memory_limit
 

@@ -17,12 +17,6 @@ from ycsbpy.errors import DataIntegrityError, Interrupted, RunError
 from ycsbpy.measure.call_counts import reads_rows, rows_not_found
 from ycsbpy.measure.count_types import HIGH_CPU_WAIT_FRACTION
 from ycsbpy.measure.diagnosis import CALL_RULES, FEW_CLIENTS
-from ycsbpy.measure.mistakes import (
-    always_failing_operations,
-    filter_script_errors,
-    format_rejected_statements,
-    script_error_problems,
-)
 from ycsbpy.measure.problems import (
     PROBLEM_KIND_BY_RULE,
     Problem,
@@ -32,7 +26,13 @@ from ycsbpy.measure.problems import (
     make_problem,
     worst_first,
 )
-from ycsbpy.measure.silences import stall_warning, total_stall_ns
+from ycsbpy.measure.script_errors import (
+    always_failing_operations,
+    filter_script_errors,
+    format_rejected_statements,
+    script_error_problems,
+)
+from ycsbpy.measure.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.processes.cpus import usable_cores

@@ -6,7 +6,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.long_work import report_elapsed_time, run_concurrently
+from ycsbpy.measure.statement_progress import report_elapsed_time, run_concurrently
 from ycsbpy.scenario.traits import for_each_arguments
 from ycsbpy.scenario.unmeasured import call_hook_with_db, unmeasured_db
 

@@ -13,7 +13,7 @@ from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.sessions import SessionFactory, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
-from ycsbpy.measure.mistakes import ScriptErrorResult
+from ycsbpy.measure.script_errors import ScriptErrorResult
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.scenario.awaits import CURRENT_CLIENT
 from ycsbpy.scenario.cancellation import fail_on_inner_cancellation

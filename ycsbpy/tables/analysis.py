@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.long_work import report_elapsed_time
+from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.tables.load_parts import LoadPart, first_unwritten_record
 from ycsbpy.tables.load_progress import read_checkpoints
 from ycsbpy.tables.outage import retry_after_outage

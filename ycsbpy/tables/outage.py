@@ -10,7 +10,7 @@ from ycsbpy.config.outages import load_backoff, max_load_outage
 from ycsbpy.drivers.access import AccessError
 from ycsbpy.drivers.transient_errors import TRANSIENT_ERRORS
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.long_work import report_elapsed_time
+from ycsbpy.measure.statement_progress import report_elapsed_time
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

@@ -28,8 +28,8 @@ from ycsbpy.experiment.folder import SweepFolder
 from ycsbpy.experiment.legacy import default_folder
 from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_vary
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
-from ycsbpy.measure.mistakes import ScriptError, filter_script_errors
 from ycsbpy.measure.progress import NullObserver
+from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
 from ycsbpy.report.live import make_live_progress
 from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE
 from ycsbpy.runner.stop import StopSignal

@@ -19,7 +19,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
-from ycsbpy.measure.statement_words import statement_name
+from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.measure.waits import Activity, Wait, Waits
 
 if TYPE_CHECKING:

@@ -42,8 +42,8 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.measure.diagnosis import Diagnosis
-from ycsbpy.measure.server_facts import ServerCounters, Setup
-from ycsbpy.measure.store_facts import is_on_this_machine
+from ycsbpy.measure.server_info import ServerCounters, Setup
+from ycsbpy.measure.store_info import is_on_this_machine
 from ycsbpy.processes.cpus import machine_ticks
 
 if TYPE_CHECKING:

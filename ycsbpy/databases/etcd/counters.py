@@ -22,7 +22,7 @@ from ycsbpy.databases.common.watcher import (
     translate_counters,
 )
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.server_info import Setup
 from ycsbpy.proto.etcdpb_pb2 import MemberListRequest
 
 if TYPE_CHECKING:

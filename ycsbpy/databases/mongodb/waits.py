@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from pymongo import AsyncMongoClient
 
     from ycsbpy.databases.mongodb.connector import Document
-    from ycsbpy.measure.server_facts import Setup
+    from ycsbpy.measure.server_info import Setup
 
 __all__ = ["mongodb_sampler", "sample_command"]
 

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.databases.common.watcher import select_settings
-from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.server_info import Setup
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.common.watcher import CounterMapping, select_settings
-from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.server_info import Setup
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

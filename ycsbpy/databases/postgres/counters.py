@@ -18,7 +18,7 @@ from ycsbpy.databases.common.watcher import (
     select_settings,
     translate_counters,
 )
-from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.server_info import Setup
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence

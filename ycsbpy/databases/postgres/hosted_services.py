@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.server_info import Setup
 
 if TYPE_CHECKING:
     from collections.abc import Collection

@@ -17,7 +17,7 @@ from ycsbpy.databases.common.watcher import (
 )
 from ycsbpy.databases.redis.roles import info_fields, master_of
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.server_info import Setup
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence

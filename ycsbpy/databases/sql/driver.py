@@ -32,7 +32,7 @@ from ycsbpy.drivers.data_limits import DataLimits
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.drivers.rowcodec import field_names
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.server_info import Setup
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:

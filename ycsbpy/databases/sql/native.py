@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.common.server_adapter import ServerAdapter
 from ycsbpy.databases.sql.dialect import NO_TABLE, STATEMENT_CACHE_SIZE
 from ycsbpy.drivers.engine_adapter import RecordConstraints
-from ycsbpy.measure.store_facts import is_on_this_machine
+from ycsbpy.measure.store_info import is_on_this_machine
 from ycsbpy.ops import Outcome
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from ycsbpy.drivers.access import CONFLICT_ERRORS, MAX_BACKOFFS_MS
 from ycsbpy.drivers.engine_adapter import RecordConstraints
 from ycsbpy.drivers.sessions import MAX_RESULT_BYTES
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
-from ycsbpy.measure.statement_words import statement_name
+from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.measure.windows import added
 from ycsbpy.ops import Outcome, Phase, Result
 

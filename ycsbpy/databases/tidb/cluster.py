@@ -15,8 +15,8 @@ from ycsbpy.diagnosis.phases import ScrapeResult, StoreWatcher
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.measure.server_facts import Setup
-from ycsbpy.measure.store_facts import shift_timestamps
+from ycsbpy.measure.server_info import Setup
+from ycsbpy.measure.store_info import shift_timestamps
 from ycsbpy.observe.pd_http import PdHttp
 
 if TYPE_CHECKING:

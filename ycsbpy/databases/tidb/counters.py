@@ -15,14 +15,14 @@ from ycsbpy.databases.mysql.waits import SESSION_TAG_COLUMN, SESSIONS_QUERY, par
 from ycsbpy.databases.tidb import statement_summary
 from ycsbpy.databases.tidb.ddl_jobs import DdlJobCollector
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.server_facts import TIDB_STORE_SETTING, Setup
+from ycsbpy.measure.server_info import TIDB_STORE_SETTING, Setup
 from ycsbpy.measure.waits import Activity
 
 if TYPE_CHECKING:
     from ycsbpy.databases.common.watcher import StatsCollector
     from ycsbpy.databases.mysql.counters import Query
     from ycsbpy.databases.sql.sampler_connection import SamplerConnection
-    from ycsbpy.measure.server_facts import ServerCounters
+    from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["read_tidb_stats"]

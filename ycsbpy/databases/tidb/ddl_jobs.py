@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.catalog import NOTES
-from ycsbpy.measure.server_facts import DdlJob
-from ycsbpy.measure.statement_words import normalize_statement
+from ycsbpy.measure.server_info import DdlJob
+from ycsbpy.measure.statement_names import normalize_statement
 
 if TYPE_CHECKING:
     from ycsbpy.databases.mysql.counters import Query
-    from ycsbpy.measure.server_facts import ServerCounters
+    from ycsbpy.measure.server_info import ServerCounters
     from ycsbpy.measure.summary import Summary
 
 __all__ = ["DdlJobCollector"]

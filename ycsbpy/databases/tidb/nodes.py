@@ -12,12 +12,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.diagnosis.scraper import status_page
-from ycsbpy.measure.store_facts import host_of
+from ycsbpy.measure.store_info import host_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.measure.store_facts import Store
+    from ycsbpy.measure.store_info import Store
     from ycsbpy.observe.pd_http import PdHttp
 
 __all__ = [

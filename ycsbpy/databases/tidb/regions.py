@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import quote
 
 from ycsbpy.errors import ClusterError
-from ycsbpy.measure.server_facts import RegionCounts
+from ycsbpy.measure.server_info import RegionCounts
 from ycsbpy.observe.thinned import DownsampledList
 from ycsbpy.proto.memcomparable import memcomparable
 

@@ -17,7 +17,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.drivers.catalog import NOTES
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
-from ycsbpy.measure.statement_words import TRUNCATION_SUFFIX, normalize_statement
+from ycsbpy.measure.statement_names import TRUNCATION_SUFFIX, normalize_statement
 from ycsbpy.measure.waits import Activity
 
 if TYPE_CHECKING:

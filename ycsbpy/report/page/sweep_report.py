@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from html import escape
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.server_info import Setup
 from ycsbpy.report.caveats import format_first_names
 from ycsbpy.report.chart import BARS_WIDTH, ChartLine, Panel, render_chart
 from ycsbpy.report.page.capacity_chart import overlaid_curves

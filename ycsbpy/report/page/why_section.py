@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.diagnosis import PARTS, counters_of
-from ycsbpy.measure.store_facts import summarize_stores
+from ycsbpy.measure.store_info import summarize_stores
 from ycsbpy.measure.waits import ACTIVITY_LABELS
 from ycsbpy.report.chart import ChartLine, Panel, render_chart
 from ycsbpy.report.page.parts import table

@@ -12,7 +12,7 @@ from slow_disk import SlowPostgreSQL
 
 from ycsbpy.databases.postgres.counters import _derive_durability
 from ycsbpy.databases.postgres.hosted_services import adjust_for_hosted_service
-from ycsbpy.measure.server_facts import Setup
+from ycsbpy.measure.server_info import Setup
 from ycsbpy.report.write_cost import describe_acknowledgement
 
 pytestmark = pytest.mark.long

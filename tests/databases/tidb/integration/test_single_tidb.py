@@ -12,7 +12,7 @@ from tidb_cluster import SingleTiDB
 
 import ycsbpy
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.measure.statement_words import normalize_statement
+from ycsbpy.measure.statement_names import normalize_statement
 
 pytestmark = [pytest.mark.real, pytest.mark.release, on(SingleTiDB)]
 

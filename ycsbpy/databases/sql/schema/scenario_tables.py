@@ -17,7 +17,7 @@ from ycsbpy.databases.sql.schema.script_guard import ScriptGuard
 from ycsbpy.databases.sql.schema.source_analysis import find_defined_objects
 from ycsbpy.drivers.scenario_tables import ScenarioTableManager
 from ycsbpy.errors import UsageError
-from ycsbpy.measure.long_work import run_concurrently
+from ycsbpy.measure.statement_progress import run_concurrently
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

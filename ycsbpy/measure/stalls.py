@@ -16,7 +16,7 @@ from ycsbpy.wording import format_count, format_seconds
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.measure.server_facts import LivenessProbe
+    from ycsbpy.measure.server_info import LivenessProbe
     from ycsbpy.measure.summary import Summary
     from ycsbpy.measure.windows import Window
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping  # noqa: TC003  reports are read by their annotations
 from dataclasses import dataclass, field
 
-from ycsbpy.measure.known_fields import dataclass_from_json
+from ycsbpy.measure.dataclass_json import dataclass_from_json
 from ycsbpy.measure.waits import Waits  # noqa: TC001  the same
 
 __all__ = ["TIDB_STORE_SETTING", "DdlJob", "LivenessProbe", "LowHitRate", "RegionCounts", "ServerCounters", "Setup"]
