@@ -14,7 +14,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.store_info import Store, StorePoint
-from ycsbpy.observe.thinned import DownsampledList
+from ycsbpy.observe.downsampled import DownsampledList
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

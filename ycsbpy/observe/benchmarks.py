@@ -13,7 +13,7 @@ from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import UsageError
-from ycsbpy.observe.thinned import DownsampledList
+from ycsbpy.observe.downsampled import DownsampledList
 from ycsbpy.report.chart import COLOUR_COUNT, ChartLine, Panel
 
 if TYPE_CHECKING:

@@ -14,8 +14,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import ClusterError
+from ycsbpy.observe.downsampled import DownsampledList
 from ycsbpy.observe.snapshot import StoreFacts, stores_of
-from ycsbpy.observe.thinned import DownsampledList
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:

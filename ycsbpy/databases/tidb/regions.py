@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.server_info import RegionCounts
-from ycsbpy.observe.thinned import DownsampledList
+from ycsbpy.observe.downsampled import DownsampledList
 from ycsbpy.proto.memcomparable import memcomparable
 
 if TYPE_CHECKING:
