@@ -43,7 +43,7 @@ from ycsbpy.measure.summary import Accounting, ErrorCount, Series
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import StoreWindow, Window
 from ycsbpy.ops import Phase
-from ycsbpy.report.screen import ResultView, as_text
+from ycsbpy.report.terminal.result_view import ResultView, as_text
 from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.stop import StopSignal
 

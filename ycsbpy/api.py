@@ -43,7 +43,7 @@ from ycsbpy.jobs.finalize import finalize_report, read_baseline, with_reports
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, Summary
 from ycsbpy.report.document import non_problem_warnings
-from ycsbpy.report.file_names import extension_warning
+from ycsbpy.report.storage.file_messages import extension_warning
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.definition import Scenario
@@ -61,7 +61,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.job import Job, JobExecutor
     from ycsbpy.report.document import Document
-    from ycsbpy.report.sources import Sources
+    from ycsbpy.report.storage.report_sources import Sources
 
 __all__ = ["capacity", "compare", "drop", "load", "load_async", "replay", "run", "run_async", "table", "verify_data"]
 
@@ -312,7 +312,7 @@ def drop(
 
 def table(summary: Summary) -> str:
     """Format a summary as on the command line, without colours."""
-    from ycsbpy.report.screen import ResultView, as_text
+    from ycsbpy.report.terminal.result_view import ResultView, as_text
 
     return as_text(ResultView(summary, summary.problems))
 

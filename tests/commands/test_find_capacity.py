@@ -19,7 +19,7 @@ from ycsbpy.measure.capacity import Capacity, CapacityPoint, Limit
 from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.summary import ClientLoad
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.report.capacity_curve import capacity_lines, describe_capacity
+from ycsbpy.report.formatting.capacity_curve import capacity_lines, describe_capacity
 from ycsbpy.runner.phase_runner import PhaseRequest, run_in_process
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import StopSignal

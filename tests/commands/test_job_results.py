@@ -11,7 +11,7 @@ from ycsbpy.drivers.memory import MemoryTables
 from ycsbpy.jobs import driver_context
 from ycsbpy.jobs.database import Database
 from ycsbpy.jobs.job import Job
-from ycsbpy.report.details import phase_details
+from ycsbpy.report.formatting.details import phase_details
 
 
 @pytest.mark.parametrize("how", ["waits", "waits for a thread", "blocks", "raises"])

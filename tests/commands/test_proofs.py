@@ -10,8 +10,8 @@ from ycsbpy.commands.chaos import REPLICATED_MESSAGE, with_check_results
 from ycsbpy.errors import ClusterError, DataIntegrityError, UsageError
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.recovery import Recovery
-from ycsbpy.report.details import document_details
 from ycsbpy.report.document import from_json, to_json
+from ycsbpy.report.formatting.details import document_details
 from ycsbpy.report.page.run_report import run_report
 
 

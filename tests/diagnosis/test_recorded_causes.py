@@ -15,9 +15,9 @@ from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.measure.summary import Series
 from ycsbpy.report.compare_documents import compare_documents
 from ycsbpy.report.document import from_json, to_json
-from ycsbpy.report.measured import NamedDocument
+from ycsbpy.report.named_document import NamedDocument
 from ycsbpy.report.page.run_report import run_report
-from ycsbpy.report.screen import ResultView, as_text
+from ycsbpy.report.terminal.result_view import ResultView, as_text
 
 CAUSES = {
     "light": [],

@@ -14,8 +14,8 @@ from ycsbpy.measure.diagnosis import Diagnosis, counters_of
 from ycsbpy.measure.server_info import ServerCounters, Setup
 from ycsbpy.measure.summary import Accounting, ErrorCount
 from ycsbpy.ops import OpKind, Phase
-from ycsbpy.report.why import describe_measurement_gap
-from ycsbpy.report.write_cost import describe_durability
+from ycsbpy.report.formatting.diagnosis import describe_measurement_gap
+from ycsbpy.report.formatting.durability import describe_durability
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
 

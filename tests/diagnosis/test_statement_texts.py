@@ -13,11 +13,11 @@ from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, StatementCounts
 from ycsbpy.measure.diagnosis import counters_of, dominant_call_of
 from ycsbpy.measure.problems import ProblemCause
+from ycsbpy.report.comparison.statement_changes import RunGroupCalls, describe_largest_change
 from ycsbpy.report.document import Document
+from ycsbpy.report.formatting.diagnosis import describe_latency_breakdown, diagnosis_lines
+from ycsbpy.report.page.diagnosis_sections import diagnosis_section, sessions_section
 from ycsbpy.report.page.run_report import run_report
-from ycsbpy.report.page.why_section import diagnosis_section, sessions_section
-from ycsbpy.report.statement_changes import RunGroupCalls, describe_largest_change
-from ycsbpy.report.why import describe_latency_breakdown, diagnosis_lines
 from ycsbpy.runner.client_estimate import _needs_diagnosis
 from ycsbpy.runner.run_problems import _find_missed_target
 

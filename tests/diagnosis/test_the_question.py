@@ -17,9 +17,9 @@ from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.problems import Problem, ProblemCause
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import TOTAL, Phase
-from ycsbpy.report.capacity_curve import capacity_report_lines
 from ycsbpy.report.compare_documents import compare_documents
-from ycsbpy.report.measured import NamedDocument
+from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
+from ycsbpy.report.named_document import NamedDocument
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.run_problems import missed_target_problem
 from ycsbpy.testing import VirtualClock

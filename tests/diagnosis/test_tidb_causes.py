@@ -10,8 +10,8 @@ from ycsbpy.databases.tidb.statement_summary import parse_rows, row_deltas
 from ycsbpy.diagnosis.conclusion import diagnose_recorded
 from ycsbpy.measure.diagnosis import counters_of, dominant_call_of
 from ycsbpy.measure.statement_names import normalize_statement
-from ycsbpy.report.details import phase_details
 from ycsbpy.report.document import from_json, to_json
+from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.page.run_report import run_report
 
 OF_THE_MACHINE = {"few_clients", "other_programs", "full_host"}

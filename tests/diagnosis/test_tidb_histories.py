@@ -16,9 +16,9 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.measure.statement_names import normalize_statement, statement_name
 from ycsbpy.observe.events import with_ddl_jobs
-from ycsbpy.report.details import phase_details
 from ycsbpy.report.document import from_json, to_json
-from ycsbpy.report.page.why_section import diagnosis_section
+from ycsbpy.report.formatting.details import phase_details
+from ycsbpy.report.page.diagnosis_sections import diagnosis_section
 
 SCAN, DIGEST = "SELECT id FROM item WHERE code = $1", "select `id` from `item` where `code` = ?"
 

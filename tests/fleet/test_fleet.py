@@ -29,7 +29,7 @@ from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.summary import TOTAL, Accounting, Series
 from ycsbpy.ops import Phase
-from ycsbpy.report.text import interval_lines
+from ycsbpy.report.export.go_ycsb_output import interval_lines
 from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.runner.stop import MISSED_OBJECTIVE, StopSignal

@@ -14,8 +14,8 @@ from ycsbpy.measure.summary import ClientLoad, LoadGenerator
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import Window, WindowLog
 from ycsbpy.observe.events import with_recovery
-from ycsbpy.report.details import phase_details
-from ycsbpy.report.screen import ResultView, as_text
+from ycsbpy.report.formatting.details import phase_details
+from ycsbpy.report.terminal.result_view import ResultView, as_text
 
 
 @pytest.mark.parametrize(

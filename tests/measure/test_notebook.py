@@ -18,7 +18,7 @@ from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.measure import notebook
 from ycsbpy.measure.summary import ErrorCount
 from ycsbpy.measure.windows import Window
-from ycsbpy.report.details import phase_details
+from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.report.page.run_report import run_report
 
 

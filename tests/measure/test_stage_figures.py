@@ -6,7 +6,7 @@ from phasekit import MS, OK, SECOND, go
 from ycsbpy.config.stages import parse_stages
 from ycsbpy.measure.stage_metrics import compute_stage_metrics, mean_target
 from ycsbpy.ops import Phase
-from ycsbpy.report.stages import stage_lines
+from ycsbpy.report.formatting.stages import stage_lines
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
 

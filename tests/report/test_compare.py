@@ -22,10 +22,10 @@ from ycsbpy.measure.objectives import Objective
 from ycsbpy.measure.problems import Problem
 from ycsbpy.ops import Outcome, Phase, Result
 from ycsbpy.report.compare_documents import NamedDocument, compare_documents
-from ycsbpy.report.comparison_rows import change_text, interval_text
-from ycsbpy.report.comparison_text import comparison_json, comparison_lines, comparison_markdown
+from ycsbpy.report.comparison.rows import change_text, interval_text
 from ycsbpy.report.document import Document, read_document, write_document
-from ycsbpy.report.junit import comparison_junit, write_junit
+from ycsbpy.report.export.comparison_formats import comparison_json, comparison_lines, comparison_markdown
+from ycsbpy.report.export.junit import comparison_junit, write_junit
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.statistics.comparison import Change, Speed
 from ycsbpy.testing import VirtualClock

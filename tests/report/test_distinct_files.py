@@ -23,7 +23,7 @@ from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.drivers.server_names import SERVER_DRIVERS, aliases
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job_files import input_files
-from ycsbpy.report.distinct_files import check_distinct, files_with_role
+from ycsbpy.report.storage.overwrite_checks import check_distinct, files_with_role
 
 SCENARIO = """
 import ycsbpy

@@ -12,7 +12,7 @@ import pytest
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import TOTAL, Accounting, Series, Summary
-from ycsbpy.report.exporters import ExportEntry, export_summary, format_entries, ordinal
+from ycsbpy.report.export.java_ycsb import ExportEntry, export_summary, format_entries, ordinal
 
 SAMPLES = Path(__file__).parents[1] / "samples"
 RANKS = (50.0, 95.0, 99.0)

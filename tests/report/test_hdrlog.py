@@ -18,7 +18,7 @@ from ycsbpy._native.recording import HIGHEST_NS, LOWEST_NS, SIGNIFICANT_DIGITS, 
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.histogram import percentiles
 from ycsbpy.measure.summary import TOTAL, Series
-from ycsbpy.report.hdrlog import IntervalLog, SeriesLogs
+from ycsbpy.report.export.hdrlog import IntervalLog, SeriesLogs
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -14,7 +14,7 @@ from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import Accounting
 from ycsbpy.ops import Phase
-from ycsbpy.report.unfinished import JournalFolder, _read_saved_run
+from ycsbpy.report.storage.journal_folder import JournalFolder, _read_saved_run
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.testing import VirtualClock
 

@@ -11,8 +11,8 @@ from ycsbpy import Series, make_config, read_document
 from ycsbpy.cli.app import app
 from ycsbpy.config import Latency, OutputSettings
 from ycsbpy.errors import RunError
+from ycsbpy.report.export.measurement_writers import open_measurement_writers
 from ycsbpy.report.files import write_whole
-from ycsbpy.report.recording import open_measurement_writers
 
 FILES = {"measurement.hlog": "h", "history": "c", "measurement.raw.output_file": "r", "exportfile": "e"}
 

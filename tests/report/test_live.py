@@ -15,7 +15,7 @@ from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.summary import LostStore
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.ops import Phase
-from ycsbpy.report.live import LiveProgress, format_progress, make_live_progress, stores_line
+from ycsbpy.report.terminal.live_progress import LiveProgress, format_progress, make_live_progress, stores_line
 
 if TYPE_CHECKING:
     import pytest

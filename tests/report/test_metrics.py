@@ -24,7 +24,7 @@ from ycsbpy.measure.phase_counts import PhaseCounts
 from ycsbpy.measure.progress import Progress
 from ycsbpy.measure.windows import StoreWindow, Window, WindowSeries
 from ycsbpy.ops import Phase
-from ycsbpy.report.metrics import PrometheusMetrics, serve_metrics
+from ycsbpy.report.export.prometheus import PrometheusMetrics, serve_metrics
 
 if TYPE_CHECKING:
     from ycsbpy._native.recording import CoarseCounts

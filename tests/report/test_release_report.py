@@ -15,14 +15,14 @@ from ycsbpy.measure.problems import Problem, ProblemKind
 from ycsbpy.measure.statement_names import statement_name
 from ycsbpy.measure.summary import Accounting, ClientLoad
 from ycsbpy.report.compare_documents import FailOn, compare_documents
-from ycsbpy.report.comparison_text import comparison_json, comparison_lines
+from ycsbpy.report.comparison.unused_settings import unused_settings
 from ycsbpy.report.document import Document, from_json, to_json
-from ycsbpy.report.measured import NamedDocument
+from ycsbpy.report.export.comparison_formats import comparison_json, comparison_lines
+from ycsbpy.report.named_document import NamedDocument
 from ycsbpy.report.page.sweep_report import sweep_report
-from ycsbpy.report.server_changes import change_table, server_changes
+from ycsbpy.report.sweep.server_comparison import change_table, server_changes
+from ycsbpy.report.sweep.variants import Point, Variant
 from ycsbpy.report.sweep_result import SweepResult, with_server_names
-from ycsbpy.report.unused_settings import unused_settings
-from ycsbpy.report.variants import Point, Variant
 from ycsbpy.scenario.model_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
 from ycsbpy.statistics.comparison import Estimate
 from ycsbpy.wording import format_rate

@@ -11,8 +11,8 @@ from reportkit import data_of
 
 from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.summary import Accounting
-from ycsbpy.report.details import document_details
 from ycsbpy.report.document import Document
+from ycsbpy.report.formatting.details import document_details
 from ycsbpy.report.page.run_report import run_report
 
 

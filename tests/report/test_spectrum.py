@@ -14,7 +14,7 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.errors import RunError
 from ycsbpy.measure.histogram import to_hdr
 from ycsbpy.measure.summary import Series
-from ycsbpy.report.spectrum import format_go_ycsb_percentiles, format_hgrm, write_percentile_files
+from ycsbpy.report.export.percentile_files import format_go_ycsb_percentiles, format_hgrm, write_percentile_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

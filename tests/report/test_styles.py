@@ -11,7 +11,7 @@ import pytest
 from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import LatencyStats, Series
-from ycsbpy.report.styles import SeriesRow, as_go_ycsb_names, format_rows, series_rows
+from ycsbpy.report.export.go_ycsb_styles import SeriesRow, as_go_ycsb_names, format_rows, series_rows
 
 SAMPLES = Path(__file__).parents[1] / "samples"
 RANKS = (50.0, 90.0, 95.0, 99.0, 99.9, 99.99)

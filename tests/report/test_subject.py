@@ -7,7 +7,7 @@ import pytest
 
 import ycsbpy
 from ycsbpy.report.document import read_document
-from ycsbpy.report.subject import Subject, subject_text
+from ycsbpy.report.formatting.report_title import Subject, subject_text
 
 SMALL = {"database": "memory", "recordcount": 10, "operationcount": 50, "threads": 2, "seed": 1}
 

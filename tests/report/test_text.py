@@ -11,8 +11,8 @@ from ycsbpy._native.recording import LatencyCounts
 from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.summary import TOTAL, Accounting, Attempts, ClientLoad, ErrorCount, Interval, Series, Summary
-from ycsbpy.report.details import phase_details
-from ycsbpy.report.text import finished_banner, interval_lines, properties_lines, summary_table
+from ycsbpy.report.export.go_ycsb_output import finished_banner, interval_lines, properties_lines, summary_table
+from ycsbpy.report.formatting.details import phase_details
 from ycsbpy.wording import format_go_duration
 
 US = 1000

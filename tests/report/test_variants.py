@@ -13,13 +13,13 @@ from ycsbpy.measure.problems import Problem
 from ycsbpy.measure.server_info import Setup
 from ycsbpy.measure.summary import ClientLoad, LoadGenerator
 from ycsbpy.report.compare_documents import compare_documents
-from ycsbpy.report.details import phase_details
 from ycsbpy.report.document import Document
-from ycsbpy.report.measured import NamedDocument
+from ycsbpy.report.formatting.details import phase_details
+from ycsbpy.report.named_document import NamedDocument
 from ycsbpy.report.page.run_report import run_report
 from ycsbpy.report.page.sweep_report import sweep_report
+from ycsbpy.report.sweep.variants import Point, group_into_variants
 from ycsbpy.report.sweep_result import SweepResult
-from ycsbpy.report.variants import Point, group_into_variants
 from ycsbpy.statistics.comparison import Estimate
 
 

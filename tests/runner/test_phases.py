@@ -15,7 +15,7 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.summary import TOTAL, Interval, LatencyStats
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
-from ycsbpy.report.styles import series_rows
+from ycsbpy.report.export.go_ycsb_styles import series_rows
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.plan import PhasePlan

@@ -14,7 +14,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.drivers.memory_access import MemoryAccess
 from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import CallCounts, StatementCounts
-from ycsbpy.report.call_counts import call_lines
+from ycsbpy.report.formatting.call_counts import call_lines
 from ycsbpy.scenario.config import load_config_with_scenario
 
 HEAD = 'import asyncio, ycsbpy\ns = ycsbpy.Scenario("s", recordcount=10)\n'

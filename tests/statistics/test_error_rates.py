@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 import pytest
 
-from ycsbpy.report.server_changes import server_changes
-from ycsbpy.report.variants import Point, Variant
+from ycsbpy.report.sweep.server_comparison import server_changes
+from ycsbpy.report.sweep.variants import Point, Variant
 from ycsbpy.statistics.comparison import RATE, SEGMENTS_PER_RUN, IntervalEstimate, estimate_mean
 
 
@@ -69,7 +69,7 @@ def share_false(reports, rows, noise):
 @pytest.fixture(autouse=True)
 def without_intervals_of_variants(monkeypatch):
     """No verdict depends on them, and they would take half of the time."""
-    monkeypatch.setattr("ycsbpy.report.variants.combine_estimates", lambda *_: IntervalEstimate(1, 1, 1))
+    monkeypatch.setattr("ycsbpy.report.sweep.variants.combine_estimates", lambda *_: IntervalEstimate(1, 1, 1))
 
 
 def test_a_small_sample_of_reports():

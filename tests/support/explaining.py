@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.report.why import diagnosis_lines
+from ycsbpy.report.formatting.diagnosis import diagnosis_lines
 from ycsbpy.runner.run_problems import with_diagnosis
 
 

@@ -10,7 +10,7 @@ NOT_IN_A_PLAIN_RUN = (
     *(
         "ycsbpy.fleet.worker_pool",
         "ycsbpy.report.page",
-        "ycsbpy.report.junit",
+        "ycsbpy.report.export.junit",
         "ycsbpy.jobs.baseline",
         "ycsbpy.experiment",
     ),

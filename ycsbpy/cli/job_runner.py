@@ -20,8 +20,8 @@ from ycsbpy.jobs.finalize import finalize_report, with_reports
 from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
-from ycsbpy.report.file_names import files_written_message
-from ycsbpy.report.live import make_live_progress
+from ycsbpy.report.storage.file_messages import files_written_message
+from ycsbpy.report.terminal.live_progress import make_live_progress
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:

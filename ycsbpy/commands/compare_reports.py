@@ -9,18 +9,18 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.errors import UsageError
 from ycsbpy.report.compare_documents import Comparison, compare_documents
-from ycsbpy.report.compared_runs import distinct_runs, parse_conditions, select_baseline_runs
-from ycsbpy.report.comparison_text import comparison_json, comparison_lines, comparison_markdown
-from ycsbpy.report.distinct_files import check_files, files_with_role, report_files
+from ycsbpy.report.comparison.run_selection import distinct_runs, parse_conditions, select_baseline_runs
+from ycsbpy.report.export.comparison_formats import comparison_json, comparison_lines, comparison_markdown
+from ycsbpy.report.export.junit import comparison_junit
 from ycsbpy.report.files import write_whole
-from ycsbpy.report.junit import comparison_junit
 from ycsbpy.report.page.comparison_report import comparison_report
-from ycsbpy.report.sources import read_reports
+from ycsbpy.report.storage.overwrite_checks import check_files, files_with_role, report_files
+from ycsbpy.report.storage.report_sources import read_reports
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.report.sources import Sources
+    from ycsbpy.report.storage.report_sources import Sources
 
 __all__ = ["ComparisonResult", "compare"]
 

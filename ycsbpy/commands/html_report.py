@@ -6,16 +6,16 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.distinct_files import check_distinct, files_with_role
 from ycsbpy.report.document import read_document
 from ycsbpy.report.files import write_file
 from ycsbpy.report.page.run_report import write_page
 from ycsbpy.report.page.sweep_report import sweep_report
-from ycsbpy.report.sources import read_reports
+from ycsbpy.report.storage.journal_folder import recover_report
+from ycsbpy.report.storage.overwrite_checks import check_distinct, files_with_role
+from ycsbpy.report.storage.report_sources import read_reports
+from ycsbpy.report.sweep.state import PAGE_FILE, STATE_FILE, SweepState
+from ycsbpy.report.sweep.variants import Point, group_into_variants
 from ycsbpy.report.sweep_result import SweepResult
-from ycsbpy.report.sweep_state import PAGE_FILE, STATE_FILE, SweepState
-from ycsbpy.report.unfinished import recover_report
-from ycsbpy.report.variants import Point, group_into_variants
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

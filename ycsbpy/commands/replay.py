@@ -25,7 +25,7 @@ from ycsbpy.measure.problems import (
 from ycsbpy.measure.stalls import total_stall_ns
 from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, memory_shortage_message
-from ycsbpy.report.distinct_files import files_with_role
+from ycsbpy.report.storage.overwrite_checks import files_with_role
 from ycsbpy.runner.phase_runner import PhaseRequest, run_in_process
 from ycsbpy.runner.recorded_times import TraceSchedule
 from ycsbpy.runner.run_problems import is_client_bound, missed_target_problem

@@ -15,7 +15,7 @@ from ycsbpy.jobs.job import Job, Notify
 from ycsbpy.jobs.strict_checks import RecordMismatch, strict_result, workload_from_write_logs
 from ycsbpy.jobs.table_queries import fetch_expected_records, fetch_table_config
 from ycsbpy.measure.problems import ProblemKind
-from ycsbpy.report.distinct_files import files_with_role
+from ycsbpy.report.storage.overwrite_checks import files_with_role
 from ycsbpy.tables.extent import ExpectedRecords
 from ycsbpy.tables.loaded_records import check_load_complete
 from ycsbpy.wording import format_count

@@ -18,9 +18,9 @@ from ycsbpy.experiment.existing_data import ExistingData, check_table_names_unus
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.jobs.job import Job
 from ycsbpy.ops import Phase
-from ycsbpy.report.comparable import DATA_SIZE_PROPERTIES
-from ycsbpy.report.measured import differing_settings
-from ycsbpy.report.variants import variant_name
+from ycsbpy.report.named_document import differing_settings
+from ycsbpy.report.sweep.comparability import DATA_SIZE_PROPERTIES
+from ycsbpy.report.sweep.variants import variant_name
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.model_identity import CHECKSUM_PROPERTY
 from ycsbpy.tables.description import Manifest
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.config import Config
     from ycsbpy.experiment.plan import SweepCase, SweepPlan, SweepRun
-    from ycsbpy.report.sweep_state import SweepState
+    from ycsbpy.report.sweep.state import SweepState
 
 __all__ = ["USER_TABLES_ORIGIN", "DataPlan", "config_for_load", "without_read_only"]
 

@@ -23,11 +23,11 @@ from ycsbpy.fleet.launcher import check_scheduler, make_worker_executor
 from ycsbpy.jobs.database import make_database
 from ycsbpy.measure.problems import ProblemCause, ProblemKind, make_problem
 from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
-from ycsbpy.report.capacity_curve import describe_capacity
 from ycsbpy.report.document import write_document
 from ycsbpy.report.files import write_with_fallback
+from ycsbpy.report.formatting.capacity_curve import describe_capacity
+from ycsbpy.report.sweep.state import CSV_FILE, PAGE_FILE
 from ycsbpy.report.sweep_result import SweepResult
-from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.wording import format_seconds
 

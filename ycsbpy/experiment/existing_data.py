@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.experiment.plan import SweepCase
-    from ycsbpy.report.sweep_state import SweepState
+    from ycsbpy.report.sweep.state import SweepState
     from ycsbpy.tables.table import Table
 
 __all__ = ["ExistingData", "check_table_names_unused", "find_existing_data", "has_table"]

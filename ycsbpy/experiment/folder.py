@@ -14,9 +14,9 @@ from ycsbpy.experiment.changed_settings import describe_changed_settings
 from ycsbpy.experiment.legacy import legacy_checksums
 from ycsbpy.experiment.plan import SweepRun
 from ycsbpy.jobs.job_files import input_files, measurement_files
-from ycsbpy.report.distinct_files import SWEEP_STATE_ROLE, check_distinct, files_with_role
 from ycsbpy.report.files import check_writable
-from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE, STATE_FILE, PlannedVariant, SweepState
+from ycsbpy.report.storage.overwrite_checks import SWEEP_STATE_ROLE, check_distinct, files_with_role
+from ycsbpy.report.sweep.state import CSV_FILE, PAGE_FILE, STATE_FILE, PlannedVariant, SweepState
 from ycsbpy.tables.which_life import lifecycle_for
 
 if TYPE_CHECKING:

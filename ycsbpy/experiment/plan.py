@@ -29,7 +29,7 @@ from ycsbpy.jobs.job_files import measurement_files
 from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
-from ycsbpy.report.variants import WORKLOAD_VARIABLE, variant_name
+from ycsbpy.report.sweep.variants import WORKLOAD_VARIABLE, variant_name
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.model_identity import CHECKSUM_PROPERTY, BuiltinIdentity, find_builtin_identity

@@ -18,8 +18,8 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.table_queries import fetch_manifest, is_empty
 from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
 from ycsbpy.ops import Phase
-from ycsbpy.report.sweep_state import OwnTable
-from ycsbpy.report.variants import variant_name
+from ycsbpy.report.sweep.state import OwnTable
+from ycsbpy.report.sweep.variants import variant_name
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.given_table import with_default_table

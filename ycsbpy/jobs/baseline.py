@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import ObjectiveMissed, UsageError
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.report.compare_documents import FailOn, NamedDocument, compare_documents, condition_problems
-from ycsbpy.report.compared_runs import failed_report_path, parse_conditions, select_baseline_runs
-from ycsbpy.report.comparison_text import comparison_lines
-from ycsbpy.report.distinct_files import NamedFile, files_with_role, is_same_file
+from ycsbpy.report.comparison.run_selection import failed_report_path, parse_conditions, select_baseline_runs
 from ycsbpy.report.document import revise_document
-from ycsbpy.report.sources import folders_in, read_reports
+from ycsbpy.report.export.comparison_formats import comparison_lines
+from ycsbpy.report.storage.overwrite_checks import NamedFile, files_with_role, is_same_file
+from ycsbpy.report.storage.report_sources import folders_in, read_reports
 from ycsbpy.runner.run_problems import drop_more_clients_advice
 from ycsbpy.statistics.comparison import Speed
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.report.compare_documents import Comparison
     from ycsbpy.report.document import Document
-    from ycsbpy.report.sources import Sources
+    from ycsbpy.report.storage.report_sources import Sources
 
 __all__ = ["Baseline"]
 

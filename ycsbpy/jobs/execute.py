@@ -26,7 +26,7 @@ from ycsbpy.jobs.watchers import with_metrics, with_watcher
 from ycsbpy.jobs.worker_parent import WorkerLauncher, connect_if_possible, prepare_for_workers, run_on_workers
 from ycsbpy.measure.progress import NullObserver, Observer, ObserverGroup
 from ycsbpy.processes.memory_limit import translate_memory_errors
-from ycsbpy.report.recording import MeasurementWriters, open_measurement_writers
+from ycsbpy.report.export.measurement_writers import MeasurementWriters, open_measurement_writers
 from ycsbpy.runner.common_start import CommonStart, format_start_time
 from ycsbpy.runner.stop import StopSignal
 

@@ -13,10 +13,10 @@ from ycsbpy.jobs.running_job import file_write_problem
 from ycsbpy.jobs.table_queries import uses_metadata
 from ycsbpy.jobs.workload_checks import with_hint_for_checks
 from ycsbpy.measure.problems import ProblemKind, has_problem
-from ycsbpy.report.distinct_files import check_distinct, report_files
 from ycsbpy.report.document import write_document
+from ycsbpy.report.export.measurement_writers import check_outputs
 from ycsbpy.report.files import SavedElsewhereError, check_writable, write_with_fallback
-from ycsbpy.report.recording import check_outputs
+from ycsbpy.report.storage.overwrite_checks import check_distinct, report_files
 from ycsbpy.tables.which_life import lifecycle_for
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.baseline import Baseline
     from ycsbpy.jobs.job import Job
     from ycsbpy.report.document import Document
-    from ycsbpy.report.sources import Sources
+    from ycsbpy.report.storage.report_sources import Sources
 
 __all__ = ["check_files", "finalize_report", "read_baseline", "with_reports", "with_resume_advice"]
 
@@ -95,7 +95,7 @@ def finalize_report(
         before_saving(document, comparison)
     document = _save_reports(job, document, is_delivered=not (is_printed_later or job.json_file or job.html_file))
     if job.junit_file:
-        from ycsbpy.report.junit import write_junit
+        from ycsbpy.report.export.junit import write_junit
 
         document, _ = _save_with_fallback(document, job.junit_file, write_junit)
     return document, comparison

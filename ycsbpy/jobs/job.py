@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.events import ClusterEvent
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.report.distinct_files import NamedFile
+    from ycsbpy.report.storage.overwrite_checks import NamedFile
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 

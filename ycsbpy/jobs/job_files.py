@@ -12,8 +12,8 @@ from ycsbpy.config.values import Kind
 from ycsbpy.drivers.registry import login_files
 from ycsbpy.measure.summary import INTENDED
 from ycsbpy.ops import TOTAL, Outcome
-from ycsbpy.report.distinct_files import NamedFile, files_with_role
-from ycsbpy.report.styles import go_ycsb_name, java_name
+from ycsbpy.report.export.go_ycsb_styles import go_ycsb_name, java_name
+from ycsbpy.report.storage.overwrite_checks import NamedFile, files_with_role
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver, SyncDriver
     from ycsbpy.jobs.running_job import RunningJob
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.report.recording import MeasurementWriters
+    from ycsbpy.report.export.measurement_writers import MeasurementWriters
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.tables.load_progress import Checkpointer
     from ycsbpy.tables.table import Table

@@ -13,7 +13,7 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_fi
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.windows import added
 from ycsbpy.report.files import is_stream
-from ycsbpy.report.unfinished import JournalFolder, journal_path_prefixes
+from ycsbpy.report.storage.journal_folder import JournalFolder, journal_path_prefixes
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.run_problems import SUMMARY_PROBLEM_KINDS, find_problems
 from ycsbpy.wording import format_seconds

@@ -39,7 +39,7 @@ async def with_metrics(observer: Observer, job: Job, notify: Notify) -> AsyncIte
     if job.outputs.metrics is None:
         yield observer
         return
-    from ycsbpy.report.metrics import PrometheusMetrics, serve_metrics
+    from ycsbpy.report.export.prometheus import PrometheusMetrics, serve_metrics
 
     host, port = job.outputs.metrics
     metrics = PrometheusMetrics(job.slos)

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.jobs.server_checks import JobResources
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.report.recording import MeasurementWriters
+    from ycsbpy.report.export.measurement_writers import MeasurementWriters
 
 __all__ = ["StartedWorkers", "WorkerLauncher", "connect_if_possible", "prepare_for_workers", "run_on_workers"]
 

@@ -12,7 +12,11 @@ from ycsbpy.measure.problems import Problem, ProblemKind, make_problem, worst_fi
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.store_info import diff_stores
 from ycsbpy.ops import TOTAL
-from ycsbpy.report.caveats import (
+from ycsbpy.report.comparison.rows import CAPACITY, OVERALL_METRICS, Check, ComparisonRow, FailOn, change_text
+from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings
+from ycsbpy.report.comparison.statement_changes import RunGroupCalls, describe_largest_change
+from ycsbpy.report.comparison.unused_settings import unused_settings
+from ycsbpy.report.formatting.caveats import (
     ClientEngine,
     HitRatio,
     assumed_variance_warning,
@@ -23,12 +27,13 @@ from ycsbpy.report.caveats import (
     hit_ratio_warning,
     is_limited_by_client,
 )
-from ycsbpy.report.comparison_rows import CAPACITY, OVERALL_METRICS, Check, ComparisonRow, FailOn, change_text
-from ycsbpy.report.measured import NamedDocument, differing_settings, with_unset_variables
-from ycsbpy.report.model_changes import changed_statement_warnings
-from ycsbpy.report.statement_changes import RunGroupCalls, describe_largest_change
-from ycsbpy.report.unused_settings import unused_settings
-from ycsbpy.report.write_cost import differing_server_settings, durability_mismatch_warning, has_writes, setup_of
+from ycsbpy.report.formatting.durability import (
+    differing_server_settings,
+    durability_mismatch_warning,
+    has_writes,
+    setup_of,
+)
+from ycsbpy.report.named_document import NamedDocument, differing_settings, with_unset_variables
 from ycsbpy.statistics.comparison import EQUIVALENCE_MARGIN, THROUGHPUT_SIGNIFICANCE, Speed, compare, significance_level
 from ycsbpy.wording import format_rate, format_seconds
 

@@ -37,7 +37,7 @@ from ycsbpy.measure.summary import Summary
 from ycsbpy.measure.windows import added, window_json_lines
 from ycsbpy.processes.cpus import usable_cpus
 from ycsbpy.report.files import check_writable, is_private, write_whole
-from ycsbpy.report.schema1 import reconstruct_problems
+from ycsbpy.report.legacy import reconstruct_problems
 from ycsbpy.report.summary_json import summary_from_json, summary_to_json, validate_summary
 from ycsbpy.version import __version__
 

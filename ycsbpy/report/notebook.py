@@ -6,9 +6,9 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.overview import downsample_max, headline_metrics, result_columns
-from ycsbpy.report.details import phase_details
-from ycsbpy.report.stages import stage_rows
-from ycsbpy.report.why import diagnosis_lines
+from ycsbpy.report.formatting.details import phase_details
+from ycsbpy.report.formatting.diagnosis import diagnosis_lines
+from ycsbpy.report.formatting.stages import stage_rows
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Sequence

@@ -25,31 +25,41 @@ from ycsbpy.measure.problems import (
     worst_first,
 )
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.call_counts import format_traffic, traffic_metrics
-from ycsbpy.report.caveats import (
+from ycsbpy.report.comparison.rows import OVERALL_METRICS, change_text
+from ycsbpy.report.comparison.scenario_changes import changed_load_warnings, changed_statement_warnings
+from ycsbpy.report.comparison.statement_changes import RunGroupCalls, describe_largest_change
+from ycsbpy.report.document import read_document
+from ycsbpy.report.formatting.call_counts import format_traffic, traffic_metrics
+from ycsbpy.report.formatting.caveats import (
     assumed_variance_warning,
     describe_detectable_change,
     engine_mismatch_warning,
     format_first_names,
 )
-from ycsbpy.report.comparable import find_equivalent_variants, group_by_test
-from ycsbpy.report.comparison_rows import OVERALL_METRICS, change_text
-from ycsbpy.report.document import read_document
-from ycsbpy.report.measured import NamedDocument, differing_settings
-from ycsbpy.report.model_changes import changed_load_warnings, changed_statement_warnings
-from ycsbpy.report.server_changes import ServerChange, change_table, change_title, change_verdicts, server_changes
-from ycsbpy.report.statement_changes import RunGroupCalls, describe_largest_change
-from ycsbpy.report.text_table import table_lines, wrap_text
-from ycsbpy.report.variants import SERVER_VARIABLE, Point, Variant, format_metric, run_info_of
-from ycsbpy.report.winner import WinnerDecision, limited_by_client, pick_winners, ranking_metric
-from ycsbpy.report.write_cost import describe_durability, differing_server_settings, durability_mismatch_warning
+from ycsbpy.report.formatting.durability import (
+    describe_durability,
+    differing_server_settings,
+    durability_mismatch_warning,
+)
+from ycsbpy.report.formatting.text_table import table_lines, wrap_text
+from ycsbpy.report.named_document import NamedDocument, differing_settings
+from ycsbpy.report.sweep.comparability import find_equivalent_variants, group_by_test
+from ycsbpy.report.sweep.server_comparison import (
+    ServerChange,
+    change_table,
+    change_title,
+    change_verdicts,
+    server_changes,
+)
+from ycsbpy.report.sweep.variants import SERVER_VARIABLE, Point, Variant, format_metric, run_info_of
+from ycsbpy.report.sweep.winner import WinnerDecision, limited_by_client, pick_winners, ranking_metric
 from ycsbpy.statistics.comparison import RATE, Speed, compare
 from ycsbpy.wording import format_count, format_latency, format_rate
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
-    from ycsbpy.report.sweep_state import SweepState
+    from ycsbpy.report.sweep.state import SweepState
 
 __all__ = ["SweepResult", "overall_table", "traffic_by_variant", "with_server_names"]
 

@@ -3,7 +3,7 @@
 import pytest
 
 from ycsbpy.databases.mysql.durability import DurabilitySettings
-from ycsbpy.report.write_cost import describe_acknowledgement
+from ycsbpy.report.formatting.durability import describe_acknowledgement
 
 FLUSH = "innodb_flush_log_at_trx_commit"
 USUAL = {FLUSH: "1", "log_bin": "OFF", "sql_log_bin": "ON", "sync_binlog": "1", "flush": "OFF"}

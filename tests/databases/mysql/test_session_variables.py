@@ -7,7 +7,7 @@ from ycsbpy.databases.mysql.variables import session_variables
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
 from ycsbpy.errors import PropertyError
-from ycsbpy.report.measured import differing_settings
+from ycsbpy.report.named_document import differing_settings
 
 
 def literals(properties):

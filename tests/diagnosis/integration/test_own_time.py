@@ -9,7 +9,7 @@ from phasekit import MS
 
 import ycsbpy
 from ycsbpy.ops import TOTAL
-from ycsbpy.report.call_counts import call_lines
+from ycsbpy.report.formatting.call_counts import call_lines
 
 
 def test_a_scenarios_sleep_is_its_own_time():

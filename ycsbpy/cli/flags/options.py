@@ -223,7 +223,7 @@ def _reject_workload_as_database(name: str) -> None:
 
 def warn_of_wrong_extension(content: str, ctx: click.Context, option: click.Parameter, file: str | None) -> str | None:
     """Warn if an output file's extension does not match its ``content``. This is a click callback."""
-    from ycsbpy.report.file_names import extension_warning
+    from ycsbpy.report.storage.file_messages import extension_warning
 
     if file and not ctx.resilient_parsing and (warning := extension_warning(file, content)):
         echo.notify(f"warning: {option.opts[0]} {warning}")

@@ -17,7 +17,7 @@ from ycsbpy.cluster.topology import Spec
 from ycsbpy.commands.chaos_plan import ChaosPlan
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.job_files import playground_files
-from ycsbpy.report.distinct_files import check_files, files_with_role, report_files
+from ycsbpy.report.storage.overwrite_checks import check_files, files_with_role, report_files
 
 __all__ = ["chaos"]
 

@@ -10,7 +10,7 @@ from ycsbpy.cli.flags.options import FILE_TYPE, fail_on_option, report_option
 from ycsbpy.cli.terminal import echo
 from ycsbpy.commands import compare_reports
 from ycsbpy.errors import UsageError
-from ycsbpy.report.file_names import files_written_message
+from ycsbpy.report.storage.file_messages import files_written_message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

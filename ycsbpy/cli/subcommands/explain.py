@@ -29,8 +29,8 @@ from ycsbpy.jobs.job import Job
 from ycsbpy.jobs.job_files import input_files
 from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.plans import phase_plans
-from ycsbpy.report.distinct_files import check_distinct, check_files, report_files
 from ycsbpy.report.files import write_whole
+from ycsbpy.report.storage.overwrite_checks import check_distinct, check_files, report_files
 from ycsbpy.wording import format_count, format_rate, format_seconds
 from ycsbpy.workload.boundaries import DEFAULT_STORE_COUNT, region_boundaries, suggested_regions
 from ycsbpy.workload.explain import HOT_KEY_COUNT, OLD_TIKV_REGION_MIB, REGION_MIB, Explanation

@@ -25,10 +25,10 @@ def merge(files: tuple[str, ...], output: str | None) -> None:
     ycsbpy merge 0.json 1.json -o all.json
     """
     from ycsbpy.fleet.merge_files import merge_files
-    from ycsbpy.report.details import document_details
-    from ycsbpy.report.distinct_files import check_files, files_with_role
     from ycsbpy.report.document import non_problem_warnings, write_document
-    from ycsbpy.report.screen import ResultView, render_notices, show
+    from ycsbpy.report.formatting.details import document_details
+    from ycsbpy.report.storage.overwrite_checks import check_files, files_with_role
+    from ycsbpy.report.terminal.result_view import ResultView, render_notices, show
 
     check_files(files_with_role("the JSON report", *files), files_with_role("the merged report", output))
     document = merge_files(files)

@@ -30,8 +30,8 @@ from ycsbpy.experiment.plan import RELOAD_MODES, SweepOptions, SweepPlan, parse_
 from ycsbpy.jobs.event_loop import JobLoop, run_and_close, stop_on_signals
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
-from ycsbpy.report.live import make_live_progress
-from ycsbpy.report.sweep_state import CSV_FILE, PAGE_FILE
+from ycsbpy.report.sweep.state import CSV_FILE, PAGE_FILE
+from ycsbpy.report.terminal.live_progress import make_live_progress
 from ycsbpy.runner.stop import StopSignal
 
 if TYPE_CHECKING:

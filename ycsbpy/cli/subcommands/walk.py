@@ -24,9 +24,9 @@ from ycsbpy.commands.walk import walk as go
 from ycsbpy.commands.walk_page import walk_report
 from ycsbpy.errors import Interrupted, of_exit_code
 from ycsbpy.jobs.job_files import playground_files
-from ycsbpy.report.distinct_files import check_files, report_files
-from ycsbpy.report.file_names import files_written_message
 from ycsbpy.report.files import write_files
+from ycsbpy.report.storage.file_messages import files_written_message
+from ycsbpy.report.storage.overwrite_checks import check_files, report_files
 
 if TYPE_CHECKING:
     from types import TracebackType

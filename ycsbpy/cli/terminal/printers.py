@@ -18,13 +18,13 @@ from ycsbpy.errors import UsageError
 from ycsbpy.measure.problems import (
     ProblemKind,
 )
-from ycsbpy.report.capacity_curve import capacity_report_lines
-from ycsbpy.report.details import document_details, phase_details
 from ycsbpy.report.document import non_problem_warnings
-from ycsbpy.report.recording import format_final_metrics
-from ycsbpy.report.stages import stage_lines
-from ycsbpy.report.text import finished_banner, interval_lines, properties_lines
-from ycsbpy.report.why import diagnosis_lines
+from ycsbpy.report.export.go_ycsb_output import finished_banner, interval_lines, properties_lines
+from ycsbpy.report.export.measurement_writers import format_final_metrics
+from ycsbpy.report.formatting.capacity_curve import capacity_report_lines
+from ycsbpy.report.formatting.details import document_details, phase_details
+from ycsbpy.report.formatting.diagnosis import diagnosis_lines
+from ycsbpy.report.formatting.stages import stage_lines
 from ycsbpy.runner.run_problems import reword_after_client_warning
 from ycsbpy.runner.stop import MISTAKE
 from ycsbpy.wording import format_rate
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.progress import Progress
     from ycsbpy.measure.summary import Interval, Summary
     from ycsbpy.report.document import Document
-    from ycsbpy.report.live import LiveProgress
+    from ycsbpy.report.terminal.live_progress import LiveProgress
 
 __all__ = ["HumanReadablePrinter", "MachineReadablePrinter", "ResultPrinter", "printer_for"]
 
@@ -172,7 +172,7 @@ class HumanReadablePrinter(ResultPrinter):
         return text in self._printed_messages and self._lines_since_message.get(text, 0) < _VISIBLE_LINES
 
     def print_result(self, document: Document) -> None:
-        from ycsbpy.report.screen import ResultView, render_notices, show
+        from ycsbpy.report.terminal.result_view import ResultView, render_notices, show
 
         if self._verbose:
             properties = properties_lines(self._job.display_properties(include_defaults=True))

@@ -16,7 +16,7 @@ import click
 
 from ycsbpy.cli.terminal.echo import notify, wrap_for_terminal
 from ycsbpy.measure.progress import NullObserver
-from ycsbpy.report.live import format_progress, make_live_progress
+from ycsbpy.report.terminal.live_progress import format_progress, make_live_progress
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.problems import Problem
     from ycsbpy.measure.progress import Observer, Progress
     from ycsbpy.observe.health import Verdict
-    from ycsbpy.report.live import LiveProgress
+    from ycsbpy.report.terminal.live_progress import LiveProgress
 
 __all__ = ["MessageThrottle", "ProgressLine", "progress_observer"]
 

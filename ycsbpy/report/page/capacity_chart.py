@@ -5,8 +5,8 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.capacity_curve import describe_capacity, explain_rejected_rate, rounded_rate
 from ycsbpy.report.chart import AxisBand, ChartLine, Panel, ReferenceLine, render_chart
+from ycsbpy.report.formatting.capacity_curve import describe_capacity, explain_rejected_rate, rounded_rate
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

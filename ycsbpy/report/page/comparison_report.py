@@ -6,21 +6,26 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.chart import ChartLine, Panel, render_chart
-from ycsbpy.report.comparison_rows import interval_text
-from ycsbpy.report.comparison_text import comparison_cells, comparison_header, comparison_headlines, condition_results
+from ycsbpy.report.comparison.rows import interval_text
+from ycsbpy.report.export.comparison_formats import (
+    comparison_cells,
+    comparison_header,
+    comparison_headlines,
+    condition_results,
+)
+from ycsbpy.report.formatting.report_title import Subject, subject_text
 from ycsbpy.report.page.capacity_chart import overlaid_curves
-from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
+from ycsbpy.report.page.elements import heading, page_title, table, verdict_list
 from ycsbpy.report.page.spectrum_chart import percentile_points
 from ycsbpy.report.page.template import standalone_page
-from ycsbpy.report.subject import Subject, subject_text
 from ycsbpy.statistics.comparison import Speed
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ycsbpy.report.compare_documents import Comparison
-    from ycsbpy.report.comparison_rows import ComparisonRow
-    from ycsbpy.report.measured import NamedDocument
+    from ycsbpy.report.comparison.rows import ComparisonRow
+    from ycsbpy.report.named_document import NamedDocument
 
 __all__ = ["comparison_report"]
 

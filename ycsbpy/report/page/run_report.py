@@ -10,22 +10,27 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.overview import result_columns
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.window_index import index_windows
-from ycsbpy.report.call_counts import call_lines, call_rows, event_rows, statement_rows
-from ycsbpy.report.capacity_curve import describe_capacity
-from ycsbpy.report.details import overall_text, phase_details, run_context_lines
 from ycsbpy.report.document import non_problem_warnings, write_whole
+from ycsbpy.report.formatting.call_counts import call_lines, call_rows, event_rows, statement_rows
+from ycsbpy.report.formatting.capacity_curve import describe_capacity
+from ycsbpy.report.formatting.detail_titles import DetailTitle
+from ycsbpy.report.formatting.details import overall_text, phase_details, run_context_lines
+from ycsbpy.report.formatting.durability import settings_text, setup_of
+from ycsbpy.report.formatting.report_title import Subject, subject_text
+from ycsbpy.report.formatting.stages import stage_rows
 from ycsbpy.report.page.capacity_chart import capacity_section
-from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
+from ycsbpy.report.page.diagnosis_sections import (
+    diagnosis_section,
+    key_map_section,
+    sessions_section,
+    store_settings_section,
+)
+from ycsbpy.report.page.elements import heading, page_title, table, verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.spectrum_chart import percentile_chart
 from ycsbpy.report.page.template import standalone_page
 from ycsbpy.report.page.time_charts import IMPORTANT_EVENT_KINDS, time_series_chart
-from ycsbpy.report.page.why_section import diagnosis_section, key_map_section, sessions_section, store_settings_section
-from ycsbpy.report.run_facts import client_setup
-from ycsbpy.report.stages import stage_rows
-from ycsbpy.report.subject import Subject, subject_text
-from ycsbpy.report.topics import DetailTitle
-from ycsbpy.report.write_cost import settings_text, setup_of
+from ycsbpy.report.sweep.run_info import client_setup
 from ycsbpy.wording import format_clock, format_count, format_latency
 
 if TYPE_CHECKING:

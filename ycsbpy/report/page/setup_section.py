@@ -5,7 +5,7 @@ from __future__ import annotations
 from html import escape
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.topics import DetailTitle
+from ycsbpy.report.formatting.detail_titles import DetailTitle
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

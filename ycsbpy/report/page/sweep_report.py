@@ -8,19 +8,24 @@ from html import escape
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.server_info import Setup
-from ycsbpy.report.caveats import format_first_names
 from ycsbpy.report.chart import BARS_WIDTH, ChartLine, Panel, render_chart
+from ycsbpy.report.formatting.caveats import format_first_names
+from ycsbpy.report.formatting.detail_titles import DetailTitle
+from ycsbpy.report.formatting.durability import (
+    describe_acknowledgement,
+    describe_durability,
+    layout_text,
+    settings_text,
+)
+from ycsbpy.report.formatting.report_title import join_names, subject_text
 from ycsbpy.report.page.capacity_chart import overlaid_curves
-from ycsbpy.report.page.parts import heading, page_title, table, verdict_list
+from ycsbpy.report.page.elements import heading, page_title, table, verdict_list
 from ycsbpy.report.page.setup_section import setup_section
 from ycsbpy.report.page.template import standalone_page
-from ycsbpy.report.server_changes import change_table, change_title, server_changes
-from ycsbpy.report.subject import join_names, subject_text
+from ycsbpy.report.sweep.server_comparison import change_table, change_title, server_changes
+from ycsbpy.report.sweep.variants import SERVER_VARIABLE, WORKLOAD_VARIABLE, Variant, run_info_of, variant_name
+from ycsbpy.report.sweep.winner import ranking_metric
 from ycsbpy.report.sweep_result import overall_table, traffic_by_variant, with_server_names
-from ycsbpy.report.topics import DetailTitle
-from ycsbpy.report.variants import SERVER_VARIABLE, WORKLOAD_VARIABLE, Variant, run_info_of, variant_name
-from ycsbpy.report.winner import ranking_metric
-from ycsbpy.report.write_cost import describe_acknowledgement, describe_durability, layout_text, settings_text
 from ycsbpy.statistics.comparison import RATE
 from ycsbpy.wording import format_count
 

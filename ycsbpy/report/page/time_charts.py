@@ -9,7 +9,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.windows import Window, without_short_end
 from ycsbpy.report.chart import ChartLine, EventMarker, Panel, ReferenceLine, render_chart
-from ycsbpy.report.table_regions import regions_of
+from ycsbpy.report.formatting.table_regions import regions_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

@@ -17,7 +17,7 @@ from slow_disk import SlowMariaDB, SlowMongoDB, SlowMySQL, SlowPostgreSQL, SlowR
 import ycsbpy
 from ycsbpy.measure.diagnosis import counters_of
 from ycsbpy.report.document import read_document
-from ycsbpy.report.write_cost import describe_durability
+from ycsbpy.report.formatting.durability import describe_durability
 
 ENOUGH_ON_ONE = {f"other_reader-{kind.name}" for kind in SLOW_DISKS if kind is not SlowRedis}
 """The test of a healthy run shows that we read the requests of these servers."""

@@ -7,7 +7,7 @@ from shared_servers import on
 from slow_disk import SlowMariaDB
 
 import ycsbpy
-from ycsbpy.report.write_cost import describe_acknowledgement, describe_durability
+from ycsbpy.report.formatting.durability import describe_acknowledgement, describe_durability
 
 
 def setup_of_a_load(server, table):

@@ -13,7 +13,7 @@ from slow_disk import SlowPostgreSQL
 from ycsbpy.databases.postgres.counters import _derive_durability
 from ycsbpy.databases.postgres.hosted_services import adjust_for_hosted_service
 from ycsbpy.measure.server_info import Setup
-from ycsbpy.report.write_cost import describe_acknowledgement
+from ycsbpy.report.formatting.durability import describe_acknowledgement
 
 pytestmark = pytest.mark.long
 UNKNOWN = "before or after a sync, on an unknown number of replicas"

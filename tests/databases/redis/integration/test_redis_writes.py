@@ -13,7 +13,7 @@ from slow_disk import SlowRedis
 
 from ycsbpy.databases.redis import counters
 from ycsbpy.ops import Outcome
-from ycsbpy.report.write_cost import describe_durability
+from ycsbpy.report.formatting.durability import describe_durability
 
 SYNC_NS = 40_000_000
 

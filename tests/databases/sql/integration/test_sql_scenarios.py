@@ -13,7 +13,7 @@ from servers import MariaDB, PostgreSQL
 from shared_servers import on
 
 import ycsbpy
-from ycsbpy.report.call_counts import call_lines
+from ycsbpy.report.formatting.call_counts import call_lines
 
 pytestmark = on(MariaDB, PostgreSQL)
 

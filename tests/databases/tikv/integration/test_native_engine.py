@@ -25,7 +25,7 @@ from ycsbpy.drivers.registry import driver_class
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import Accounting, Attempts, LatencyStats
 from ycsbpy.ops import Operation, OpKind, Phase
-from ycsbpy.report.rawlines import RawLatencyWriter
+from ycsbpy.report.export.raw_latencies import RawLatencyWriter
 from ycsbpy.runner.common_start import CommonStart
 from ycsbpy.runner.pacing import due_times
 from ycsbpy.runner.phases import run_phase

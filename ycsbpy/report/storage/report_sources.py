@@ -12,7 +12,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.summary import Summary
 from ycsbpy.report.document import Document, read_document
-from ycsbpy.report.measured import NamedDocument
+from ycsbpy.report.named_document import NamedDocument
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

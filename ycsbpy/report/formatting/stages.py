@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.stage_metrics import compute_stage_metrics
-from ycsbpy.report.text_table import table_lines
+from ycsbpy.report.formatting.text_table import table_lines
 from ycsbpy.wording import format_clock, format_rate
 
 if TYPE_CHECKING:

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.comparison_rows import change_text, format_max_change, interval_text, verdict_text
-from ycsbpy.report.text_table import table_lines, wrap_text
+from ycsbpy.report.comparison.rows import change_text, format_max_change, interval_text, verdict_text
+from ycsbpy.report.formatting.text_table import table_lines, wrap_text
 from ycsbpy.statistics.comparison import Speed
 from ycsbpy.wording import format_latency, format_rate
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ycsbpy.report.compare_documents import Comparison
-    from ycsbpy.report.comparison_rows import ComparisonRow
+    from ycsbpy.report.comparison.rows import ComparisonRow
 
 __all__ = [
     "comparison_cells",

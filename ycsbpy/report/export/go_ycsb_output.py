@@ -13,7 +13,7 @@ from ycsbpy.config.outputs import OutputSettings
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.load_steps import mean_batch_sizes
 from ycsbpy.measure.summary import with_inner
-from ycsbpy.report.styles import as_go_ycsb_names, format_rows, series_rows
+from ycsbpy.report.export.go_ycsb_styles import as_go_ycsb_names, format_rows, series_rows
 from ycsbpy.wording import format_go_duration
 
 if TYPE_CHECKING:

@@ -6,8 +6,10 @@ import re
 from functools import cache, partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.report.caveats import format_first_names
-from ycsbpy.report.comparable import (
+from ycsbpy.report.comparison.rows import change_text
+from ycsbpy.report.formatting.caveats import format_first_names
+from ycsbpy.report.named_document import differing_settings
+from ycsbpy.report.sweep.comparability import (
     describe_work_difference,
     find_equivalent_variants,
     group_by_test,
@@ -15,9 +17,7 @@ from ycsbpy.report.comparable import (
     shared_noise,
     throughput_metric,
 )
-from ycsbpy.report.comparison_rows import change_text
-from ycsbpy.report.measured import differing_settings
-from ycsbpy.report.variants import SIGNIFICANCE_LEVEL, Variant, run_info_of, variant_name
+from ycsbpy.report.sweep.variants import SIGNIFICANCE_LEVEL, Variant, run_info_of, variant_name
 from ycsbpy.statistics.comparison import RATE, Change, PooledNoise, Speed, compare
 
 if TYPE_CHECKING:

@@ -16,9 +16,9 @@ from rich.text import Text
 from ycsbpy.config.values import Latency
 from ycsbpy.measure.overview import Glance, downsample_max, headline_metrics, result_columns
 from ycsbpy.report.chart import sparkline
-from ycsbpy.report.details import phase_details, stop_reason
-from ycsbpy.report.stages import stage_lines
-from ycsbpy.report.why import diagnosis_lines
+from ycsbpy.report.formatting.details import phase_details, stop_reason
+from ycsbpy.report.formatting.diagnosis import diagnosis_lines
+from ycsbpy.report.formatting.stages import stage_lines
 from ycsbpy.wording import format_seconds
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.masking import safe_text
 from ycsbpy.ops import READING_KINDS
-from ycsbpy.report.caveats import format_first_names
+from ycsbpy.report.formatting.caveats import format_first_names
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence

@@ -8,8 +8,8 @@ from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS, first_attempts, reads_rows
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.statement_groups import sum_statement_groups
-from ycsbpy.report.topics import DetailTitle
-from ycsbpy.report.why import shown_breakdowns
+from ycsbpy.report.formatting.detail_titles import DetailTitle
+from ycsbpy.report.formatting.diagnosis import shown_breakdowns
 from ycsbpy.wording import format_count, format_latency, format_rate
 
 if TYPE_CHECKING:

@@ -10,13 +10,13 @@ from ycsbpy.config.values import printable
 from ycsbpy.measure.call_counts import missing_share
 from ycsbpy.measure.capacity import Limit
 from ycsbpy.measure.problems import ProblemKind, has_problem
-from ycsbpy.report.why import is_too_short
+from ycsbpy.report.formatting.diagnosis import is_too_short
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ycsbpy.measure.summary import Summary
-    from ycsbpy.report.measured import NamedDocument
+    from ycsbpy.report.named_document import NamedDocument
     from ycsbpy.statistics.comparison import Change
 
 __all__ = [

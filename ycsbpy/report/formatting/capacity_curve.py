@@ -6,9 +6,9 @@ import math
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.capacity import Limit
-from ycsbpy.report.text_table import format_titled_lines, wrap_text
-from ycsbpy.report.why import diagnosis_lines
-from ycsbpy.report.write_cost import describe_durability, has_writes, setup_of
+from ycsbpy.report.formatting.diagnosis import diagnosis_lines
+from ycsbpy.report.formatting.durability import describe_durability, has_writes, setup_of
+from ycsbpy.report.formatting.text_table import format_titled_lines, wrap_text
 from ycsbpy.wording import format_count, format_latency
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.measure.diagnosis import counters_of
-from ycsbpy.report.topics import DetailTitle
+from ycsbpy.report.formatting.detail_titles import DetailTitle
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.settings import PROPORTION_PROPERTIES
-from ycsbpy.report.caveats import hit_ratio_warning
-from ycsbpy.report.measured import differing_settings
-from ycsbpy.report.variants import (
+from ycsbpy.report.formatting.caveats import hit_ratio_warning
+from ycsbpy.report.named_document import differing_settings
+from ycsbpy.report.sweep.variants import (
     SERVER_VARIABLE,
     SIGNIFICANCE_LEVEL,
     WORKLOAD_VARIABLE,
@@ -20,7 +20,7 @@ from ycsbpy.statistics.comparison import RATE, THROUGHPUT_SIGNIFICANCE, PooledNo
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.report.variants import Variant
+    from ycsbpy.report.sweep.variants import Variant
 
 __all__ = [
     "DATA_SIZE_PROPERTIES",

@@ -13,7 +13,7 @@ from ycsbpy.config.values import Latency
 from ycsbpy.measure.series_names import kind_of
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
 from ycsbpy.ops import OpKind, Outcome
-from ycsbpy.report.styles import count_records, java_name, series_rows
+from ycsbpy.report.export.go_ycsb_styles import count_records, java_name, series_rows
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence

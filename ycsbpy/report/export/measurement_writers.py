@@ -13,13 +13,13 @@ from ycsbpy.history.recorder import HistoryFile
 from ycsbpy.measure.sinks import Sinks
 from ycsbpy.measure.summary import with_inner
 from ycsbpy.ops import KIND_NAMES
-from ycsbpy.report.exporters import export_summary
+from ycsbpy.report.export.go_ycsb_output import summary_table
+from ycsbpy.report.export.go_ycsb_styles import as_go_ycsb_names
+from ycsbpy.report.export.hdrlog import IntervalLog, SeriesLogs
+from ycsbpy.report.export.java_ycsb import export_summary
+from ycsbpy.report.export.percentile_files import format_go_ycsb_percentiles, format_hgrm, write_percentile_files
+from ycsbpy.report.export.raw_latencies import RawLatencyWriter
 from ycsbpy.report.files import StreamedOutputFiles, check_file, check_prefix, open_for_writing, write_file
-from ycsbpy.report.hdrlog import IntervalLog, SeriesLogs
-from ycsbpy.report.rawlines import RawLatencyWriter
-from ycsbpy.report.spectrum import format_go_ycsb_percentiles, format_hgrm, write_percentile_files
-from ycsbpy.report.styles import as_go_ycsb_names
-from ycsbpy.report.text import summary_table
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

@@ -13,9 +13,9 @@ from ycsbpy.measure.diagnosis import PARTS, counters_of
 from ycsbpy.measure.store_info import summarize_stores
 from ycsbpy.measure.waits import ACTIVITY_LABELS
 from ycsbpy.report.chart import ChartLine, Panel, render_chart
-from ycsbpy.report.page.parts import table
-from ycsbpy.report.plan_cache import plan_cache_lines
-from ycsbpy.report.why import describe_latency_breakdown, describe_measurement_gap, shown_findings
+from ycsbpy.report.formatting.diagnosis import describe_latency_breakdown, describe_measurement_gap, shown_findings
+from ycsbpy.report.formatting.plan_cache import plan_cache_lines
+from ycsbpy.report.page.elements import table
 from ycsbpy.wording import format_clock, format_count, format_latency, format_rate
 
 if TYPE_CHECKING:

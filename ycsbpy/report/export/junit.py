@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from xml.etree import ElementTree as ET
 
 from ycsbpy.config.values import printable
-from ycsbpy.report.capacity_curve import describe_capacity
-from ycsbpy.report.comparison_rows import verdict_text
-from ycsbpy.report.comparison_text import comparison_cells
+from ycsbpy.report.comparison.rows import verdict_text
+from ycsbpy.report.export.comparison_formats import comparison_cells
 from ycsbpy.report.files import write_file
+from ycsbpy.report.formatting.capacity_curve import describe_capacity
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

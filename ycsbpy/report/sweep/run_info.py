@@ -7,14 +7,14 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.call_counts import CallCounts
-from ycsbpy.report.caveats import ClientEngine, HitRatio, is_limited_by_client
-from ycsbpy.report.details import measured_servers
-from ycsbpy.report.model_changes import workload_defining_parameters
-from ycsbpy.report.statement_changes import blocking_command
-from ycsbpy.report.topics import DetailTitle
-from ycsbpy.report.unused_settings import unused_settings
-from ycsbpy.report.why import describe_measurement_gap
-from ycsbpy.report.write_cost import has_writes, setup_of
+from ycsbpy.report.comparison.scenario_changes import workload_defining_parameters
+from ycsbpy.report.comparison.statement_changes import blocking_command
+from ycsbpy.report.comparison.unused_settings import unused_settings
+from ycsbpy.report.formatting.caveats import ClientEngine, HitRatio, is_limited_by_client
+from ycsbpy.report.formatting.detail_titles import DetailTitle
+from ycsbpy.report.formatting.details import measured_servers
+from ycsbpy.report.formatting.diagnosis import describe_measurement_gap
+from ycsbpy.report.formatting.durability import has_writes, setup_of
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.server_info import Setup
     from ycsbpy.report.document import Document
-    from ycsbpy.report.measured import NamedDocument
+    from ycsbpy.report.named_document import NamedDocument
 
 __all__ = ["RunInfo", "client_setup"]
 

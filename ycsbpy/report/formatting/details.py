@@ -12,12 +12,12 @@ from ycsbpy.measure.count_types import format_client_load
 from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.measure.summary import TOTAL, LatencyStats, error_text, sql_throughputs
-from ycsbpy.report.call_counts import call_lines, traffic_lines
-from ycsbpy.report.plan_cache import plan_cache_lines
-from ycsbpy.report.table_regions import store_lines
-from ycsbpy.report.topics import DetailTitle
-from ycsbpy.report.why import is_too_short
-from ycsbpy.report.write_cost import describe_durability, has_writes, layout_text, setup_of
+from ycsbpy.report.formatting.call_counts import call_lines, traffic_lines
+from ycsbpy.report.formatting.detail_titles import DetailTitle
+from ycsbpy.report.formatting.diagnosis import is_too_short
+from ycsbpy.report.formatting.durability import describe_durability, has_writes, layout_text, setup_of
+from ycsbpy.report.formatting.plan_cache import plan_cache_lines
+from ycsbpy.report.formatting.table_regions import store_lines
 from ycsbpy.wording import format_count, format_latency, format_rate, format_seconds
 
 if TYPE_CHECKING:

@@ -19,8 +19,8 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError, UsageError
 from ycsbpy.measure.histogram import encode, encode_microseconds
 from ycsbpy.measure.summary import INTENDED, TOTAL, with_inner
+from ycsbpy.report.export.go_ycsb_styles import java_name
 from ycsbpy.report.files import check_prefix, open_for_writing
-from ycsbpy.report.styles import java_name
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping

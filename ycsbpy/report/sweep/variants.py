@@ -13,12 +13,12 @@ from ycsbpy.measure.capacity import Limit
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
 from ycsbpy.ops import TOTAL
-from ycsbpy.report.caveats import is_limited_by_client
-from ycsbpy.report.measured import differing_settings
-from ycsbpy.report.model_changes import changed_statement_warnings
-from ycsbpy.report.run_facts import RunInfo
-from ycsbpy.report.subject import Subject
-from ycsbpy.report.why import is_too_short
+from ycsbpy.report.comparison.scenario_changes import changed_statement_warnings
+from ycsbpy.report.formatting.caveats import is_limited_by_client
+from ycsbpy.report.formatting.diagnosis import is_too_short
+from ycsbpy.report.formatting.report_title import Subject
+from ycsbpy.report.named_document import differing_settings
+from ycsbpy.report.sweep.run_info import RunInfo
 from ycsbpy.statistics.comparison import RATE, combine_estimates
 from ycsbpy.wording import format_latency, format_rate
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.capacity import Capacity
     from ycsbpy.report.document import Document
-    from ycsbpy.report.measured import NamedDocument
+    from ycsbpy.report.named_document import NamedDocument
     from ycsbpy.statistics.comparison import Estimate, IntervalEstimate
 
 __all__ = [

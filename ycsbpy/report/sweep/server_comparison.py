@@ -6,7 +6,9 @@ from collections import Counter
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.measure.sql_throughput import THROUGHPUT_TITLES
-from ycsbpy.report.comparable import (
+from ycsbpy.report.comparison.rows import change_text, format_max_change, interval_text, verdict_text
+from ycsbpy.report.named_document import differing_settings
+from ycsbpy.report.sweep.comparability import (
     describe_work_difference,
     find_equivalent_variants,
     group_by_test,
@@ -16,10 +18,8 @@ from ycsbpy.report.comparable import (
     shared_noise,
     throughput_metric,
 )
-from ycsbpy.report.comparison_rows import change_text, format_max_change, interval_text, verdict_text
-from ycsbpy.report.measured import differing_settings
-from ycsbpy.report.variants import Variant, format_metric, variant_name
-from ycsbpy.report.winner import limited_by_client
+from ycsbpy.report.sweep.variants import Variant, format_metric, variant_name
+from ycsbpy.report.sweep.winner import limited_by_client
 from ycsbpy.statistics.comparison import RATE, Change, PooledNoise, Speed, compare
 
 if TYPE_CHECKING:

@@ -7,12 +7,12 @@ import re
 from itertools import chain, count
 from typing import TYPE_CHECKING
 
-from ycsbpy.report.comparison_rows import FailOn
+from ycsbpy.report.comparison.rows import FailOn
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ycsbpy.report.measured import NamedDocument
+    from ycsbpy.report.named_document import NamedDocument
 
 __all__ = ["distinct_runs", "failed_report_path", "parse_conditions", "select_baseline_runs"]
 

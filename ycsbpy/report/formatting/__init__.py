@@ -1,0 +1,1 @@
+"""Builds the sentences and tables that terminal, notebook and HTML reports share."""

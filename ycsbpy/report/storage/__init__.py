@@ -1,0 +1,1 @@
+"""Finds stored reports, guards against overwriting files, and journals unfinished runs."""

@@ -1,0 +1,1 @@
+"""Shows live progress and final results on a terminal."""
