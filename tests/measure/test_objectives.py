@@ -12,8 +12,8 @@ from ycsbpy.measure.load_steps import LoadStepSize
 from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operations
 from ycsbpy.measure.progress import NullObserver, Progress
 from ycsbpy.ops import OpKind, Outcome, Phase, Result
-from ycsbpy.runner.live_objectives import SloMonitor
 from ycsbpy.runner.plan import PhasePlan
+from ycsbpy.runner.slo_monitor import SloMonitor
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.testing import VirtualClock
 

@@ -13,7 +13,7 @@ import ycsbpy
 from ycsbpy.config import make_config
 from ycsbpy.errors import PropertyError
 from ycsbpy.ops import Phase
-from ycsbpy.runner.native_choice import engine_unsupported_reason
+from ycsbpy.runner.engine_choice import engine_unsupported_reason
 from ycsbpy.runner.plan import PhasePlan
 from ycsbpy.workload import compose as parts
 from ycsbpy.workload.core import CoreWorkload

@@ -14,7 +14,7 @@ from ycsbpy.commands.replay import replay_job
 from ycsbpy.config import make_config
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.plan import PhasePlan
-from ycsbpy.runner.recorded_times import TraceSchedule
+from ycsbpy.runner.trace_schedule import TraceSchedule
 from ycsbpy.testing import VirtualClock
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.trace import generate_trace_lines

@@ -27,8 +27,8 @@ from ycsbpy.ops import OpKind
 from ycsbpy.processes.memory_limit import COPIES_IN_FLIGHT, memory_shortage_message
 from ycsbpy.report.storage.overwrite_checks import files_with_role
 from ycsbpy.runner.phase_runner import PhaseRequest, run_in_process
-from ycsbpy.runner.recorded_times import TraceSchedule
 from ycsbpy.runner.run_problems import is_client_bound, missed_target_problem
+from ycsbpy.runner.trace_schedule import TraceSchedule
 from ycsbpy.wording import format_count, format_seconds
 from ycsbpy.workload.trace import ReplayWorkload
 from ycsbpy.workload.trace_formats.reader import FilePath, TraceReader, TraceStream, trace_paths

@@ -17,7 +17,7 @@ from ycsbpy.measure.stage_metrics import mean_target
 from ycsbpy.measure.summary import Interval
 from ycsbpy.measure.window_index import index_windows
 from ycsbpy.measure.windows import Window, WindowLog, added
-from ycsbpy.runner.live_objectives import SloMonitor
+from ycsbpy.runner.slo_monitor import SloMonitor
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -16,8 +16,8 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.worker_limits import workers_unsupported_error
 from ycsbpy.ops import Phase
 from ycsbpy.report.document import non_problem_warnings, revise_document
-from ycsbpy.runner.native_choice import engine_unsupported_reason
-from ycsbpy.runner.processes import max_auto_processes, useful_processes
+from ycsbpy.runner.engine_choice import engine_unsupported_reason
+from ycsbpy.runner.process_count import max_auto_processes, useful_processes
 from ycsbpy.scenario.workers_property import AUTO, WORKERS_PROPERTY, workers_setting
 from ycsbpy.wording import format_count
 

@@ -17,7 +17,7 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.jobs.workload_checks import validate_check_option
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
-from ycsbpy.runner.native_choice import check_python_allowed, engine_unsupported_reason, phase_operation_names
+from ycsbpy.runner.engine_choice import check_python_allowed, engine_unsupported_reason, phase_operation_names
 from ycsbpy.tables.which_life import lifecycle_for
 from ycsbpy.workload.namesakes import settings_of
 

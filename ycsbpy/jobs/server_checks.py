@@ -17,7 +17,7 @@ from ycsbpy.jobs.finalize import check_files
 from ycsbpy.jobs.offline_checks import check_driver, job_intent
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
-from ycsbpy.runner.calls import get_custom_calls
+from ycsbpy.runner.driver_calls import get_custom_calls
 from ycsbpy.runner.phases import check_clients_connect
 from ycsbpy.tables.deleted_records import has_deletes
 from ycsbpy.tables.description import Manifest

@@ -13,7 +13,7 @@ from ycsbpy.drivers.capabilities import capabilities_of, unwrapped
 from ycsbpy.drivers.engine_adapter import NeedsPythonError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.runner.blocking import run_to_completion
-from ycsbpy.runner.native_choice import check_python_allowed, engine_unsupported_reason
+from ycsbpy.runner.engine_choice import check_python_allowed, engine_unsupported_reason
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:

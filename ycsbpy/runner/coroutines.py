@@ -11,7 +11,7 @@ from contextlib import nullcontext
 from typing import TYPE_CHECKING
 
 from ycsbpy._native.workload import ClientLoop, DirectResumeCoroutine, OperationCaller
-from ycsbpy.runner.calls import (
+from ycsbpy.runner.driver_calls import (
     interrupted_result,
     method_table,
     require_result,
@@ -29,7 +29,7 @@ from ycsbpy.workload.base import Workload
 if TYPE_CHECKING:
     from ycsbpy.drivers.base import Driver
     from ycsbpy.ops import Result
-    from ycsbpy.runner.calls import MethodTable
+    from ycsbpy.runner.driver_calls import MethodTable
     from ycsbpy.runner.phase_state import PhaseState
 
 __all__ = ["run_coroutines"]

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.runner.recorded_times import TraceSchedule
+    from ycsbpy.runner.trace_schedule import TraceSchedule
 
 __all__ = ["CATCH_UP_POLICIES", "LATE_NS", "Schedule", "due_times"]
 

@@ -30,11 +30,11 @@ from ycsbpy.ops import TOTAL
 from ycsbpy.runner.client_estimate import ClientCountCheck
 from ycsbpy.runner.connected_clients import connected_clients
 from ycsbpy.runner.coroutines import run_coroutines
-from ycsbpy.runner.live_objectives import SloMonitor
 from ycsbpy.runner.phase_state import PhaseState
-from ycsbpy.runner.processes import advice_on_processes
+from ycsbpy.runner.process_count import advice_on_processes
 from ycsbpy.runner.run_monitor import PhaseMonitor
 from ycsbpy.runner.run_problems import find_problems, late_start_problem
+from ycsbpy.runner.slo_monitor import SloMonitor
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.runner.threads import run_threads
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.phase_counts import PhaseCounts
     from ycsbpy.measure.summary import Summary
     from ycsbpy.ops import Phase
-    from ycsbpy.runner.recorded_times import TraceSchedule
+    from ycsbpy.runner.trace_schedule import TraceSchedule
 
 __all__ = ["InsertRetryPolicy", "PhasePlan"]
 

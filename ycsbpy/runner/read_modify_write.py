@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.drivers.base import SyncDriver
-    from ycsbpy.runner.calls import MethodTable
+    from ycsbpy.runner.driver_calls import MethodTable
     from ycsbpy.runner.phase_state import PhaseState
 
 __all__ = ["with_read_update_timing"]

@@ -25,13 +25,13 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.drivers.transient_errors import ALWAYS_RETRIED_ERRORS, TRANSIENT_ERRORS
 from ycsbpy.measure.summary import Attempts
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
-from ycsbpy.runner.calls import require_result
+from ycsbpy.runner.driver_calls import require_result
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
     from ycsbpy.clock import Clock
-    from ycsbpy.runner.calls import MethodTable
+    from ycsbpy.runner.driver_calls import MethodTable
     from ycsbpy.runner.plan import PhasePlan
     from ycsbpy.workload.base import Workload
 

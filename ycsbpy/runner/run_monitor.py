@@ -11,7 +11,6 @@ from ycsbpy.errors import YcsbpyError
 from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
 from ycsbpy.measure.summary import Accounting, LostStore
 from ycsbpy.ops import Phase
-from ycsbpy.runner.mistake_watch import ScriptErrorWatch
 from ycsbpy.runner.run_problems import (
     MIN_CONCLUSIVE_FAILURES,
     describe_top_retried_error,
@@ -21,6 +20,7 @@ from ycsbpy.runner.run_problems import (
     missing_records_problem,
     suspected_script_errors,
 )
+from ycsbpy.runner.script_error_watch import ScriptErrorWatch
 from ycsbpy.runner.stop import INTERRUPT, MISSING_RECORDS, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import format_count
 
@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.progress import Observer
     from ycsbpy.measure.summary import Attempts, ErrorCount
-    from ycsbpy.runner.mistake_watch import InFlight
     from ycsbpy.runner.plan import PhasePlan
+    from ycsbpy.runner.script_error_watch import InFlight
     from ycsbpy.runner.stop import StopSignal
 
     Unreachable = Callable[[], Sequence[tuple[int, str]]]

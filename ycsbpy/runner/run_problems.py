@@ -36,9 +36,9 @@ from ycsbpy.measure.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.processes.cpus import usable_cores
-from ycsbpy.runner.calls import INTERRUPTED
 from ycsbpy.runner.client_estimate import has_slow_writes, is_unsteady, records_per_call, too_few_clients
 from ycsbpy.runner.contention import describe_contention
+from ycsbpy.runner.driver_calls import INTERRUPTED
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT, MISTAKE, NO_PROGRESS
 from ycsbpy.wording import format_count, format_latency, format_rate
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.errors import RunError
-from ycsbpy.runner.calls import (
+from ycsbpy.runner.driver_calls import (
     interrupted_result,
     method_table,
     require_result,
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ycsbpy.ops import Operation, Result
-    from ycsbpy.runner.calls import MethodTable
+    from ycsbpy.runner.driver_calls import MethodTable
     from ycsbpy.runner.phase_state import PhaseState
     from ycsbpy.workload.base import Workload
 
