@@ -1,5 +1,5 @@
 # Chooses a scenario's operations and calls their functions. Part of workload.pyx. The uncommon cases are in
-# ycsbpy/scenario/steps.py.
+# ycsbpy/scenario/step_executor.py.
 
 from cpython.contextvars cimport get_value
 

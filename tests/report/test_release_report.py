@@ -23,7 +23,7 @@ from ycsbpy.report.page.sweep_report import sweep_report
 from ycsbpy.report.sweep.server_comparison import change_table, server_changes
 from ycsbpy.report.sweep.variants import Point, Variant
 from ycsbpy.report.sweep_result import SweepResult, with_server_names
-from ycsbpy.scenario.model_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
+from ycsbpy.scenario.builtin_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
 from ycsbpy.statistics.comparison import Estimate
 from ycsbpy.wording import format_rate
 

@@ -9,7 +9,7 @@ import pytest
 from ycsbpy._native.workload import DrawSource
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.scenario.steps import bind_parameters
+from ycsbpy.scenario.step_executor import bind_parameters
 
 DRAWS = 1500
 

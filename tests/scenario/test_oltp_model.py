@@ -8,8 +8,8 @@ from ycsbpy.cli.app import app
 from ycsbpy.config.builtin_workloads import SYSBENCH_TESTS
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.scenario.rehearsal import DryRun
-from ycsbpy.scenario.steps import call_sync_step
+from ycsbpy.scenario.simulation import DryRun
+from ycsbpy.scenario.step_executor import call_sync_step
 
 ZIPF = [rank**-0.8 for rank in range(1, 1001)]
 

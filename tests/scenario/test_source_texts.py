@@ -3,7 +3,7 @@
 import pytest
 
 from ycsbpy.scenario.script import Script
-from ycsbpy.scenario.source_texts import literals_checksum
+from ycsbpy.scenario.source_literals import literals_checksum
 
 FILES = {
     "shop.py": '''

@@ -172,7 +172,7 @@ class SessionFactory(ABC):
     continues_after_errors = False
     """Whether ``begin(is_expected=…)`` returns a transaction that can continue after an expected error."""
     merges_inserts = False
-    """Whether ``begin`` can return a transaction that merges the inserts of a load batch (``scenario/blocks.py``)."""
+    """Whether ``begin`` can return a transaction that merges the inserts of a load batch (``scenario/batch_loader.py``)."""
 
     @abstractmethod
     def session(self) -> Session: ...

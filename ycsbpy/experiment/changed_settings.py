@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.report.document import read_document
+from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import upgrade_stored_settings
-from ycsbpy.scenario.model_identity import CHECKSUM_PROPERTY
 from ycsbpy.tables.description import Manifest, is_explicit
 
 if TYPE_CHECKING:

@@ -21,8 +21,8 @@ from ycsbpy.ops import Phase
 from ycsbpy.report.named_document import differing_settings
 from ycsbpy.report.sweep.comparability import DATA_SIZE_PROPERTIES
 from ycsbpy.report.sweep.variants import variant_name
+from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import ScenarioConfig
-from ycsbpy.scenario.model_identity import CHECKSUM_PROPERTY
 from ycsbpy.tables.description import Manifest
 from ycsbpy.wording import format_count
 

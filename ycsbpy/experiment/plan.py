@@ -30,9 +30,9 @@ from ycsbpy.jobs.offline_checks import check_job
 from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep.variants import WORKLOAD_VARIABLE, variant_name
+from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinIdentity, find_builtin_identity
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
-from ycsbpy.scenario.model_identity import CHECKSUM_PROPERTY, BuiltinIdentity, find_builtin_identity
 from ycsbpy.scenario.workers_property import WORKERS_PROPERTY, workers_setting
 from ycsbpy.tables.description import manifest_properties
 from ycsbpy.tables.which_life import lifecycle_for

@@ -20,7 +20,7 @@ from ycsbpy.errors import ClusterError
 from ycsbpy.fleet.worker_process import FRAME_HEADER
 from ycsbpy.fleet.worker_state import WorkerLink
 from ycsbpy.processes.open_files import raise_file_limit
-from ycsbpy.scenario.own_modules import ScenarioModules
+from ycsbpy.scenario.module_isolation import ScenarioModules
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence

@@ -21,9 +21,9 @@ from ycsbpy.runner.driver_calls import (
 from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
 from ycsbpy.runner.python_delays import EventLoopWatch
 from ycsbpy.runner.read_modify_write import with_read_update_timing
-from ycsbpy.scenario.awaits import detect_missing_awaits
 from ycsbpy.scenario.client_count import override_client_count
 from ycsbpy.scenario.db import CLIENT_NUMBER
+from ycsbpy.scenario.missing_awaits import detect_missing_awaits
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:

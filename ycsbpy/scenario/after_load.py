@@ -7,8 +7,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from ycsbpy.measure.statement_progress import report_elapsed_time, run_concurrently
+from ycsbpy.scenario.hooks import call_hook_with_db, unmeasured_db
 from ycsbpy.scenario.traits import for_each_arguments
-from ycsbpy.scenario.unmeasured import call_hook_with_db, unmeasured_db
 
 if TYPE_CHECKING:
     from collections.abc import Callable

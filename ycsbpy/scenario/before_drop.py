@@ -18,7 +18,7 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import ClusterError, RunError
 from ycsbpy.scenario.db import Db
-from ycsbpy.scenario.unmeasured import call_hook_with_db, unmeasured_db
+from ycsbpy.scenario.hooks import call_hook_with_db, unmeasured_db
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine

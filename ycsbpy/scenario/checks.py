@@ -10,8 +10,8 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import ClusterError, DataIntegrityError, RunError, YcsbpyError
 from ycsbpy.measure.statement_progress import report_elapsed_time
 from ycsbpy.scenario.db import Db, database_failure, is_script_error
-from ycsbpy.scenario.steps import bind_parameters, exception_text
-from ycsbpy.scenario.unmeasured import call_and_check, unmeasured_db
+from ycsbpy.scenario.hooks import call_and_check, unmeasured_db
+from ycsbpy.scenario.step_executor import bind_parameters, exception_text
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -14,17 +14,17 @@ from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.values import Kind, format_value, printable
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.scenario import traits
-from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES, Step, validate_transaction_mode, validate_weight
-from ycsbpy.scenario.load_config import DEFAULT_BATCH_SIZE_ORIGIN, LoadConfig
-from ycsbpy.scenario.model_identity import (
+from ycsbpy.scenario.builtin_identity import (
     BUILTIN_IDENTITIES,
     CHECKSUM_PROPERTY,
     find_builtin_by_checksum,
     find_builtin_identity,
 )
+from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES, Step, validate_transaction_mode, validate_weight
+from ycsbpy.scenario.load_config import DEFAULT_BATCH_SIZE_ORIGIN, LoadConfig
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, load_scenario
 from ycsbpy.scenario.signatures import check_signature
-from ycsbpy.scenario.steps import bind_parameters, call_sync_step
+from ycsbpy.scenario.step_executor import bind_parameters, call_sync_step
 from ycsbpy.scenario.workers_property import AUTO, WORKERS_PROPERTY, workers_property, workers_setting
 
 if TYPE_CHECKING:

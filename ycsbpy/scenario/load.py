@@ -16,11 +16,11 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.load_steps import LoadStepSize, operations_to_records
 from ycsbpy.ops import Operation, Outcome, Phase
+from ycsbpy.scenario.batch_loader import BatchLoader
 from ycsbpy.scenario.batch_order import StripedOrder
-from ycsbpy.scenario.blocks import BatchLoader
-from ycsbpy.scenario.repeating import IdempotentTable
+from ycsbpy.scenario.idempotent_db import IdempotentTable
+from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle
 from ycsbpy.scenario.step_order import StepOrder
-from ycsbpy.scenario.steps import StepExecutor, bind_parameters, make_table_handle
 from ycsbpy.scenario.workload import ScenarioWorkload
 
 if TYPE_CHECKING:

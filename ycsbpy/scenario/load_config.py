@@ -89,7 +89,7 @@ class LoadConfig(ConfigWithWorkload):
         return max(1, self._full_batch_size(numbered) * size // largest)
 
     def _full_batch_size(self, numbered: NumberedStep) -> int:
-        from ycsbpy.scenario.blocks import batch_size_for
+        from ycsbpy.scenario.batch_loader import batch_size_for
 
         return self._declared_batch_sizes().get(numbered.step.name) or batch_size_for(len(numbered.numbers))
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.errors import UsageError
 from ycsbpy.scenario.definition import MAX_STEP_RECORDS
 from ycsbpy.scenario.script import source_location_of
-from ycsbpy.scenario.steps import call_sync_step
+from ycsbpy.scenario.step_executor import call_sync_step
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config

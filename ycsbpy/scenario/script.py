@@ -18,7 +18,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError, YcsbpyError
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.scenario.definition import Scenario
-from ycsbpy.scenario.own_modules import ScenarioModules
+from ycsbpy.scenario.module_isolation import ScenarioModules
 
 if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Function

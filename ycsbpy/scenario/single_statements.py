@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.channels import Rows
 from ycsbpy.drivers.call_sites import record_call_site
 from ycsbpy.drivers.engine_adapter import SingleStatementOperation
+from ycsbpy.scenario.builtin_identity import find_builtin_identity
 from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES
-from ycsbpy.scenario.model_identity import find_builtin_identity
-from ycsbpy.scenario.steps import bind_parameters, result_of_exception
+from ycsbpy.scenario.step_executor import bind_parameters, result_of_exception
 
 if TYPE_CHECKING:
     from ycsbpy._native.workload import DrawSource

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import format_value
 from ycsbpy.errors import RunError
+from ycsbpy.scenario.hooks import call_hook_with_db, unmeasured_db
 from ycsbpy.scenario.load_config import DETECTED_SIZE_ORIGIN
 from ycsbpy.scenario.traits import external_tables_parameter
-from ycsbpy.scenario.unmeasured import call_hook_with_db, unmeasured_db
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config

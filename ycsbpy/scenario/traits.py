@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config.values import format_value, printable
 from ycsbpy.errors import UsageError
-from ycsbpy.scenario.steps import call_sync_step, table_names
+from ycsbpy.scenario.step_executor import call_sync_step, table_names
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence

@@ -13,16 +13,16 @@ from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import KIND_NAMES, Phase
+from ycsbpy.scenario.builtin_identity import find_builtin_identity
 from ycsbpy.scenario.checks import run_checks
-from ycsbpy.scenario.dry_run import dry_run_lines
-from ycsbpy.scenario.fitting_databases import advise_databases
-from ycsbpy.scenario.known_statements import ROW_COUNT_ONLY_SCENARIOS, find_statements
-from ycsbpy.scenario.model_identity import find_builtin_identity
-from ycsbpy.scenario.rehearsal import ALL_APIS, DryRun
+from ycsbpy.scenario.database_advice import advise_databases
+from ycsbpy.scenario.dry_run_output import dry_run_lines
+from ycsbpy.scenario.hooks import call_hook, connect_clients
 from ycsbpy.scenario.script import Script
+from ycsbpy.scenario.simulation import ALL_APIS, DryRun
 from ycsbpy.scenario.single_statements import single_statements
-from ycsbpy.scenario.steps import StepExecutor, bind_parameters, make_table_handle, table_names
-from ycsbpy.scenario.unmeasured import call_hook, connect_clients
+from ycsbpy.scenario.statement_discovery import ROW_COUNT_ONLY_SCENARIOS, find_statements
+from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle, table_names
 from ycsbpy.workload.base import Workload
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ycsbpy.ops import Operation, Result
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.load_config import LoadConfig
-    from ycsbpy.scenario.rehearsal import CommandCheck, SimulatedOperation
+    from ycsbpy.scenario.simulation import CommandCheck, SimulatedOperation
 
 __all__ = ["ScenarioWorkload"]
 

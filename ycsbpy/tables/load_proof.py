@@ -5,7 +5,7 @@ or a batch log that is committed together with the records. After a possible fai
 its checkpoint to the start.
 
 Without the log, ``--resume`` must rewrite records that may already exist. It then rejects every call that is not
-idempotent (``scenario/repeating.py``).
+idempotent (``scenario/idempotent_db.py``).
 """
 
 from __future__ import annotations

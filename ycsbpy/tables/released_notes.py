@@ -11,7 +11,7 @@ import json
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.scenario.source_texts import collect_literals
+from ycsbpy.scenario.source_literals import collect_literals
 from ycsbpy.tables.created_note import CreatedObjects, SchemaStage
 from ycsbpy.tables.kept_note import KeepReason
 

@@ -10,8 +10,8 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from ycsbpy.ops import Phase
-from ycsbpy.scenario.rehearsal import DryRun
 from ycsbpy.scenario.script import Script
+from ycsbpy.scenario.simulation import DryRun
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection

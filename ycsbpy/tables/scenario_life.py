@@ -15,11 +15,11 @@ from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.scenario.after_load import call_after_load
 from ycsbpy.scenario.before_drop import drop_with_hooks
 from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.scenario.hooks import call_hook
 from ycsbpy.scenario.load import ScenarioLoad
 from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
 from ycsbpy.scenario.table_size import with_detected_size
 from ycsbpy.scenario.traits import advice_on_tables, key_ranges, partial_load_parameters
-from ycsbpy.scenario.unmeasured import call_hook
 from ycsbpy.tables.created_note import CreatedObjects
 from ycsbpy.tables.description import CREATED_OBJECTS_ENTRY, DROP_MARKER, MANIFEST_ENTRY
 from ycsbpy.tables.emptied_note import record_load_end, record_run_end, record_run_start

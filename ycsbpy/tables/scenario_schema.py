@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.scenario_tables import SchemaHook
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.scenario.model_identity import find_builtin_identity
-from ycsbpy.scenario.source_texts import collect_literals, literals_checksum
+from ycsbpy.scenario.builtin_identity import find_builtin_identity
+from ycsbpy.scenario.source_literals import collect_literals, literals_checksum
 from ycsbpy.tables.created_note import SchemaStage
 from ycsbpy.tables.description import is_explicit, manifest_properties
 from ycsbpy.tables.kept_note import KeepReason

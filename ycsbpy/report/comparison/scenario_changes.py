@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ycsbpy.report.named_document import differing_settings
-from ycsbpy.scenario.model_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
+from ycsbpy.scenario.builtin_identity import BUILTIN_IDENTITIES, CHECKSUM_PROPERTY
 from ycsbpy.scenario.script import Script, load_scenario
 
 if TYPE_CHECKING:

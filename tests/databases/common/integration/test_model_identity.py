@@ -17,7 +17,7 @@ from shared_servers import on
 
 import ycsbpy
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
-from ycsbpy.scenario.model_identity import BUILTIN_IDENTITIES
+from ycsbpy.scenario.builtin_identity import BUILTIN_IDENTITIES
 from ycsbpy.scenario.script import Script
 
 WORK = json.loads((Path(__file__).parents[3] / "released" / "model-work.json").read_text())

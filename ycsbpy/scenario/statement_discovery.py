@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 from ycsbpy._native.channels import Rows
 from ycsbpy._native.workload import DrawSource
 from ycsbpy.ops import Phase
+from ycsbpy.scenario.builtin_identity import BUILTIN_IDENTITIES
 from ycsbpy.scenario.expected import Rollback
-from ycsbpy.scenario.model_identity import BUILTIN_IDENTITIES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -10,8 +10,8 @@ from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.scenario.rehearsal import ALL_APIS, DryRun, may_need_server
-from ycsbpy.scenario.steps import table_names
+from ycsbpy.scenario.simulation import ALL_APIS, DryRun, may_need_server
+from ycsbpy.scenario.step_executor import table_names
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.load_config import LoadConfig
-    from ycsbpy.scenario.rehearsal import CommandCheck, RecordedCall, SimulatedOperation
+    from ycsbpy.scenario.simulation import CommandCheck, RecordedCall, SimulatedOperation
     from ycsbpy.workload.base import Workload
 
 __all__ = ["dry_run_lines"]

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
 from ycsbpy.ops import Phase
-from ycsbpy.scenario.rehearsal import DryRun
+from ycsbpy.scenario.simulation import DryRun
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config

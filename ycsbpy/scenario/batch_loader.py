@@ -20,7 +20,7 @@ from ycsbpy.measure.skipped_records import SKIPPED_RECORDS
 from ycsbpy.ops import Outcome, Phase
 from ycsbpy.scenario.db import raise_unhandled_errors
 from ycsbpy.scenario.expected import match_expected_error
-from ycsbpy.scenario.steps import StepExecutor
+from ycsbpy.scenario.step_executor import StepExecutor
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator

@@ -15,7 +15,6 @@ from ycsbpy.drivers.sessions import SessionFactory, StatementError
 from ycsbpy.errors import NotSupportedError, UsageError, did_you_mean
 from ycsbpy.measure.script_errors import ScriptErrorResult
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.scenario.awaits import CURRENT_CLIENT
 from ycsbpy.scenario.cancellation import fail_on_inner_cancellation
 from ycsbpy.scenario.client_count import TOTAL_CLIENT_COUNT
 from ycsbpy.scenario.db import (
@@ -28,7 +27,8 @@ from ycsbpy.scenario.db import (
 )
 from ycsbpy.scenario.definition import validate_table_names
 from ycsbpy.scenario.expected import NOTHING_TO_ROLL_BACK, ROLLBACK, Rollback
-from ycsbpy.scenario.repeating import IdempotentDb, IdempotentTable
+from ycsbpy.scenario.idempotent_db import IdempotentDb, IdempotentTable
+from ycsbpy.scenario.missing_awaits import CURRENT_CLIENT
 from ycsbpy.scenario.script import format_error_with_location, source_file_of, source_location_of
 from ycsbpy.scenario.settings import CallSettings
 from ycsbpy.scenario.unawaited import unawaited_line

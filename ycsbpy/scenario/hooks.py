@@ -12,10 +12,10 @@ from ycsbpy.config.values import printable
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import READ_ONLY_HOOK_MESSAGE
 from ycsbpy.errors import ClusterError, RunError, UsageError
-from ycsbpy.scenario.awaits import detect_missing_awaits
 from ycsbpy.scenario.cancellation import fail_on_inner_cancellation
 from ycsbpy.scenario.db import Db, TableHandle, database_failure, is_script_error, raise_unhandled_errors
-from ycsbpy.scenario.steps import bind_parameters, exception_text, make_table_handle
+from ycsbpy.scenario.missing_awaits import detect_missing_awaits
+from ycsbpy.scenario.step_executor import bind_parameters, exception_text, make_table_handle
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -19,8 +19,8 @@ from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.sessions import NO_KEY_VALUE_API_MESSAGE
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, Outcome, Phase, Result
-from ycsbpy.scenario.awaits import detect_missing_awaits
-from ycsbpy.scenario.steps import StepExecutor, bind_parameters, make_table_handle
+from ycsbpy.scenario.missing_awaits import detect_missing_awaits
+from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle
 from ycsbpy.scenario.traits import for_each_arguments
 
 if TYPE_CHECKING:
