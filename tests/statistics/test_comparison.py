@@ -17,7 +17,7 @@ from ycsbpy.statistics.comparison import (
     estimate_run_metrics,
     significance_level,
 )
-from ycsbpy.statistics.student import critical_value
+from ycsbpy.statistics.student_t import critical_value
 
 LEVEL = significance_level(1)
 DESIGNS = [(1, 1), (2, 1), (3, 1), (10, 1), (3, 3)]

@@ -12,7 +12,7 @@ SLO::
 
 The search doubles the rate until an SLO is missed. Then it runs steps at the estimated capacity until the estimate is
 narrow, and sustains the resulting rate for half a minute. No step decides alone: all contribute to one estimate (see
-``crossing.py``).
+``capacity_estimate.py``).
 
 If most late operations fall into a few seconds, a last step at a lower rate finds out why. A cluster that is merely
 saturated has hardly any late operations there. A cluster that stalls now and then still has them, and the result then
@@ -27,12 +27,12 @@ from enum import Enum
 from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.statistics.crossing import CapacityEstimator, StepCounts
+from ycsbpy.statistics.capacity_estimate import CapacityEstimator, StepCounts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.statistics.crossing import CapacityQuantiles
+    from ycsbpy.statistics.capacity_estimate import CapacityQuantiles
 
 __all__ = ["CapacitySearch", "SearchEndReason", "SearchResult", "SearchStep"]
 

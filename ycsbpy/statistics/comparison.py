@@ -21,7 +21,7 @@ from statistics import NormalDist, fmean, stdev
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ycsbpy.statistics.spread_prior import SPREAD_FACTORS, SpreadPrior, normalize_log_weights
-from ycsbpy.statistics.student import critical_value
+from ycsbpy.statistics.student_t import critical_value
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
