@@ -34,8 +34,8 @@ from ycsbpy.databases.tikv.catalog import TikvCatalog
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.pre_split import split_and_scatter
 from ycsbpy.drivers.memory import MemoryDriver
-from ycsbpy.tables.deletion import TableDropper
-from ycsbpy.tables.description import Manifest
+from ycsbpy.tables.actions.drop import TableDropper
+from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.workload.boundaries import region_boundaries
 from ycsbpy.workload.core import CoreWorkload
 

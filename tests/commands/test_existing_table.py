@@ -19,7 +19,7 @@ from ycsbpy.jobs.finalize import with_resume_advice
 from ycsbpy.jobs.job import Job
 from ycsbpy.measure.count_types import ErrorCount
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.tables.description import apply_manifest, manifest_properties
+from ycsbpy.tables.metadata.manifest import apply_manifest, manifest_properties
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

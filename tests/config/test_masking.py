@@ -20,8 +20,8 @@ from ycsbpy.config.values import Kind, printable
 from ycsbpy.errors import PropertyError, UsageError
 from ycsbpy.experiment.plan import SweepOptions, SweepPlan
 from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.tables.description import Manifest, apply_manifest, manifest_properties
-from ycsbpy.tables.load_parts import LoadPart
+from ycsbpy.tables.metadata.load_parts import LoadPart
+from ycsbpy.tables.metadata.manifest import Manifest, apply_manifest, manifest_properties
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -16,7 +16,7 @@ from ycsbpy.observe.events import with_recovery
 from ycsbpy.ops import Outcome, Result
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.stop import NO_PROGRESS
-from ycsbpy.tables import outage
+from ycsbpy.tables.progress import outage
 from ycsbpy.testing import VirtualClock
 
 SECOND = 10**9

@@ -10,7 +10,7 @@ from ycsbpy.databases.tidb.pre_split import _key_at
 from ycsbpy.errors import UsageError
 from ycsbpy.measure.statement_progress import run_concurrently
 from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.tables.which_life import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
 
 
 @pytest.mark.parametrize(

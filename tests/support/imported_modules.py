@@ -6,7 +6,12 @@ import sys
 from typing import NamedTuple
 
 NOT_IN_A_PLAIN_RUN = (
-    *("ycsbpy.scenario.config", "ycsbpy.scenario.definition", "ycsbpy.scenario.script", "ycsbpy.tables.scenario_life"),
+    *(
+        "ycsbpy.scenario.config",
+        "ycsbpy.scenario.definition",
+        "ycsbpy.scenario.script",
+        "ycsbpy.tables.lifecycle.scenario",
+    ),
     *(
         "ycsbpy.fleet.worker_pool",
         "ycsbpy.report.page",

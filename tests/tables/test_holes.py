@@ -10,10 +10,10 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.tables import holes
-from ycsbpy.tables.holes import AcknowledgedRecords, LostRecordSearch
-from ycsbpy.tables.load_parts import LoadPart
-from ycsbpy.tables.suspects import SuspectRanges
+from ycsbpy.tables.metadata.load_parts import LoadPart
+from ycsbpy.tables.metadata.suspect_ranges import SuspectRanges
+from ycsbpy.tables.records import lost_records
+from ycsbpy.tables.records.lost_records import AcknowledgedRecords, LostRecordSearch
 from ycsbpy.workload.core import CoreWorkload
 
 STRETCH = 300
@@ -84,8 +84,8 @@ def test_a_weak_sign_leads_to_the_whole_hole(suspects, runs):
 
 
 def test_the_end_of_a_huge_hole_is_found_by_jumps(monkeypatch):
-    monkeypatch.setattr(holes, "_MAX_EXHAUSTIVE_READS", 1000)
-    monkeypatch.setattr(holes, "_READ_BATCH_SIZE", 16)
+    monkeypatch.setattr(lost_records, "_MAX_EXHAUSTIVE_READS", 1000)
+    monkeypatch.setattr(lost_records, "_READ_BATCH_SIZE", 16)
     driver = AllBut(range(99 * 10**7, 10**9))
     found = search(driver, SuspectRanges.at_records(10**9), range(10**9))
     [hole] = found.ranges
@@ -95,7 +95,7 @@ def test_the_end_of_a_huge_hole_is_found_by_jumps(monkeypatch):
 
 
 def test_reads_that_fail_are_repeated_and_never_count_as_missing(monkeypatch):
-    monkeypatch.setattr(holes, "_RETRY_PAUSES_S", (0, 0))
+    monkeypatch.setattr(lost_records, "_RETRY_PAUSES_S", (0, 0))
     found = search(AllBut({7}, failures=3), SuspectRanges.at_records(9), range(10))
     assert str(found) == "1 acknowledged record is gone (number 7)"
     with pytest.raises(ClusterError, match="connection_lost"):

@@ -12,7 +12,7 @@ from ycsbpy.config import make_config
 from ycsbpy.drivers.memory import MemoryDriver, MemoryTables
 from ycsbpy.errors import ClusterError
 from ycsbpy.ops import Outcome, Phase, Result
-from ycsbpy.tables.insert_position import LOOKAHEAD_OFFSETS, MIN_UNUSED_RECORDS, first_unused_record
+from ycsbpy.tables.records.lookup import LOOKAHEAD_OFFSETS, MIN_UNUSED_RECORDS, first_unused_record
 from ycsbpy.workload.core import CoreWorkload
 
 VALUES: dict[str, Any] = {"recordcount": 100, "fieldcount": 1, "fieldlength": 3}

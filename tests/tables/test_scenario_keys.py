@@ -6,7 +6,7 @@ import ycsbpy
 from ycsbpy.ops import Phase
 from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.simulation import DryRun
-from ycsbpy.tables.scenario_keys import key_pattern
+from ycsbpy.tables.scenarios.key_patterns import key_pattern
 
 FOREIGN = [b"abc", b"9f:meta", b"flag", b"Alice", b"id:1", b"result", b"session:9f", b"accounts"]
 

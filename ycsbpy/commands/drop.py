@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.jobs.database import Database, make_database
 from ycsbpy.jobs.event_loop import run_blocking
-from ycsbpy.tables.deletion import Dropped, TableDropper
-from ycsbpy.tables.which_life import lifecycle_for, open_table
+from ycsbpy.tables.actions.drop import Dropped, TableDropper
+from ycsbpy.tables.lifecycle.factory import lifecycle_for, open_table
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:

@@ -43,8 +43,8 @@ from ycsbpy.runner.run_problems import (
 )
 from ycsbpy.runner.stop import StopSignal
 from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
-from ycsbpy.tables.extent import workload_after_deletes
-from ycsbpy.tables.insert_position import first_unused_record
+from ycsbpy.tables.actions.record_range import workload_after_deletes
+from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.wording import format_count, format_latency
 from ycsbpy.workload.given_table import copy_table_override
 

@@ -16,8 +16,8 @@ from ycsbpy.jobs.strict_checks import RecordMismatch, strict_result, workload_fr
 from ycsbpy.jobs.table_queries import fetch_expected_records, fetch_table_config
 from ycsbpy.measure.problems import ProblemKind
 from ycsbpy.report.storage.overwrite_checks import files_with_role
-from ycsbpy.tables.extent import ExpectedRecords
-from ycsbpy.tables.loaded_records import check_load_complete
+from ycsbpy.tables.actions.record_range import ExpectedRecords
+from ycsbpy.tables.checks.before_run import check_load_complete
 from ycsbpy.wording import format_count
 from ycsbpy.workload.gaps import RecordGaps
 from ycsbpy.workload.registry import CLOSED_ECONOMY, CORE_NAMES, ConfigWithWorkload, make_workload

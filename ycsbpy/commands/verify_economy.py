@@ -10,7 +10,7 @@ from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, UsageError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.ops import Outcome
-from ycsbpy.tables.loaded_records import check_load_complete
+from ycsbpy.tables.checks.before_run import check_load_complete
 from ycsbpy.workload.closed_economy import INITIAL_BALANCE, balance_of
 from ycsbpy.workload.registry import CLOSED_ECONOMY
 

@@ -1,6 +1,6 @@
 """The interface for managing the tables that a scenario declares with ``tables=``.
 
-These are collections on MongoDB, and key prefixes on Redis. ``tables/ownership.py`` decides which tables a load may
+These are collections on MongoDB, and key prefixes on Redis. ``tables/scenarios/ownership.py`` decides which tables a load may
 fill and a drop may delete. Each method has a timeout, and raises ``ClusterError`` if the database fails.
 """
 

@@ -15,7 +15,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.report.document import read_document
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import upgrade_stored_settings
-from ycsbpy.tables.description import Manifest, is_explicit
+from ycsbpy.tables.metadata.manifest import Manifest, is_explicit
 
 if TYPE_CHECKING:
     from pathlib import Path

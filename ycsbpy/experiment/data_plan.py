@@ -23,7 +23,7 @@ from ycsbpy.report.sweep.comparability import DATA_SIZE_PROPERTIES
 from ycsbpy.report.sweep.variants import variant_name
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
 from ycsbpy.scenario.config import ScenarioConfig
-from ycsbpy.tables.description import Manifest
+from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:

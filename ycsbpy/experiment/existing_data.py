@@ -9,9 +9,9 @@ from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.errors import ClusterError, UsageError
 from ycsbpy.jobs.table_queries import fetch_manifest, fetch_table_config, is_empty, query_table
 from ycsbpy.scenario.config import ScenarioConfig
-from ycsbpy.tables.created_note import CreatedObjects
-from ycsbpy.tables.description import CREATED_OBJECTS_ENTRY, Manifest, is_explicit
-from ycsbpy.tables.which_life import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.metadata.created_objects import CreatedObjects
+from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_ENTRY, Manifest, is_explicit
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config

@@ -17,7 +17,7 @@ from ycsbpy.jobs.job_files import input_files, measurement_files
 from ycsbpy.report.files import check_writable
 from ycsbpy.report.storage.overwrite_checks import SWEEP_STATE_ROLE, check_distinct, files_with_role
 from ycsbpy.report.sweep.state import CSV_FILE, PAGE_FILE, STATE_FILE, PlannedVariant, SweepState
-from ycsbpy.tables.which_life import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -10,7 +10,7 @@ from ycsbpy.config.masking import legacy_masked
 from ycsbpy.experiment.plan import checksum
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.script import Script
-from ycsbpy.tables.description import is_explicit
+from ycsbpy.tables.metadata.manifest import is_explicit
 
 if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan

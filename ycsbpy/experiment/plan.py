@@ -34,8 +34,8 @@ from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY, BuiltinIdentity,
 from ycsbpy.scenario.config import ScenarioConfig
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.workers_property import WORKERS_PROPERTY, workers_setting
-from ycsbpy.tables.description import manifest_properties
-from ycsbpy.tables.which_life import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.metadata.manifest import manifest_properties
 from ycsbpy.wording import format_count, format_seconds
 
 if TYPE_CHECKING:

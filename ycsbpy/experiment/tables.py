@@ -20,7 +20,7 @@ from ycsbpy.measure.script_errors import ScriptError, filter_script_errors
 from ycsbpy.ops import Phase
 from ycsbpy.report.sweep.state import OwnTable
 from ycsbpy.report.sweep.variants import variant_name
-from ycsbpy.tables.which_life import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.workload.core import CoreWorkload
 from ycsbpy.workload.given_table import with_default_table
 from ycsbpy.workload.registry import make_workload

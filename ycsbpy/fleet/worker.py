@@ -26,7 +26,7 @@ from ycsbpy.processes.shared_limits import WORKERS, WORKERS_ON_HOST
 from ycsbpy.runner.common_start import CommonStart
 from ycsbpy.runner.phase_runner import run_in_process
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
-from ycsbpy.tables.insert_position import first_unused_record
+from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.workload.core import CoreWorkload, insert_tracker
 from ycsbpy.workload.given_table import copy_table_override
 

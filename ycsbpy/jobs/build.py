@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import ClusterError, DriverError, NotSupportedError, UsageError
 from ycsbpy.jobs.job import DeferredConfig, Job
 from ycsbpy.jobs.table_queries import query_table, reads_table_properties, uses_metadata
-from ycsbpy.tables.as_loaded import with_planned_properties, with_table_properties
-from ycsbpy.tables.description import manifest_may_resolve
-from ycsbpy.tables.resume import resume_config
+from ycsbpy.tables.actions.resume import resume_config
+from ycsbpy.tables.actions.table_config import with_planned_properties, with_table_properties
+from ycsbpy.tables.metadata.manifest import manifest_may_resolve
 from ycsbpy.workload.registry import ConfigWithWorkload
 
 if TYPE_CHECKING:

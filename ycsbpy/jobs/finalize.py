@@ -17,7 +17,7 @@ from ycsbpy.report.document import write_document
 from ycsbpy.report.export.measurement_writers import check_outputs
 from ycsbpy.report.files import SavedElsewhereError, check_writable, write_with_fallback
 from ycsbpy.report.storage.overwrite_checks import check_distinct, report_files
-from ycsbpy.tables.which_life import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

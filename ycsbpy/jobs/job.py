@@ -20,7 +20,7 @@ from ycsbpy.measure.objectives import Objective, parse_slos, resolve_slo_operati
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner, Search, run_in_process
-from ycsbpy.tables.which_life import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.workload.gaps import RecordGaps
 from ycsbpy.workload.given_table import table_warnings
 from ycsbpy.workload.namesakes import hide_name_collisions, settings_of

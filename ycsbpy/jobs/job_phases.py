@@ -28,9 +28,9 @@ from ycsbpy.runner.phase_runner import PhaseRequest
 from ycsbpy.runner.phases import run_phase
 from ycsbpy.runner.run_problems import commonest_error
 from ycsbpy.runner.stop import INCOMPLETE_STEP, MISTAKE
-from ycsbpy.tables.load_proof import IdempotencyGuard, why_batch_log_is_unreliable
-from ycsbpy.tables.refill import can_detect_lost_records, plan_repair
-from ycsbpy.tables.which_life import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.progress.repair import can_detect_lost_records, plan_repair
+from ycsbpy.tables.scenarios.resume_point import IdempotencyGuard, why_batch_log_is_unreliable
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ycsbpy.measure.summary import Summary
     from ycsbpy.report.export.measurement_writers import MeasurementWriters
     from ycsbpy.runner.plan import PhasePlan
-    from ycsbpy.tables.load_progress import Checkpointer
+    from ycsbpy.tables.progress.checkpoints import Checkpointer
     from ycsbpy.tables.table import Table
     from ycsbpy.workload.base import Workload
 

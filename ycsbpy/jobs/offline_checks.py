@@ -18,7 +18,7 @@ from ycsbpy.jobs.workload_checks import validate_check_option
 from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
 from ycsbpy.runner.engine_choice import check_python_allowed, engine_unsupported_reason, phase_operation_names
-from ycsbpy.tables.which_life import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.workload.namesakes import settings_of
 
 if TYPE_CHECKING:

@@ -10,9 +10,9 @@ from ycsbpy.config.outages import load_backoff
 from ycsbpy.errors import ClusterError, Interrupted, RunError, UsageError, YcsbpyError
 from ycsbpy.measure.problems import ProblemKind, make_problem
 from ycsbpy.runner.stop import INCOMPLETE_STEP, INTERRUPT
-from ycsbpy.tables.load_in_steps import StepCheckpointer
-from ycsbpy.tables.outage import retry_after_outage
-from ycsbpy.tables.which_life import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.progress.outage import retry_after_outage
+from ycsbpy.tables.scenarios.step_checkpoints import StepCheckpointer
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:

@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING
 from ycsbpy.jobs.ordered_load import finish_load
 from ycsbpy.jobs.server_checks import writer_info
 from ycsbpy.jobs.workload_checks import run_workload_checks
-from ycsbpy.tables.analysis import analyze
-from ycsbpy.tables.deleted_records import track_deletes
-from ycsbpy.tables.deletion import TableDropper
-from ycsbpy.tables.inserted_records import track_inserts
-from ycsbpy.tables.load_check import LoadCheck
-from ycsbpy.tables.losses import detect_data_loss
+from ycsbpy.tables.actions.analyze import analyze
+from ycsbpy.tables.actions.drop import TableDropper
+from ycsbpy.tables.checks.after_load import LoadCheck
+from ycsbpy.tables.checks.after_phase import detect_data_loss
+from ycsbpy.tables.heartbeat import Heartbeat, keep_heartbeat
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.progress.deletes import track_deletes
+from ycsbpy.tables.progress.inserts import track_inserts
 from ycsbpy.tables.table import Table
-from ycsbpy.tables.users import Heartbeat, keep_heartbeat
-from ycsbpy.tables.which_life import lifecycle_for
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
     from ycsbpy.runner.common_start import CommonStart
     from ycsbpy.runner.stop import StopSignal
-    from ycsbpy.tables.load_progress import Checkpointer
+    from ycsbpy.tables.progress.checkpoints import Checkpointer
 
 __all__ = ["RunningJob", "file_write_problem"]
 

@@ -19,14 +19,14 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.ops import Phase
 from ycsbpy.runner.driver_calls import get_custom_calls
 from ycsbpy.runner.phases import check_clients_connect
-from ycsbpy.tables.deleted_records import has_deletes
-from ycsbpy.tables.description import Manifest
-from ycsbpy.tables.extent import adapt_to_remaining_records
-from ycsbpy.tables.insert_position import first_unused_record
-from ycsbpy.tables.load_parts import LoadPart
-from ycsbpy.tables.loaded_records import check_records, lacks_all_records
-from ycsbpy.tables.users import TableWriter, check_no_conflicting_writer, check_not_dropped
-from ycsbpy.tables.which_life import lifecycle_for, open_table
+from ycsbpy.tables.actions.record_range import adapt_to_remaining_records
+from ycsbpy.tables.checks.before_run import check_records, lacks_all_records
+from ycsbpy.tables.heartbeat import TableWriter, check_no_conflicting_writer, check_not_dropped
+from ycsbpy.tables.lifecycle.factory import lifecycle_for, open_table
+from ycsbpy.tables.metadata.load_parts import LoadPart
+from ycsbpy.tables.metadata.manifest import Manifest
+from ycsbpy.tables.progress.deletes import has_deletes
+from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.workload.core import CoreWorkload, initial_records, with_record_range
 from ycsbpy.workload.given_table import copy_table_override
 

@@ -11,9 +11,9 @@ from ycsbpy.errors import ClusterError, DriverError, NoClusterError
 from ycsbpy.jobs.connection import connect_driver
 from ycsbpy.jobs.event_loop import run_blocking
 from ycsbpy.scenario.load_config import LoadConfig
-from ycsbpy.tables.as_loaded import with_table_properties
-from ycsbpy.tables.extent import ExpectedRecords, find_expected_records
-from ycsbpy.tables.which_life import open_table
+from ycsbpy.tables.actions.record_range import ExpectedRecords, find_expected_records
+from ycsbpy.tables.actions.table_config import with_table_properties
+from ycsbpy.tables.lifecycle.factory import open_table
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.drivers.base import Driver, DriverBase, SyncDriver
     from ycsbpy.jobs.job import Notify
-    from ycsbpy.tables.description import Manifest
+    from ycsbpy.tables.metadata.manifest import Manifest
     from ycsbpy.tables.table import Table
 
 __all__ = [

@@ -1,6 +1,6 @@
 """Classifies a table as not loaded, someone else's, lost, incomplete or complete.
 
-The state is derived from the metadata and the database's catalog. ``tables/loaded_records.py`` checks whether numbered
+The state is derived from the metadata and the database's catalog. ``tables/checks/before_run.py`` checks whether numbered
 records actually exist.
 """
 
@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.scenario.load_config import LoadConfig
-from ycsbpy.tables.description import EMPTIED_MARKER
-from ycsbpy.tables.load_in_steps import added_steps_text, unfinished_steps_text
-from ycsbpy.tables.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
-from ycsbpy.tables.load_progress import read_checkpoints
-from ycsbpy.tables.load_proof import reload_advice
-from ycsbpy.tables.scenario_tables import ScenarioCatalog
+from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
+from ycsbpy.tables.metadata.manifest import EMPTIED_MARKER
+from ycsbpy.tables.progress.checkpoints import read_checkpoints
+from ycsbpy.tables.scenarios.catalog import ScenarioCatalog
+from ycsbpy.tables.scenarios.resume_point import reload_advice
+from ycsbpy.tables.scenarios.step_checkpoints import added_steps_text, unfinished_steps_text
 
 if TYPE_CHECKING:
     from ycsbpy.config import Config
-    from ycsbpy.tables.ownership import Ownership
+    from ycsbpy.tables.scenarios.ownership import Ownership
     from ycsbpy.tables.table import Table
 
 __all__ = ["LoadStatus", "TableState", "read_table_state"]

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.leader_reads import force_leader_reads
 from ycsbpy.errors import ClusterError
-from ycsbpy.tables.description import MANIFEST_ENTRY, Manifest
+from ycsbpy.tables.metadata.manifest import MANIFEST_ENTRY, Manifest
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.catalog import Catalog
     from ycsbpy.drivers.scenario_tables import LoadLog
     from ycsbpy.formats import Format
-    from ycsbpy.tables.disturbances import FailoverWatch
+    from ycsbpy.tables.records.failover_watch import FailoverWatch
 
 __all__ = ["Table"]
 

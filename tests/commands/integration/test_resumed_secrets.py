@@ -10,7 +10,7 @@ from ycsbpy.config import load_config
 from ycsbpy.errors import PropertyError
 from ycsbpy.minicluster import MiniCluster
 from ycsbpy.scenario.config import load_config_with_scenario
-from ycsbpy.tables.description import Manifest, apply_manifest
+from ycsbpy.tables.metadata.manifest import Manifest, apply_manifest
 
 SCENARIO = """
 import ycsbpy

@@ -7,8 +7,8 @@ import pytest
 import ycsbpy
 from ycsbpy.errors import DataIntegrityError, NotSupportedError, PropertyError, RunError, UsageError
 from ycsbpy.jobs.table_queries import query_table
-from ycsbpy.tables.description import manifest_properties
-from ycsbpy.tables.load_parts import LoadPart
+from ycsbpy.tables.metadata.load_parts import LoadPart
+from ycsbpy.tables.metadata.manifest import manifest_properties
 
 SHAPE = {"recordcount": 240, "fieldcount": 2, "dataintegrity": True}
 

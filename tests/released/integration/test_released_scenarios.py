@@ -96,7 +96,7 @@ def files_0_7(tmp_path):
 @pytest.fixture
 def restored(shared_servers, kind, files, monkeypatch):
     """A function that restores a dump, and returns its database. Some stored data need that to have its old name."""
-    monkeypatch.setattr("ycsbpy.tables.users.HEARTBEAT_TIMEOUT_S", 0.5)  # the wait for a killed command
+    monkeypatch.setattr("ycsbpy.tables.heartbeat.HEARTBEAT_TIMEOUT_S", 0.5)  # the wait for a killed command
     server = shared_servers.of(kind)
 
     def restore(name, folder=files, database_name=""):

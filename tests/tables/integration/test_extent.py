@@ -5,7 +5,7 @@ import pytest
 import ycsbpy
 from ycsbpy.errors import DataIntegrityError, PropertyError, RunError
 from ycsbpy.jobs.table_queries import query_table
-from ycsbpy.tables.insert_position import records_exist
+from ycsbpy.tables.records.lookup import records_exist
 from ycsbpy.workload.registry import make_workload
 
 pytestmark = pytest.mark.real

@@ -16,7 +16,7 @@ from ycsbpy.jobs.build import build_job
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.jobs.table_queries import query_table
 from ycsbpy.runner.stop import StopSignal
-from ycsbpy.tables import users
+from ycsbpy.tables import heartbeat
 
 pytestmark = pytest.mark.real
 
@@ -25,8 +25,8 @@ INSERTS = {"readproportion": 0, "updateproportion": 0, "insertproportion": 1}
 
 @pytest.fixture(autouse=True)
 def _quick_beats(monkeypatch):
-    monkeypatch.setattr(users, "HEARTBEAT_INTERVAL_S", 0.1)
-    monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 60)
+    monkeypatch.setattr(heartbeat, "HEARTBEAT_INTERVAL_S", 0.1)
+    monkeypatch.setattr(heartbeat, "HEARTBEAT_TIMEOUT_S", 60)
 
 
 def notes(table):
@@ -78,9 +78,9 @@ def test_two_runs_that_insert_are_told_of_shards(table):
 
 
 def test_a_killed_command_blocks_nothing(table, monkeypatch):
-    monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 0.3)
+    monkeypatch.setattr(heartbeat, "HEARTBEAT_TIMEOUT_S", 0.3)
     ycsbpy.load(properties=table, recordcount=10)
-    text = json.dumps(asdict(users.TableWriter("load", is_admitted=True)))
+    text = json.dumps(asdict(heartbeat.TableWriter("load", is_admitted=True)))
     query_table("tikv", ycsbpy.make_config(table), None, lambda _, opened: opened.write("user-1", text), None)
     assert ycsbpy.drop(properties=table).deleted == 10
     assert notes(table) == {}

@@ -14,7 +14,7 @@ from ycsbpy.config.properties import MAX_PRE_SPLIT
 from ycsbpy.databases.mysql.table_design import NONCLUSTERED
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.jobs.offline_checks import job_intent
-from ycsbpy.tables.which_life import lifecycle_for
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.wording import format_count
 from ycsbpy.workload.boundaries import (
     DEFAULT_STORE_COUNT,

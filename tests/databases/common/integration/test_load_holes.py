@@ -13,8 +13,9 @@ from shared_servers import FIVE_DATABASES, TIKV, on
 import ycsbpy
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import ClusterError
-from ycsbpy.tables import holes, load_check
-from ycsbpy.tables.load_progress import Checkpointer
+from ycsbpy.tables.checks import after_load
+from ycsbpy.tables.progress.checkpoints import Checkpointer
+from ycsbpy.tables.records import lost_records
 
 SHAPE = {"recordcount": 400, "insertorder": "ordered", "fieldcount": 1, "threadcount": 4}
 HOLE = [200, 203, 204]
@@ -23,11 +24,11 @@ HOLE = [200, 203, 204]
 
 @pytest.fixture(autouse=True)
 def _short_stretches(monkeypatch):
-    monkeypatch.setattr(holes, "_MIN_SEARCH_MARGIN", 32)
-    monkeypatch.setattr(holes, "_READ_BATCH_SIZE", 16)
-    monkeypatch.setattr(holes, "_LOOKBACK_DISTANCES", [])
-    monkeypatch.setattr(holes, "_RETRY_PAUSES_S", (0,))
-    monkeypatch.setattr(load_check, "_REPLICA_LAG_PAUSES_S", (0,))
+    monkeypatch.setattr(lost_records, "_MIN_SEARCH_MARGIN", 32)
+    monkeypatch.setattr(lost_records, "_READ_BATCH_SIZE", 16)
+    monkeypatch.setattr(lost_records, "_LOOKBACK_DISTANCES", [])
+    monkeypatch.setattr(lost_records, "_RETRY_PAUSES_S", (0,))
+    monkeypatch.setattr(after_load, "_REPLICA_LAG_PAUSES_S", (0,))
 
 
 @pytest.fixture
@@ -76,8 +77,8 @@ def test_other_commands_tell_of_a_noted_hole(server, table, losing):
 
 @on(Redis)
 def test_an_undisturbed_load_reads_only_its_sample(server, table, monkeypatch):
-    monkeypatch.setattr("ycsbpy.tables.disturbances._STALL_THRESHOLD_NS", 10**12)
-    monkeypatch.setattr(holes, "records_exist", None)
+    monkeypatch.setattr("ycsbpy.tables.records.failover_watch._STALL_THRESHOLD_NS", 10**12)
+    monkeypatch.setattr(lost_records, "records_exist", None)
     invoke(server, "load", table=table, **SHAPE)
 
 
@@ -87,7 +88,7 @@ def test_a_disturbed_load_that_cannot_be_read_is_no_success(server, table, losin
         raise ClusterError("no response")
 
     with monkeypatch.context() as patched:
-        patched.setattr(holes, "records_exist", fail)
+        patched.setattr(lost_records, "records_exist", fail)
         assert "Load not checked: connections broke" in said(server, "load", 1, table=table, **SHAPE)
     assert "3 acknowledged records are gone" in said(server, "load --resume", table=table)
     assert is_whole(server, table)

@@ -96,7 +96,7 @@ on_all = on(TIKV, MariaDB, PostgreSQL, Redis, Etcd, MongoDB)
 @pytest.fixture
 def shop(server, table, tmp_path, monkeypatch):
     """The flag that names the scenario's file."""
-    monkeypatch.setattr("ycsbpy.tables.users.HEARTBEAT_TIMEOUT_S", 1.5)  # the wait for a killed command
+    monkeypatch.setattr("ycsbpy.tables.heartbeat.HEARTBEAT_TIMEOUT_S", 1.5)  # the wait for a killed command
     text = SHOP.replace("NAME", table).replace("DATABASE", server.database).replace("FOLDER", str(tmp_path))
     (tmp_path / "shop.py").write_text(text)
     return f"-P {tmp_path / 'shop.py'}"

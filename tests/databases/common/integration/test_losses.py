@@ -14,9 +14,11 @@ from shared_servers import FIVE_DATABASES, TIKV, on
 
 import ycsbpy
 from ycsbpy.errors import ClusterError
-from ycsbpy.tables import analysis, load_check, losses, users
-from ycsbpy.tables.deletion import TableDropper
-from ycsbpy.tables.load_progress import Checkpointer
+from ycsbpy.tables import heartbeat
+from ycsbpy.tables.actions import analyze
+from ycsbpy.tables.actions.drop import TableDropper
+from ycsbpy.tables.checks import after_load, after_phase
+from ycsbpy.tables.progress.checkpoints import Checkpointer
 
 NONE = {"readproportion": 0, "updateproportion": 0}
 DELETES = {**NONE, "deleteproportion": 1}
@@ -93,7 +95,7 @@ def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_kill
     async def write(_, opened):
         await opened.write("deletes", '{"format": 1, "oldest": 5}')
         if was_killed:
-            await opened.write("user-1", json.dumps(asdict(users.TableWriter("run", numbers=True))))
+            await opened.write("user-1", json.dumps(asdict(heartbeat.TableWriter("run", numbers=True))))
 
     ask(server, loaded, write)
     lose(server, loaded, range(20))
@@ -106,7 +108,7 @@ def test_the_note_of_an_earlier_release_excuses_no_loss(server, loaded, was_kill
 @pytest.mark.parametrize("other", ["drop --yes", "load -p dropdata=true -p fieldcount=2 -p recordcount=5"])
 @pytest.mark.each_value_once
 def test_a_load_that_stood_still_stops_if_its_table_was_taken(server, table, other, monkeypatch):
-    monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 0.2)
+    monkeypatch.setattr(heartbeat, "HEARTBEAT_TIMEOUT_S", 0.2)
     with started(server, "load --target 20", table=table, **{**SHAPE, "recordcount": 10_000}) as load:
         assert until(lambda: any('"is_admitted": true' in text for text in notes(server, table).values()))
         load.send_signal(signal.SIGSTOP)
@@ -124,7 +126,7 @@ async def lose_everything(table):
 
 
 async def lose_the_last_writes(table):
-    [name] = users.table_writers(table)
+    [name] = heartbeat.table_writers(table)
     await table.catalog.write_note(table.name, name, json.dumps({**json.loads(table.metadata[name]), "written_s": 1.0}))
 
 
@@ -141,8 +143,8 @@ def test_a_load_tells_if_the_database_loses_its_notes(server, table, loss, exit_
 
     end = Checkpointer.end
     monkeypatch.setattr(Checkpointer, "end", end_with_loss)
-    monkeypatch.setattr(users.Heartbeat, "beat", lambda _: asyncio.sleep(0))
-    monkeypatch.setattr(users, "HEARTBEAT_INTERVAL_S", 0.05)
+    monkeypatch.setattr(heartbeat.Heartbeat, "beat", lambda _: asyncio.sleep(0))
+    monkeypatch.setattr(heartbeat, "HEARTBEAT_INTERVAL_S", 0.05)
     assert why in said(server, "load", exit_code, table=table, recordcount=5)
 
 
@@ -153,9 +155,9 @@ def test_a_load_without_notes_looks_at_its_records(server, table, monkeypatch):
         await driver.delete(table, b"user0")
         return await look(driver, *arguments)
 
-    look = load_check.sample_missing_fraction
-    monkeypatch.setattr(load_check, "sample_missing_fraction", look_after_loss)
-    monkeypatch.setattr(load_check, "_REPLICA_LAG_PAUSES_S", (0, 0))
+    look = after_load.sample_missing_fraction
+    monkeypatch.setattr(after_load, "sample_missing_fraction", look_after_loss)
+    monkeypatch.setattr(after_load, "_REPLICA_LAG_PAUSES_S", (0, 0))
     output = said(server, "load --ignore-manifest", 1, table=table, **{**SHAPE, "recordcount": 10})
     assert "Records lost: 1 acknowledged record is gone (number 0); load the table again" in output
 
@@ -229,7 +231,7 @@ def test_only_the_last_shard_updates_the_statistics_and_shows_that(server, table
         return type(opened.catalog)
 
     monkeypatch.setattr(ask(server, table, catalog_class), "analyze", lambda *_: asyncio.sleep(0.01))
-    monkeypatch.setattr(analysis, "_PROGRESS_DELAY_S", 0.001)
+    monkeypatch.setattr(analyze, "_PROGRESS_DELAY_S", 0.001)
     outputs = [said(server, f"load --seed 1 --shard {shard}/3", table=table, recordcount=9) for shard in (0, 2, 1)]
     assert ["updating the statistics" in output for output in outputs] == [False, False, True]
 
@@ -241,7 +243,7 @@ def test_a_run_says_that_another_program_has_emptied_its_table(server, table, mo
     async def emptying(job, driver, *arguments):
         for number in range(5):
             await driver.delete(table, b"user%d" % number)
-        return await losses.detect_data_loss(job, driver, *arguments)
+        return await after_phase.detect_data_loss(job, driver, *arguments)
 
     lose(server, table, [2, 3])
     reads = {"table": table, "operationcount": 50, "readproportion": 1, "updateproportion": 0, "seed": 1}

@@ -15,7 +15,7 @@ from ycsbpy.drivers.catalog import Catalog
 from ycsbpy.drivers.registry import driver_class, driver_properties
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.table_queries import query_table
-from ycsbpy.tables import users
+from ycsbpy.tables import heartbeat
 
 on_all = on(TIKV, *FIVE_DATABASES)
 SHAPE = {"recordcount": 5, "insertorder": "ordered", "fieldcount": 1, "operationcount": 5}
@@ -160,7 +160,7 @@ def test_a_table_in_use_gets_no_note(loaded, monkeypatch):
     with started(loaded, "run -P shape -p operationcount=0 --target 5 --duration 200s"):
         assert until(lambda: any('"is_admitted": true' in text for text in contents(loaded)[0].values()))
         written = writes_to_catalogs(monkeypatch)
-        monkeypatch.setattr("ycsbpy.tables.users.HEARTBEAT_TIMEOUT_S", 60)
+        monkeypatch.setattr("ycsbpy.tables.heartbeat.HEARTBEAT_TIMEOUT_S", 60)
         assert "is in use" in refusal(loaded, f"{LOAD} -p keyprefix=other")
     assert written == []
 
@@ -168,10 +168,10 @@ def test_a_table_in_use_gets_no_note(loaded, monkeypatch):
 @on_all
 @pytest.mark.in_ci_with(server=[Etcd])
 def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loaded, monkeypatch):
-    killed = json.dumps({**users.FORMAT.version_field, **asdict(users.TableWriter("drop", is_admitted=True))})
+    killed = json.dumps({**heartbeat.FORMAT.version_field, **asdict(heartbeat.TableWriter("drop", is_admitted=True))})
     config = make_config(loaded.properties, extra=driver_properties(loaded.database))
     query_table(loaded.database, config, None, lambda _, table: table.write("user-killed", killed), None)
-    monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 0.1)
+    monkeypatch.setattr(heartbeat, "HEARTBEAT_TIMEOUT_S", 0.1)
 
     async def refuse(*_):
         raise UsageError("the last refusal")
@@ -180,7 +180,7 @@ def test_the_note_of_a_killed_command_is_deleted_only_by_a_job_that_writes(loade
         patch.setattr("ycsbpy.jobs.execute._prepare_and_run", lambda *arguments, **_: refuse())
         assert "the last refusal" in refusal(loaded, "run")
     assert contents(loaded)[0]["user-killed"] == killed
-    monkeypatch.setattr(users, "HEARTBEAT_TIMEOUT_S", 2)
+    monkeypatch.setattr(heartbeat, "HEARTBEAT_TIMEOUT_S", 2)
     invoke(loaded, "run -P shape")
     assert "user-killed" not in contents(loaded)[0]
 

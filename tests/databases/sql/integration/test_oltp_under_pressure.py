@@ -14,7 +14,7 @@ from shared_servers import on
 from slow_proxy import Proxy
 
 from ycsbpy.measure.call_counts import missing_share
-from ycsbpy.tables import users
+from ycsbpy.tables import heartbeat
 
 on_both_paths = pytest.mark.parametrize("engine", ["native", "python"])
 
@@ -83,7 +83,7 @@ def test_a_query_that_the_server_cancels_has_failed(server, engine):
 
 @on(PostgreSQL)
 def test_a_read_only_server_causes_no_reconnects(server, monkeypatch):
-    monkeypatch.setattr(users, "HEARTBEAT_INTERVAL_S", 0.02)
+    monkeypatch.setattr(heartbeat, "HEARTBEAT_INTERVAL_S", 0.02)
     read_only = {"pg.options": "-c default_transaction_read_only=on"}
     with balancer(server.port) as front:
         summary = run(

@@ -1,0 +1,49 @@
+"""Updates the database's table statistics once all parts of a load are complete."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import ClusterError
+from ycsbpy.measure.statement_progress import report_elapsed_time
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.metadata.load_parts import LoadPart, first_unwritten_record
+from ycsbpy.tables.progress.checkpoints import read_checkpoints
+from ycsbpy.tables.progress.outage import retry_after_outage
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ycsbpy.config import Config
+    from ycsbpy.tables.table import Table
+
+__all__ = ["analyze"]
+
+_PROGRESS_DELAY_S = 2.0
+"""The delay before the first progress message while waiting for the statistics."""
+
+
+async def analyze(table: Table, config: Config, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
+    """Update the database's statistics for the table. Call this after the load's final checkpoint.
+
+    With several load generators, the last one to finish does the work.
+    """
+    try:
+        if table.is_lost or await _others_are_loading(table, config):
+            return
+        with report_elapsed_time(notify, "updating the statistics, which may wait for a lock:", _PROGRESS_DELAY_S):
+            await retry_after_outage(partial(lifecycle_for(config).analyze, table, notify), table, config, notify)
+    except ClusterError as error:
+        warn(f"the statistics of {table} were not updated: {error}")
+
+
+async def _others_are_loading(table: Table, config: Config) -> bool:
+    """Return whether another part of this load is unfinished. Without checkpoints, assume that none is."""
+    own = LoadPart.from_config(config)
+    if own.shards == 1 and (own.first, own.end) == (0, own.recordcount):
+        return False
+    await table.refresh()
+    stored = read_checkpoints(table, config).values()
+    parts = [part for part in stored if part is not None and part.recordcount == own.recordcount]
+    return any(first_unwritten_record(parts, part.first) < part.end for part in parts)

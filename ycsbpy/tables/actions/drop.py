@@ -1,0 +1,293 @@
+"""Drops a table and its metadata, deleting only data that a benchmark wrote.
+
+In many databases, the keys of the table ``a`` start with ``a:``. So do the keys of go-ycsb's table ``a:b``, and perhaps
+an application's keys. A key is therefore deleted only if it also looks like a record of the table.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import time
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
+from ycsbpy.formats import Format
+from ycsbpy.tables.heartbeat import Heartbeat, TableWriter, keep_heartbeat
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.metadata.created_objects import CreatedObjects
+from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_ENTRY, DROP_MARKER, Manifest
+from ycsbpy.tables.records.recognizer import RecordRecognizer
+from ycsbpy.wording import format_count
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.ops import Row
+    from ycsbpy.tables.table import Table
+
+__all__ = ["Dropped", "TableDropper"]
+
+FORMAT = Format("note of a drop", key="format")
+
+_READ_BATCH_SIZE = 256
+_PROGRESS_INTERVAL_S = 2.0
+_CHECK_TIMEOUT_S = 5.0
+
+
+@dataclass(slots=True)
+class Dropped:
+    """The result of ``drop``.
+
+    ``kept`` counts the keys that share the table's prefix but seem to belong to someone else, and ``example`` is the
+    first of them. ``is_whole`` means that the table was dropped in one step, without counting keys. ``was_described``
+    means that it had a manifest. ``remarks`` list what else was kept.
+    """
+
+    table: str
+    deleted: int = 0
+    kept: int = 0
+    example: bytes = b""
+    was_described: bool = False
+    is_whole: bool = False
+    remarks: Sequence[str] = ()
+    _is_emptied: bool = field(default=False, repr=False)
+    _is_of_scenario: bool = field(default=False, repr=False)
+    """Whether a scenario's tables were dropped. ``remarks`` then lists them."""
+
+    def __str__(self) -> str:
+        if self._is_of_scenario:
+            return "\n".join(self.remarks)
+        table = printable(self.table)
+        line = f"there is no table {table}; nothing was deleted"
+        if self._is_emptied:
+            line = f"emptied the table {table}"
+        elif self.is_whole:
+            line = f"dropped the table {table}"
+        elif self.deleted or self.was_described:
+            line = f"dropped the table {table}: {format_count(self.deleted, 'key')}"
+        if self.was_described:
+            line += " and dropped its manifest" if self._is_emptied else " and its manifest"
+        if self.kept:
+            line += f"\nkept {format_count(self.kept, 'key')} of another table or application (--all-keys deletes them)"
+            line += f"\nthe first: {repr(self.example[:60])[1:]}"
+        return "\n".join([line, *self.remarks])
+
+
+class _FirstBatchCounted(Exception):  # noqa: N818  not an error
+    """Aborts the read-only scan after a failed drop. ``count`` keys of the first delete batch still exist."""
+
+    def __init__(self, count: int) -> None:
+        self.count = count
+
+
+class TableDropper:
+    """Drops one table, keeping unrelated keys that share its prefix. The table's metadata must have been read."""
+
+    def __init__(self, table: Table, config: Config, notify: Callable[[str], None], *, all_keys: bool = False) -> None:
+        self._lifecycle = lifecycle_for(config)
+        keyprefix, stored = config.text("keyprefix"), table.manifest
+        inner = keyprefix[: keyprefix.rfind(":") + 1]  # table=a with keyprefix=b:user names the table a:b
+        if stored is not None and not stored.properties["keyprefix"].startswith(inner):
+            table.uses_metadata, table.metadata, stored = False, {}, None  # the metadata belongs to the table a
+        self.all_keys = all_keys
+        self.start = _encode(inner)
+        has_scenario_tables = self._lifecycle.drops_recorded_objects(table)
+        created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
+        if created is not None and (created.tables or created.objects) and not has_scenario_tables:
+            raise UsageError(f"{table} stands for the tables of a scenario; name the scenario with -P to drop them")
+        name = f"{table.name}:{inner}"[:-1]
+        self.result = Dropped(name, was_described=stored is not None, _is_of_scenario=has_scenario_tables)
+        named = Manifest.from_config(config)
+        self._recognizer = RecordRecognizer(named, stored)
+        self._checked_records = 0
+        self._has_rows = not (stored or named).is_scenario
+        self._pattern = None if all_keys or has_scenario_tables else self._lifecycle.key_pattern(load_only=True)
+        self._has_operation_keys = False
+        self._dry_run_lock = asyncio.Lock()
+        self._deletes_any_key = False
+        # Without a pattern, a scenario's keys are known only if its load found the table empty.
+        self._may_delete_any_key = stored is not None and stored.is_scenario and not stored.has_unrelated_keys
+        if named.is_scenario and stored is not None and stored.workload != named.workload:
+            self._may_delete_any_key = False
+        self._table = table
+        self._heartbeat: Heartbeat | None = None
+        self._is_untouched = DROP_MARKER not in table.metadata
+        self._first_batch: list[bytes] = []
+        self._is_counting_only = False
+        self.say = notify
+        self._last_progress_s = time.monotonic()
+
+    async def run(self) -> Dropped:
+        """Delete the table and its metadata.
+
+        Raises ``UsageError`` if another command is writing to the table, and ``ClusterError`` if the database fails.
+        """
+        table = self._table
+        try:
+            if not table.metadata and await self._skips_drop_marker():
+                await self._delete_without_marker()
+            else:
+                async with keep_heartbeat(table, TableWriter("drop")) as self._heartbeat:
+                    await self._delete_keys()
+                    await self._heartbeat.check()
+            self._is_untouched = False
+            if table.uses_metadata:
+                await table.catalog.forget(table.name)
+        except ClusterError as error:
+            if self._is_untouched:
+                raise ClusterError(f"{table} cannot be dropped ({error}); it stays as it was") from None
+            raise ClusterError(f"{table} is not dropped yet ({error}); repeat the command") from None
+        return self.result
+
+    async def _skips_drop_marker(self) -> bool:
+        """Return whether a table without metadata should be dropped without writing a drop marker first.
+
+        The marker could be the first raw key in a transactional cluster. The table may also belong to an application,
+        whose database must stay unchanged.
+        """
+        return getattr(self._table.catalog, "_ycsbpy_drops_whole", False) or await self._table.is_empty()
+
+    async def _delete_without_marker(self) -> None:
+        try:
+            self.result.remarks = await self._lifecycle.drop(self._table, self)
+        except ClusterError as error:
+            self._is_untouched = await self._has_deleted_nothing(error)
+            raise
+
+    async def _delete_keys(self) -> None:
+        """Write the drop marker, and then delete the keys.
+
+        After an interruption, the marker explains the missing records, and the manifest still identifies the keys.
+        """
+        table, was_interrupted = self._table, DROP_MARKER in self._table.metadata
+        await table.write(DROP_MARKER, json.dumps(FORMAT.version_field))
+        self._is_untouched = False
+        try:
+            self.result.remarks = await self._lifecycle.drop(table, self)
+        except BaseException as error:
+            if not was_interrupted and not table.is_lost and await self._has_deleted_nothing(error):
+                self._is_untouched = True
+                await table.delete(DROP_MARKER)
+            raise
+
+    async def _has_deleted_nothing(self, error: BaseException) -> bool:
+        """Return whether the table is still intact after a failed drop.
+
+        The database may have refused to list the keys, to delete the first batch, or to drop the table.
+        """
+        table, first = self._table, self._first_batch
+        if not first and isinstance(error, UsageError):
+            return True
+        try:
+            async with asyncio.timeout(_CHECK_TIMEOUT_S):
+                if not first:
+                    return not self.result.is_whole and not await table.is_empty()
+                if isinstance(error, YcsbpyError):
+                    self._is_counting_only = True
+                    await table.catalog.drop(table.name, self)
+        except _FirstBatchCounted as found:
+            return found.count == len(first)
+        except (YcsbpyError, TimeoutError):
+            return not first
+        return False
+
+    def dropped_whole(self) -> None:
+        self.result.is_whole = True
+
+    def emptied_whole(self) -> None:
+        self.result.is_whole = self.result._is_emptied = True  # noqa: SLF001  of this module
+
+    def check_fields(self, names: Iterable[str]) -> None:
+        for name in names:
+            if not self.all_keys and not self._recognizer.is_field(name):
+                self.refuse(f'it has the field "{printable(name)}", which is not fieldnameprefix and a number')
+
+    async def check_records(
+        self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
+    ) -> None:
+        if self._checked_records:
+            self._report_progress(f"checked {format_count(self._checked_records, 'record')} (--all-keys skips this) …")
+        others = [key for key in keys if not self._owns_key(key)]
+        for at in range(0, len(others), _READ_BATCH_SIZE):
+            for key, row in (await rows(others[at : at + _READ_BATCH_SIZE])).items():
+                if not self._recognizer.is_record(key, row):
+                    self.refuse(f"its record {repr(key[:60])[1:]} has other fields")
+        self._checked_records += len(keys)
+
+    def refuse(self, reason: str) -> None:
+        if not self.all_keys:
+            raise UsageError(
+                f"{self._table} is not a benchmark table, so it stays: {reason}; drop --all-keys drops it anyway"
+            )
+
+    def _report_progress(self, progress: str) -> None:
+        if time.monotonic() > self._last_progress_s + _PROGRESS_INTERVAL_S:
+            self._last_progress_s = time.monotonic()
+            self.say(progress)
+
+    async def choose(
+        self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
+    ) -> list[bytes]:
+        if self._is_counting_only:
+            first = self._first_batch
+            found = [
+                len(await rows(first[at : at + _READ_BATCH_SIZE])) for at in range(0, len(first), _READ_BATCH_SIZE)
+            ]
+            raise _FirstBatchCounted(sum(found))
+        result = self.result
+        if result.deleted:
+            self._report_progress(f"deleted {format_count(result.deleted, 'key')} …")
+        chosen, others = list(keys), list[bytes]()
+        if not self.all_keys and not all(map(self._owns_key, keys)):
+            await self._discover_operation_keys()
+            chosen = []
+            for key in keys:
+                (chosen if self._owns_key(key) else others).append(key)
+        for at in range(0, len(others), _READ_BATCH_SIZE):
+            for key, row in (await rows(others[at : at + _READ_BATCH_SIZE])).items():
+                if self._owns_record(key, row):
+                    chosen.append(key)
+                else:
+                    result.kept += 1
+                    stored_key = _encode(self._table.name + self._table.catalog.separator) + key
+                    result.example = min(result.example or stored_key, stored_key)
+        if self._heartbeat is not None:
+            await self._heartbeat.check()
+        result.deleted += len(chosen)
+        self._first_batch = self._first_batch or chosen
+        return chosen
+
+    async def _discover_operation_keys(self) -> None:
+        """Dry-run the scenario's operations to learn which keys they write.
+
+        Operations may have side effects, so this happens only when an unrecognised key is found.
+        """
+        async with self._dry_run_lock:
+            if not self._has_operation_keys:
+                self._pattern = await asyncio.to_thread(self._lifecycle.key_pattern, load_only=False)
+                self._deletes_any_key = self._may_delete_any_key and self._pattern is None
+                self._has_operation_keys = True
+
+    def _owns_key(self, key: bytes) -> bool:
+        if self.all_keys or self._recognizer.was_loaded(key):
+            return True
+        if self._pattern is not None:
+            return self._pattern(key)
+        return self._deletes_any_key and b":" not in key[len(self.start) :]
+
+    def _owns_record(self, key: bytes, row: Row | None) -> bool:
+        """Return whether a key and its value belong to the table being dropped.
+
+        A benchmark row does, unless its key contains a further colon. Only scenarios write values that are not rows.
+        """
+        if not self._recognizer.is_record(key, row):
+            return self._deletes_any_key
+        return self._has_rows and (b":" not in key[len(self.start) :] or self._recognizer.is_numbered(key))
+
+
+def _encode(text: str) -> bytes:
+    return text.encode(errors="surrogateescape")

@@ -1,0 +1,212 @@
+"""Determines which records a table currently holds.
+
+Runs and other tools append records, and runs delete the oldest ones, so the record numbers form a sliding range.
+Unacknowledged inserts leave gaps in that range.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.errors import RunError
+from ycsbpy.measure.problems import ProblemKind, make_problem
+from ycsbpy.tables.checks.before_run import are_misses_allowed
+from ycsbpy.tables.metadata.manifest import DROP_MARKER, is_explicit
+from ycsbpy.tables.progress.deletes import DeletedRanges, has_deletes, read_deleted_ranges
+from ycsbpy.tables.progress.inserts import narrow_insert_gaps, read_insert_gaps
+from ycsbpy.tables.records.lookup import first_existing_record, first_unused_record, records_exist
+from ycsbpy.wording import format_count
+from ycsbpy.workload.core import CoreWorkload, initial_records, known_gaps, with_record_range
+from ycsbpy.workload.gaps import RecordGaps
+from ycsbpy.workload.registry import make_workload
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.job_view import JobView, ReportProblem
+    from ycsbpy.tables.table import Table
+    from ycsbpy.workload.base import Workload
+
+__all__ = [
+    "ExpectedRecords",
+    "adapt_to_remaining_records",
+    "end_of_records",
+    "find_expected_records",
+    "workload_after_deletes",
+]
+
+_GROWTH_PROBES = 8
+_MAX_GAP_READS = 20_000
+"""The maximum reads that a run spends on resolving unacknowledged inserts. Any further gaps are skipped entirely."""
+
+
+async def end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:
+    """Return the number after the last record, at least ``known_count``. This is cheap if the table has not grown."""
+    if known_count + _GROWTH_PROBES > MAX_COUNT or not any(
+        await records_exist(driver, workload, range(known_count, known_count + _GROWTH_PROBES))
+    ):
+        return known_count
+    return await first_unused_record(driver, workload, known_count)
+
+
+def _has_explicit_range(config: Config) -> bool:
+    return is_explicit(config, "insertstart") or is_explicit(config, "insertcount")
+
+
+def _no_records_error(table: Table | None, deleted: DeletedRanges, wanted: range, gaps: RecordGaps) -> RunError:
+    if gaps:
+        reason = _format_gaps(gaps)
+    elif not deleted:
+        reason = "it was not loaded, or with other keys"
+    elif deleted.remaining(wanted):
+        reason = "more are missing than runs have deleted"
+    else:
+        reason = deleted.in_doubt_message() or "runs have deleted them"
+    return RunError(f"{table or 'the table'} has none of the records to work on: {reason}; load it first")
+
+
+def _format_gaps(gaps: RecordGaps) -> str:
+    """Return a message about the records skipped because of unacknowledged inserts; empty if there are none."""
+    if not gaps:
+        return ""
+    if all(gap.is_exact for gap in gaps):
+        subject = f"{format_count(gaps.size, 'record')} {'is' if gaps.size == 1 else 'are'}"
+        return f"{subject} in doubt and left out: no insert was acknowledged"
+    return f"{gaps.size:,} records are left out: inserts among them were not acknowledged"
+
+
+async def _records_after_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges) -> range:
+    """Shift the workload's record range to start at the first undeleted record, even if that record was lost."""
+    wanted = initial_records(workload)
+    start = deleted.first_remaining(wanted.start)
+    last = known_gaps(workload).only_exact().record_after(start, len(wanted) - 1)
+    return range(start, min(last + 1, await first_unused_record(driver, workload, max(start, wanted.stop))))
+
+
+async def _records_to_delete(
+    driver: Driver | SyncDriver, workload: CoreWorkload, deleted: DeletedRanges, config: Config
+) -> range:
+    """Return the record range for a run that deletes, starting at the oldest existing record.
+
+    If only unacknowledged inserts precede that record, the range includes them, so that they count as deleted too.
+    """
+    wanted, has_range = initial_records(workload), _has_explicit_range(config)
+    start = deleted.first_remaining(wanted.start)
+    oldest = await first_existing_record(driver, workload, start, len(wanted), search_beyond=not has_range)
+    if oldest is None:
+        return range(0)
+    end = wanted.stop if has_range else await first_unused_record(driver, workload, max(oldest, wanted.stop))
+    if sum(gap.max_missing for gap in known_gaps(workload).within(range(start, oldest))) >= oldest - start:
+        return range(start, end)
+    return range(oldest, end)
+
+
+async def adapt_to_remaining_records(
+    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table | None
+) -> tuple[Workload, str]:
+    """Adjust a run's workload to skip the records that earlier runs have deleted or left in doubt.
+
+    Return the workload, and a notice if its record range has moved. Raises ``RunError`` if no record is left.
+    """
+    workload = job.workload
+    if not isinstance(workload, CoreWorkload):
+        return workload, ""
+    await read_insert_gaps(driver, table, workload)
+    records = wanted = initial_records(workload)
+    deleted = DeletedRanges()
+    if wanted and workload.native_source is not None:
+        recorded = await read_deleted_ranges(driver, table, workload)
+        if has_deletes(workload):
+            records, deleted = await _records_to_delete(driver, workload, recorded, job.config), recorded
+        elif recorded and not _has_explicit_range(job.config):
+            records, deleted = await _records_after_deletes(driver, workload, recorded), recorded
+    gaps = await narrow_insert_gaps(driver, workload, records, _MAX_GAP_READS)
+    if wanted and not gaps.count_outside(records):
+        raise _no_records_error(table, deleted, wanted, gaps)
+    if doubt := "; ".join(filter(None, (deleted.in_doubt_message(), _format_gaps(gaps)))):
+        report(make_problem(ProblemKind.RECORDS_IN_DOUBT, doubt))
+    lost = sum(map(known_gaps(workload).count_outside, deleted.remaining(range(wanted.start, records.start))))
+    if lost and table is not None and table.uses_metadata:
+        text = f"the oldest {format_count(lost, 'record')} of {table} cannot be found, and no run has recorded such deletes"
+        is_allowed = are_misses_allowed(job, lost, lost + len(records))
+        report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
+    if records == wanted:
+        remaining = with_record_range(workload, records, gaps) if gaps else workload
+        return remaining, ""
+    line = f"earlier runs have changed the table, so this one begins with the records {records[0]:,} to {records[-1]:,}"
+    return with_record_range(workload, records, gaps), line
+
+
+@dataclass(frozen=True, slots=True)
+class ExpectedRecords:
+    """The records that a verification must find: one configuration for each record range, minus ``gaps``.
+
+    ``in_doubt_message`` is a message about skipped records that may be lost. ``suggests_data_loss`` means that more records are missing
+    than a killed run can explain.
+    """
+
+    parts: Sequence[Config]
+    in_doubt_message: str = ""
+    suggests_data_loss: bool = False
+    gaps: RecordGaps = field(default_factory=RecordGaps)
+
+
+async def find_expected_records(
+    driver: Driver | SyncDriver, table: Table, config: Config, notify: Callable[[str], None]
+) -> ExpectedRecords:
+    """Return the records that must still exist, excluding those that runs have deleted or left in doubt.
+
+    Raises ``RunError`` if none is left.
+    """
+    workload = make_workload(config, 0)
+    if DROP_MARKER in table.metadata or not isinstance(workload, CoreWorkload) or not initial_records(workload):
+        return ExpectedRecords([config])
+    await read_insert_gaps(driver, table, workload)
+    wanted, deleted = initial_records(workload), await read_deleted_ranges(driver, table, workload)
+    if _has_explicit_range(config) or not deleted:
+        parts, doubt = deleted.remaining(wanted), deleted.in_doubt_message(wanted)
+    else:
+        parts, doubt = (
+            deleted.remaining(await _records_after_deletes(driver, workload, deleted)),
+            deleted.in_doubt_message(),
+        )
+    gaps = RecordGaps()
+    for part in parts:
+        gaps |= await narrow_insert_gaps(driver, workload, part, notify=notify)
+    if not (parts := [part for part in parts if gaps.count_outside(part)]):
+        raise _no_records_error(table, deleted, wanted, gaps)
+    if not deleted:
+        return ExpectedRecords([config], _format_gaps(gaps), gaps=gaps)
+    if wanted.start < parts[0].start and not doubt:
+        config = config.with_warning(f"runs have deleted the records before {parts[0].start:,}")
+    line = "; ".join(filter(None, (doubt, _format_gaps(gaps))))
+    return ExpectedRecords(
+        [_config_for_records(config, part, table) for part in parts],
+        line,
+        deleted.suggests_data_loss and bool(doubt),
+        gaps,
+    )
+
+
+def _config_for_records(config: Config, records: range, table: Table) -> Config:
+    end = max(records.stop, config.integer("recordcount"))
+    for name, value in {"recordcount": end, "insertstart": records.start, "insertcount": len(records)}.items():
+        config = config.with_value(name, str(value), f"the deletes from {table}")
+    return config
+
+
+async def workload_after_deletes(driver: Driver | SyncDriver, workload: Workload, previous: Workload) -> Workload:
+    """Restrict the workload to the records that the previous phase did not delete. Raises ``RunError`` if none is
+    left."""
+    if not (isinstance(workload, CoreWorkload) and isinstance(previous, CoreWorkload) and has_deletes(workload)):
+        return workload
+    oldest = previous.source.oldest
+    records = range(oldest, await first_unused_record(driver, workload, max(oldest, initial_records(previous).stop)))
+    gaps = await narrow_insert_gaps(driver, workload, records, _MAX_GAP_READS)
+    if gaps.count_outside(records):
+        return with_record_range(workload, records, gaps)
+    raise RunError("the deletes have emptied the table; load more records, or insert as many as are deleted")

@@ -1,0 +1,193 @@
+"""Works out how to resume an interrupted load: with which properties, and from which record.
+
+A resumed load rewrites a few records: those since the last checkpoint, and those that were in flight. Before that, it
+rewrites any earlier records that the database has lost (``tables/records/lost_records.py``).
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.resume_origin import RESUME_ORIGIN, RESUME_REWRITE_ORIGIN
+from ycsbpy.config.settings import RunSettings
+from ycsbpy.config.shard import Shard
+from ycsbpy.config.values import printable
+from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.tables.heartbeat import check_not_dropped
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.metadata.load_parts import LoadPart, first_unwritten_record
+from ycsbpy.tables.metadata.manifest import Manifest, is_explicit
+from ycsbpy.tables.progress.checkpoints import read_checkpoints, read_suspect_ranges, suspect_ranges_for_resume
+from ycsbpy.tables.progress.repair import can_detect_lost_records, undeleted_ranges
+from ycsbpy.tables.records.lookup import sample_missing_fraction
+from ycsbpy.tables.records.lost_records import (
+    AcknowledgedRecords,
+    LostRecordSearch,
+    has_numbered_records,
+    search_margin,
+)
+from ycsbpy.workload.registry import make_workload
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.scenarios.resume_point import ResumePoint
+    from ycsbpy.tables.table import Table
+
+__all__ = ["resume_config"]
+
+_RELOAD_ADVICE = "without --resume, a load writes over its records"
+_OMIT_SETTING_ADVICE = "leave it out to continue that load"
+_RESTART_WARNING = "--resume: the records that the load had written may be gone, so it begins again"
+
+
+async def resume_config(driver: Driver | SyncDriver, table: Table, config: Config) -> Config | None:
+    """Return the configuration that resumes the table's load, or ``None`` if the load is complete.
+
+    A missing table is loaded from the start. Raises ``UsageError`` if resuming could corrupt records.
+    """
+    await check_not_dropped(table)
+    config, manifest = config.without("dropdata"), table.manifest
+    if manifest is None:
+        if not await table.is_empty():
+            raise _resume_error(config, f"has records, but no manifest of their load; {_RELOAD_ADVICE}")
+        return config
+    config = _with_manifest(config, manifest)
+    stored = read_checkpoints(table, config)
+    parts = [part for part in stored.values() if part is not None]
+    await lifecycle_for(config).check_resume(table, config)
+    matching_parts = [part for part in parts if part.recordcount == config._total_load_count()]  # noqa: SLF001  ours
+    if not matching_parts:  # machines that share a load may each have their own recordcount
+        manifest.apply_values(config, {"recordcount": manifest.properties["recordcount"]}, _OMIT_SETTING_ADVICE)
+        if None in stored.values():
+            raise _resume_error(
+                config, "was loaded with another batch.size, insertcount or shard; use the same values as the load"
+            )
+    config = _with_checkpoint_range(config, matching_parts, parts)
+    this_part = LoadPart.from_config(config)
+    start = min(this_part.end, _next_record(config, this_part, parts))
+    if (resume_point := await lifecycle_for(config).safe_resume_point(table, this_part, start)) is not None:
+        return _config_from_resume_point(table, config, this_part, start, resume_point)
+    if start > this_part.first:
+        if await _are_all_records_missing(driver, table, config, this_part._replace(next=start)):
+            return config.with_warning(_RESTART_WARNING)
+        start = await _rewind_for_lost_records(driver, table, config, start)
+    return None if start == this_part.end else _with_record_range(config, start, this_part.end)
+
+
+def _config_from_resume_point(
+    table: Table, config: Config, this_part: LoadPart, start: int, resume_point: ResumePoint
+) -> Config | None:
+    if resume_point.start == this_part.end:
+        return None
+    first = resume_point.start if resume_point.start == start else _round_start(this_part, resume_point.start)
+    continued = _with_record_range(config, first, this_part.end)
+    if resume_point.may_rewrite and not config.boolean("force"):
+        if table.manifest is not None and table.manifest.seed not in (None, config.value("seed")):
+            raise _resume_error(config, f"was loaded with the seed {table.manifest.seed}; {_OMIT_SETTING_ADVICE}")
+        continued = continued.with_value("insertcount", str(this_part.end - first), RESUME_REWRITE_ORIGIN)
+    return continued.with_warning(_RESTART_WARNING) if this_part.first == first < start else continued
+
+
+def _with_manifest(config: Config, manifest: Manifest) -> Config:
+    """Return the configuration with the manifest's properties. Raises ``UsageError`` if the two conflict."""
+    if not manifest.applies_to(config) or manifest.workload not in ("", Manifest.from_config(config).workload):
+        workload = printable(manifest.workload or "core")
+        raise _resume_error(config, f"was loaded by the workload {workload}; name that one")
+    if changes := manifest.changed_parameters(config):
+        raise _resume_error(config, f"was loaded {changes}; {_RELOAD_ADVICE}")
+    if names := manifest.missing_secrets(config):
+        raise _resume_error(config, f"has not stored the secret value of {' and '.join(names)}; pass it again with -p")
+    if (names := manifest.changed_secrets(config)) and not config.boolean("force"):
+        raise _resume_error(config, f"was loaded with another value of {names[0]}; --force continues with this one")
+    values = {**manifest.properties, **manifest.load_properties}
+    if is_explicit(config, "recordcount"):
+        del values["recordcount"]
+    if config.value("seed") is None and manifest.seed is not None:
+        config = config.with_value("seed", str(manifest.seed), RESUME_ORIGIN)
+    return manifest.apply_values(config, values, _OMIT_SETTING_ADVICE)
+
+
+def _with_checkpoint_range(config: Config, matching_parts: list[LoadPart], parts: list[LoadPart]) -> Config:
+    """Take the record range and the batch size from the checkpoints, unless the user has set them."""
+    if not is_explicit(config, "insertstart") and not is_explicit(config, "insertcount"):
+        firsts = {part.end: part.first for part in sorted(matching_parts, reverse=True)}
+        unfinished = {end: first for end, first in firsts.items() if first_unwritten_record(parts, first) < end}
+        if len(unfinished) > 1:
+            raise _resume_error(config, "has several unfinished loads; choose one by its insertstart and insertcount")
+        if len(unfinished or firsts) == 1:
+            [(end, first)] = (unfinished or firsts).items()
+            config = _with_record_range(config, first, end)
+    end = LoadPart.from_config(config).end
+    latest = max((part for part in matching_parts if part.end == end), key=lambda part: part.next, default=None)
+    if latest is not None and not is_explicit(config, "batch.size"):
+        config = config.with_value("batch.size", str(latest.batch), RESUME_ORIGIN)
+    return config
+
+
+def _next_record(config: Config, this_part: LoadPart, parts: list[LoadPart]) -> int:
+    """Return the record at which this load generator resumes, according to the checkpoints."""
+    start = first_unwritten_record(parts, this_part.first)
+    begun = [part for part in parts if part.end == this_part.end and part.first <= this_part.first < part.next]
+    if start >= this_part.end or (this_part.shards == 1 and start > this_part.first):
+        return start
+    alike = [part for part in begun if (part.shards, part.batch) == (this_part.shards, this_part.batch)]
+    if begun and not alike and (this_part.shards > 1 or len(parts) < begun[0].shards):
+        shard, batch = Shard(begun[0].shard, begun[0].shards), begun[0].batch
+        raise _resume_error(config, f"was loaded with --shard {shard} and batch.size={batch}; use the same values")
+    return max((part.next for part in alike if part.shard == this_part.shard), default=this_part.first)
+
+
+async def _are_all_records_missing(driver: Driver | SyncDriver, table: Table, config: Config, part: LoadPart) -> bool:
+    """Return whether all records that this part of the load wrote have been deleted, lost or expired."""
+    written = range(part.record_at(0), part.next, part.shards * part.batch)
+    try:
+        fraction = await sample_missing_fraction(driver, make_workload(config, 0), written)
+    except ClusterError:
+        if await table.is_empty():  # an SQL table may be gone too
+            return True
+        raise
+    return await table.is_empty() if fraction is None else fraction == 1
+
+
+async def _rewind_for_lost_records(driver: Driver | SyncDriver, table: Table, config: Config, start: int) -> int:
+    """Return the record at which to resume, moving back from ``start`` if lost records require it.
+
+    The result is usually ``start``, because the job finds and rewrites lost records itself.
+    """
+    this_part, workload = LoadPart.from_config(config), make_workload(config, 0)
+    margin = search_margin(RunSettings.from_config(config, "load"))
+    if not has_numbered_records(workload):  # no lookups, so rewrite the records before a lost connection
+        spans = read_suspect_ranges(table, read_checkpoints(table, config)).before(start).interruptions
+        spans = [span for span in spans if span.stop > this_part.first]
+        return _round_start(this_part, spans[0].start - margin) if spans else start
+    if not can_detect_lost_records(config, workload) or (start < this_part.end and workload.strict_data is None):
+        return start
+    records = AcknowledgedRecords(
+        this_part, await undeleted_ranges(driver, table, workload, range(this_part.first, start))
+    )
+    search, suspects = (
+        LostRecordSearch(driver, workload, records, margin),
+        suspect_ranges_for_resume(table, config, start),
+    )
+    if workload.strict_data is not None:  # the log of a load has one range of records
+        holes = await search.find_all(suspects)
+        return _round_start(this_part, holes.ranges[0].start) if holes else start
+    has_holes = await search.finds_any(suspects)
+    return (
+        _round_start(this_part, records.record(len(records) - 1)) if has_holes else start
+    )  # a job needs a record to write
+
+
+def _round_start(part: LoadPart, record: int) -> int:
+    """Round a record number down to the start of its round. In one round, each shard writes one batch."""
+    return max(part.first, record - (record - part.first) % (part.batch * part.shards))
+
+
+def _with_record_range(config: Config, first: int, end: int) -> Config:
+    config = config.with_value("insertstart", str(first), RESUME_ORIGIN)
+    return config.with_value("insertcount", str(end - first), RESUME_ORIGIN)
+
+
+def _resume_error(config: Config, reason: str) -> UsageError:
+    return UsageError(f"--resume: the table {printable(config.text('table'))} {reason}")

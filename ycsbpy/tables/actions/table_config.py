@@ -1,0 +1,99 @@
+"""Fills in a command's properties from the table's manifest and its current records."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config import make_config
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.errors import PropertyError
+from ycsbpy.tables.actions.record_range import end_of_records
+from ycsbpy.tables.lifecycle.factory import lifecycle_for
+from ycsbpy.tables.metadata.created_objects import CreatedObjects
+from ycsbpy.tables.metadata.manifest import (
+    CREATED_OBJECTS_ENTRY,
+    DELETES_ENTRY,
+    MANIFEST_ENTRY,
+    Manifest,
+    apply_manifest,
+    is_explicit,
+)
+from ycsbpy.tables.progress.inserts import end_of_inserts
+from ycsbpy.tables.records.lookup import records_exist
+from ycsbpy.workload.registry import CORE_NAMES, ConfigWithWorkload, make_workload
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.table import Table
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["with_planned_properties", "with_table_properties"]
+
+_SAMPLE_SIZE = 16
+
+
+async def with_table_properties(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+    """Return the configuration with the properties that the table was loaded with.
+
+    Raises ``PropertyError`` if a user's value contradicts the manifest. If go-ycsb drops and reloads a table, a stale
+    manifest remains. It is ignored if sample reads find the user's keys, but not the manifest's keys.
+    """
+    if table.manifest is None:
+        config = await lifecycle_for(config).detect_properties(table, config)
+    try:
+        return await _apply_table_metadata(driver, table, config)
+    except PropertyError:
+        if (manifest := table.manifest) is None or manifest.is_scenario or not capabilities_of(driver).has_server:
+            raise
+        first = range(min(_SAMPLE_SIZE, manifest.total_records, config.integer("recordcount") or _SAMPLE_SIZE))
+        wanted = await records_exist(driver, _workload_for_keys(Manifest.from_config(config), table.name), first)
+        if not all(wanted) or all(await records_exist(driver, _workload_for_keys(manifest, table.name), first)):
+            raise
+    config = config.with_warning(f"another tool has reloaded {table}, so its manifest is not used")
+    return config.with_value("ignoremanifest", "true", f"the records of {table}")
+
+
+def with_planned_properties(table: Table, config: Config) -> Config:
+    """Restore the properties of a load that was interrupted before it stored its manifest, for ``--resume``."""
+    created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
+    if created is None or not isinstance(config, ConfigWithWorkload):
+        return config
+    known = {"recordcount", *config.table_properties()}  # a database must not set other properties
+    for name, text in created.planned_properties.items():
+        if name in known and not is_explicit(config, name):
+            config = config.with_value(name, text, "the interrupted load")
+    return config
+
+
+async def _apply_table_metadata(driver: Driver | SyncDriver, table: Table, config: Config) -> Config:
+    """Apply the manifest to the configuration. An explicit ``recordcount`` may include records added after the load."""
+    text, manifest = table.metadata.get(MANIFEST_ENTRY, ""), table.manifest
+    if manifest is None or not manifest.applies_to(config) or config.text("workload") not in CORE_NAMES:
+        return apply_manifest(config, text)
+    has_count = is_explicit(config, "recordcount")
+    if has_count and config.integer("recordcount") <= manifest.total_records:
+        return apply_manifest(config, text)
+    keys = _workload_for_keys(manifest, table.name)
+    known = max(manifest.total_records, await end_of_inserts(driver, table, keys, manifest.total_records))
+    records = await end_of_records(driver, keys, known)
+    config = apply_manifest(config, text, records)
+    if records > manifest.total_records and not has_count and DELETES_ENTRY not in table.metadata:
+        used = f"the first {config.integer('recordcount'):,} are used, and all with -p recordcount={records}"
+        return config.with_warning(f"{table} has grown to {records:,} records since its load; {used}")
+    return config
+
+
+def _workload_for_keys(manifest: Manifest, table: str) -> Workload:
+    """Return a workload that generates the keys described by the manifest, regardless of the command's settings."""
+    names = (
+        "profile",
+        "keyprefix",
+        "zeropadding",
+        "insertorder",
+        "minkeylength",
+        "maxkeylength",
+        "keylengthdistribution",
+    )
+    values = {name: manifest.properties[name] for name in names if name in manifest.properties}
+    return make_workload(make_config({**values, "table": table, "recordcount": 1}), 0)

@@ -1,0 +1,190 @@
+"""Checks at the end of a load that the database still has the records that it acknowledged.
+
+Normally only a small sample is read. After signs of a restart or failover, or if a sampled record is missing, the lost
+records are located, counted, and recorded for ``--resume``.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import TYPE_CHECKING, TypeVar
+
+from ycsbpy.errors import ClusterError, RunError
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
+from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
+from ycsbpy.tables.checks.before_run import are_misses_allowed
+from ycsbpy.tables.metadata.manifest import is_explicit
+from ycsbpy.tables.progress.outage import retry_after_outage
+from ycsbpy.tables.progress.repair import records_expire, undeleted_ranges
+from ycsbpy.tables.records.lookup import sample_missing_fraction
+from ycsbpy.tables.records.lost_records import (
+    AcknowledgedRecords,
+    LostRecords,
+    LostRecordSearch,
+    has_numbered_records,
+    search_margin,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.tables.heartbeat import Heartbeat
+    from ycsbpy.tables.job_view import JobView
+    from ycsbpy.tables.progress.checkpoints import Checkpointer
+    from ycsbpy.tables.table import Table
+
+__all__ = ["LoadCheck"]
+
+T = TypeVar("T")
+
+_SAMPLE_TIMEOUT_S = 10.0
+_MAX_SEARCHES = 2
+_REPLICA_LAG_PAUSES_S = (0.0, 0.5, 2.0)
+"""The delay before each attempt to read the sample. A proxy may send reads to a lagging replica."""
+
+
+class LoadCheck:
+    """Checks a finished load for lost records. If it is cancelled, ``problem`` reports the findings so far."""
+
+    def __init__(
+        self, job: JobView, driver: Driver | SyncDriver, table: Table, checkpointer: Checkpointer, summary: Summary
+    ) -> None:
+        self._job, self._driver, self._table, self._checkpointer = job, driver, table, checkpointer
+        self._is_complete = summary.accounting.ok == summary.accounting.planned
+        self._has_errors = bool(summary.errors or (summary.attempts and "timeout" in summary.attempts.failed))
+        self._missing_fraction = 0.0
+        self._lost = LostRecords()
+        self._why_unchecked = "the command was stopped"
+
+    async def run(self, heartbeat: Heartbeat, notify: Callable[[str], None]) -> None:
+        job, table = self._job, self._table
+        if self._checkpointer.is_unverifiable:
+            await heartbeat.poll_between_beats()
+            table.failover_watch = None
+            if self._checkpointer.is_in_doubt:
+                await self._checkpointer.rewind_to(self._checkpointer.part.first)
+            return
+        if self._checkpointer.has_ordered_steps:  # the batch log is read when all workers have finished
+            table.failover_watch, self._why_unchecked = None, ""
+            return
+        if table.is_lost or records_expire(job.config, job.workload):
+            return
+        if self._is_complete:
+            with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
+                async with asyncio.timeout(_SAMPLE_TIMEOUT_S):
+                    await self._read_sample()
+        if table.failover_watch is None:
+            return
+        await heartbeat.poll_between_beats()
+        try:
+            if not table.is_lost and (self._missing_fraction or self._has_errors or table.failover_watch.suspects):
+                await self._search(notify)
+            self._why_unchecked = ""
+        except ClusterError as error:
+            self._why_unchecked = str(error)
+        finally:
+            table.failover_watch = None
+
+    async def _read_sample(self) -> None:
+        part = self._checkpointer.part
+        written = range(part.record_at(0), part.end, part.shards * part.batch)
+        for pause_s in _REPLICA_LAG_PAUSES_S:
+            await asyncio.sleep(pause_s)
+            self._missing_fraction = await sample_missing_fraction(self._driver, self._job.workload, written) or 0.0
+            if not self._missing_fraction or self._is_loss_allowed(self._missing_fraction * len(written), len(written)):
+                self._missing_fraction = 0.0
+                return
+
+    async def _search(self, notify: Callable[[str], None]) -> None:
+        job, checkpointer, failover_watch = self._job, self._checkpointer, self._checkpointer.failover_watch
+        earlier = await undeleted_ranges(self._driver, self._table, job.workload, checkpointer.previously_loaded)
+        records = AcknowledgedRecords(checkpointer.part, [*earlier, *failover_watch.acknowledged_ranges()])
+        if checkpointer.has_batch_log:
+            await self._check_batch_log(records, notify)
+            return
+
+        async def find_holes() -> None:
+            search = LostRecordSearch(self._driver, job.workload, records, search_margin(job.settings), notify)
+            self._lost = search.lost
+            await search.find_all(failover_watch.suspects)
+
+        for _ in range(_MAX_SEARCHES):  # a failover during the search can lose records that were just read
+            servers_lost = failover_watch.servers_lost
+            await self._retry_if_complete(find_holes, notify)
+            if servers_lost == failover_watch.servers_lost:
+                break
+        await checkpointer.replace_suspect_ranges(self._lost.ranges)
+
+    async def _retry_if_complete(self, call: Callable[[], Awaitable[T]], notify: Callable[[str], None]) -> T:
+        """Await ``call``, retrying after an outage only if the load has written all its records."""
+        return await (retry_after_outage(call, self._table, self._job.config, notify) if self._is_complete else call())
+
+    async def _check_batch_log(self, records: AcknowledgedRecords, notify: Callable[[str], None]) -> None:
+        """Find lost records in the batch log, and rewind the checkpoint unless the log shows that none is lost."""
+        checkpointer = self._checkpointer
+        proven_until = checkpointer.part.first
+        try:
+            log = await self._retry_if_complete(self._table.read_batch_log, notify)
+            assert log is not None
+            for hole in filter(
+                None,
+                map(records.ranks, log.missing(range(checkpointer.previously_loaded.start, checkpointer.part.end))),
+            ):
+                self._lost.ranges.append(range(records.record(hole[0]), records.record(hole[-1]) + 1))
+                self._lost.missing += len(hole)
+            proven_until = self._lost.ranges[0].start if self._lost else checkpointer.part.end
+        finally:
+            if proven_until < checkpointer.part.end:
+                await checkpointer.rewind_to(proven_until)
+
+    def _is_loss_allowed(self, missing: float, count: int) -> bool:
+        return is_explicit(self._job.config, "allowmisses") and are_misses_allowed(self._job, missing, count)
+
+    def problem(self) -> Problem | None:
+        """Return the problem to report if records were lost or could not be checked, or ``None``."""
+        job, table, part = self._job, self._table, self._checkpointer.part
+        if self._checkpointer.is_in_doubt and not table.is_lost:
+            text = "connections broke, so acknowledged records may be gone, and this load cannot prove that none is"
+            remedy = self._recovery_advice("repeats the whole load if that is harmless, or says how to start over")
+            return make_problem(ProblemKind.LOAD_NOT_CHECKED, f"{text}; {remedy}", RunError.exit_code)
+        if table.is_lost or records_expire(job.config, job.workload):
+            return None
+        failover_watch = self._checkpointer.failover_watch
+        is_disturbed = failover_watch.servers_lost > 0 or failover_watch.has_lost_metadata
+        if self._lost:
+            self._lost.is_exact &= not self._why_unchecked
+            text = f"{self._lost}; {self._recovery_advice('writes what is missing')}"
+            is_allowed = self._is_loss_allowed(self._lost.missing, part.offset_of(part.end))
+            exit_code = 0 if is_allowed else RunError.exit_code
+            return make_problem(
+                ProblemKind.RECORDS_LOST, text if is_disturbed else f"{text}; {CACHE_MISSES_HINT}", exit_code
+            )
+        if self._missing_fraction and (table.is_evictable or (self._why_unchecked and not is_disturbed)):
+            text = (
+                f"{self._missing_fraction:.0%} of a sample of the acknowledged records are gone; load the table again"
+            )
+            return make_problem(ProblemKind.RECORDS_LOST, f"{text}, or {CACHE_MISSES_HINT}", RunError.exit_code)
+        return self._unchecked_problem() if is_disturbed and not table.is_evictable else None
+
+    def _unchecked_problem(self) -> Problem | None:
+        """Return a problem if connections broke during the load, and its records could not be checked."""
+        text = "connections broke, so acknowledged records may be gone"
+        exit_code = RunError.exit_code if self._is_complete else 0  # or the load has failed already
+        if not has_numbered_records(self._job.workload) and not self._checkpointer.has_batch_log:
+            first = self._checkpointer.part.record_at(0)
+            if all(span.stop <= first + 1 for span in self._checkpointer.failover_watch.suspects.interruptions):
+                return None  # nothing had been acknowledged yet
+            remedy = self._recovery_advice("repeats the steps from there")
+            return make_problem(
+                ProblemKind.LOAD_NOT_CHECKED, f"{text}, and this workload cannot look them up; {remedy}", exit_code
+            )
+        if not self._why_unchecked:
+            return None
+        text = f"{text}, and they were not read ({self._why_unchecked}); {self._recovery_advice('looks for them')}"
+        return make_problem(ProblemKind.LOAD_NOT_CHECKED, text, exit_code)
+
+    def _recovery_advice(self, what_resume_does: str) -> str:
+        return f"load --resume {what_resume_does}" if self._table.uses_metadata else "load the table again"

@@ -1,0 +1,118 @@
+"""Checks after a load or run that the table still exists, and that deletes explain any missing records."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import ClusterError, RunError
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
+from ycsbpy.ops import OpKind
+from ycsbpy.runner.run_problems import non_insert_counts
+from ycsbpy.tables.checks.before_run import are_misses_allowed
+from ycsbpy.tables.progress.deletes import has_deletes
+from ycsbpy.tables.records.lookup import first_unused_record, sample_missing_fraction
+from ycsbpy.workload.core import CoreWorkload, initial_records, insert_tracker, next_to_delete
+
+if TYPE_CHECKING:
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.tables.job_view import JobView
+    from ycsbpy.tables.table import Table
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["detect_data_loss"]
+
+_CHECK_TIMEOUT_S = 10.0
+_LARGE_SAMPLE_SIZE = 1000
+_DROPPED_TABLE_ERRORS = ("no_such_table", "wrong_data")
+"""The errors that a dropped table causes."""
+
+
+async def detect_data_loss(
+    job: JobView, driver: Driver | SyncDriver, table: Table | None, workload: Workload, summary: Summary
+) -> Problem | None:
+    """Return a problem if records are missing that no run has deleted, or if deletes ran out of records."""
+    with suppress(ClusterError, TimeoutError):  # the phase itself reports what is wrong with the database
+        async with asyncio.timeout(_CHECK_TIMEOUT_S):
+            if table is not None and await _was_emptied(job, table, workload, summary):
+                text = f"{table} was dropped or emptied during this {job.command}; load it again"
+                return make_problem(ProblemKind.TABLE_LOST, text, RunError.exit_code)
+            if job.command == "run" and isinstance(workload, CoreWorkload) and has_deletes(workload):
+                return _excess_deletes_problem(workload, summary) or await _unexplained_misses(
+                    job, driver, workload, summary
+                )
+    return None
+
+
+async def _was_emptied(job: JobView, table: Table, workload: Workload, summary: Summary) -> bool:
+    """Return whether another program emptied the table during the phase.
+
+    Other programs leave the metadata intact, so the heartbeat does not detect this.
+    """
+    if (
+        table.is_lost
+        or not isinstance(workload, CoreWorkload)
+        or has_deletes(workload)
+        or are_misses_allowed(job, 1, 1)
+    ):
+        return False
+    has_signs = summary.accounting.not_found or any(one.error in _DROPPED_TABLE_ERRORS for one in summary.errors)
+    return bool(has_signs and summary.accounting.ok and table.manifest) and await table.is_empty()
+
+
+def _excess_deletes_problem(workload: CoreWorkload, summary: Summary) -> Problem | None:
+    """Return a problem if the run kept deleting after no record was left. Many databases report that as a success."""
+    inserted = max(workload.source.inserted, _records_in_operations(summary, OpKind.INSERT))
+    excess = (
+        _records_in_operations(summary, OpKind.DELETE) - summary.short_batch - len(initial_records(workload)) - inserted
+    )
+    if excess <= 0:
+        return None
+    text = f"at least {excess:,} deletes had no record left to delete; load more records, or run fewer operations"
+    return make_problem(ProblemKind.TABLE_EMPTIED, text, RunError.exit_code)
+
+
+def _records_in_operations(summary: Summary, kind: OpKind) -> int:
+    names = (kind.name, kind.batch.name)
+    return sum(ended.done for name, ended in summary.by_kind.items() if name in names) * summary.batch
+
+
+def _misses_from_failed_inserts(workload: CoreWorkload) -> int:
+    """Count the operations that targeted a record whose insert failed in this run.
+
+    Deletes do not skip such records, and other operations choose them if hardly any other record is left.
+    """
+    results = insert_tracker(workload)
+    results.update()
+    passed_gaps = results.current_job_gaps().within(range(next_to_delete(workload)))
+    return workload.source.failed_insert_hits + sum(gap.max_missing for gap in passed_gaps)
+
+
+async def _unexplained_misses(
+    job: JobView, driver: Driver | SyncDriver, workload: CoreWorkload, summary: Summary
+) -> Problem | None:
+    """Return a problem if the run's deletes do not explain its not-found results.
+
+    A delete can overtake another client's operation on the same record. That explains the misses only if there were
+    enough deletes, and all remaining records exist.
+    """
+    ended = non_insert_counts(summary.by_kind)
+    misses = ended.not_found - _misses_from_failed_inserts(workload)
+    if are_misses_allowed(job, misses, ended.done):
+        return None
+    overtaken = _records_in_operations(summary, OpKind.DELETE) * (summary.clients - 1)
+    if are_misses_allowed(job, misses - overtaken, ended.done):
+        oldest, end = next_to_delete(workload), initial_records(workload).stop
+        may_have_unknown_gaps = bool(summary.errors) and job.settings.shard.count > 1  # those of the other shards
+        if oldest >= end and not may_have_unknown_gaps:
+            end = await first_unused_record(driver, workload, oldest)
+        if not await sample_missing_fraction(driver, workload, range(oldest, end), _LARGE_SAMPLE_SIZE):
+            return None
+    text = (
+        f"{ended.not_found:,} of {ended.done:,} operations found no record, and the run's deletes do not explain that"
+    )
+    return make_problem(
+        ProblemKind.RECORDS_NOT_FOUND, f"{text}; ycsbpy verify data counts the missing records", RunError.exit_code
+    )

@@ -1,0 +1,216 @@
+"""Checks with a few reads that a table has the records that a run expects, and explains any that are missing."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from math import ceil
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.settings import is_cache
+from ycsbpy.config.values import printable
+from ycsbpy.errors import ClusterError, DataIntegrityError, NotSupportedError, RunError
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
+from ycsbpy.ops import OpKind, Phase
+from ycsbpy.tables.heartbeat import check_not_dropped
+from ycsbpy.tables.lifecycle.factory import lifecycle_for, open_table
+from ycsbpy.tables.metadata.load_parts import LoadPart
+from ycsbpy.tables.progress.checkpoints import read_checkpoints, read_suspect_ranges
+from ycsbpy.tables.progress.deletes import has_deletes
+from ycsbpy.tables.records.lookup import SAMPLE_SIZE, records_exist, sample_missing_fraction
+from ycsbpy.tables.state import LoadStatus, read_table_state
+from ycsbpy.workload.registry import make_workload
+
+if TYPE_CHECKING:
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.job_view import JobView, ReportProblem
+    from ycsbpy.tables.state import TableState
+    from ycsbpy.tables.table import Table
+
+__all__ = ["are_misses_allowed", "check_load_complete", "check_records", "lacks_all_records"]
+
+
+_CHECK_TIMEOUT_S = 5.0
+_PROBES_AFTER_CHECKPOINT = 256
+_SMALL_SAMPLE_SIZE = 5
+
+
+def are_misses_allowed(job: JobView, missing: float, count: int) -> bool:
+    """Return whether ``allowmisses`` or a TTL permits ``missing`` of ``count`` records to be absent."""
+    return job.config.allowed_errors("allowmisses").allows(ceil(missing), count) or bool(job.config.integer("tikv.ttl"))
+
+
+async def check_records(
+    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table | None, records: range
+) -> None:
+    """Check before a run that the table has the expected records, and report any problems.
+
+    Raises ``RunError`` if the load is unfinished or used a different key format, which the run would misreport as wrong
+    data.
+    """
+    with suppress(ClusterError, TimeoutError):  # the run itself reports what is wrong with the cluster
+        async with asyncio.timeout(_CHECK_TIMEOUT_S):
+            if table is not None:
+                await _check_state(job, report, driver, table, records)
+                if is_cache(job.config) and table.uses_metadata and table.manifest is None:
+                    text = f"{table} has none; if the cache has evicted it, set the properties as for the load"
+                    report(
+                        make_problem(
+                            ProblemKind.NO_DESCRIPTION, f"{text} (now recordcount={job.config.integer('recordcount')})"
+                        )
+                    )
+            scans = job.expects_all_records and OpKind.SCAN.name in job.workload.operation_names(Phase.RUN)
+            if scans or has_deletes(job.workload):
+                await _check_sample(job, report, driver, records)
+
+
+async def lacks_all_records(job: JobView, driver: Driver | SyncDriver, records: range) -> bool:
+    """Return whether a run that inserts starts with none of its expected records.
+
+    The run's miss rate cannot reveal this, because the run finds the records that it inserts itself.
+    """
+    if job.expects_all_records and job.workload.appends_from:
+        with suppress(ClusterError, TimeoutError):
+            async with asyncio.timeout(_CHECK_TIMEOUT_S):
+                return await sample_missing_fraction(driver, job.workload, records, _SMALL_SAMPLE_SIZE) == 1
+    return False
+
+
+async def _check_state(
+    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table, records: range
+) -> None:
+    """Report a problem, or raise ``RunError``, if the table is not completely loaded.
+
+    Other shards check only the metadata, because the first shard may be resetting the tables.
+    """
+    inspect_tables = table.uses_metadata and job.settings.shard.index == 0
+    if inspect_tables and (changes := lifecycle_for(job.workload).schema_changes(table)):
+        report(make_problem(ProblemKind.SCHEMA_CHANGED, changes))
+    state = await read_table_state(table, job.config, records, inspect_tables=inspect_tables)
+    if state.status is LoadStatus.FOREIGN:
+        is_empty = await table.is_empty()
+        ending = (
+            "there are no rows; load it first, or write --ignore-manifest"
+            if is_empty
+            else "the run takes the data as they are"
+        )
+        text = f"{state.reason}, and {ending}"
+        _report_or_raise(job, report, make_problem(ProblemKind.NOT_LOADED, text), is_fatal=is_empty)
+    elif state.status is LoadStatus.LOST:
+        is_fatal = not are_misses_allowed(job, 1, 1)
+        _report_or_raise(job, report, make_problem(ProblemKind.TABLE_LOST, state.reason), is_fatal=is_fatal)
+    elif state.status is LoadStatus.CONSUMED:
+        report(make_problem(ProblemKind.NOT_LOADED, state.reason))
+    elif state.status is not LoadStatus.NOT_LOADED:
+        if state.status is LoadStatus.INCOMPLETE:
+            await _check_incomplete(job, report, driver, state, records)
+        await _check_lost_records(job, report, driver, table, records)
+    elif job.workload.needs_load and table.uses_metadata:
+        await _check_never_loaded(job, report, table)
+    else:
+        await _check_key_profile(job, report, driver, records)
+
+
+async def _check_incomplete(
+    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, state: TableState, records: range
+) -> None:
+    if not (rest := state.unwritten):
+        _report_or_raise(job, report, make_problem(ProblemKind.LOAD_UNFINISHED, state.reason), is_fatal=True)
+        return
+    fraction = await sample_missing_fraction(driver, job.workload, rest)
+    if fraction == 0:  # the load may have gone on after a few failed inserts, which are the first of the rest
+        fraction = (await records_exist(driver, job.workload, rest[:_PROBES_AFTER_CHECKPOINT])).count(False) / len(rest)
+    if fraction == 0:  # an earlier load may have written them
+        return
+    is_checked = job.workload.checks or job.workload.strict_data is not None
+    matters = is_checked or not are_misses_allowed(job, (fraction or 1) * len(rest), len(records))
+    _report_or_raise(
+        job,
+        report,
+        make_problem(ProblemKind.LOAD_UNFINISHED, state.reason),
+        is_fatal=matters and (job.expects_all_records or fraction is None),
+    )
+
+
+async def _check_lost_records(
+    job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table, records: range
+) -> None:
+    """Warn if records are still missing where the checkpoint marks a loss. A verification counts them itself."""
+    if job.needs_existing_data or is_cache(job.config) or has_deletes(job.workload):
+        return
+    names = [name for name, part in read_checkpoints(table, job.config).items() if part is not None]
+    suspects = [span.start for span in read_suspect_ranges(table, names).interruptions if span.start in records]
+    with suppress(NotSupportedError):  # the workload does not number its records
+        if not all(await records_exist(driver, job.workload, suspects)):
+            text = f"the database has lost records of {table} during its load; load --resume writes them"
+            report(make_problem(ProblemKind.LOAD_UNFINISHED, text))
+
+
+async def check_load_complete(driver: Driver | SyncDriver, config: Config) -> None:
+    """Raise ``DataIntegrityError`` if the table is lost or incomplete, and the errors of ``check_not_dropped``."""
+    if (table := open_table(driver, config)) is None:
+        return
+    await table.refresh()
+    await check_not_dropped(table)
+    if config.integer("recordcount"):
+        wanted = LoadPart.from_config(config)
+        state = await read_table_state(
+            table, config, range(wanted.first, wanted.end), inspect_tables=table.uses_metadata
+        )
+        if state.status in (LoadStatus.LOST, LoadStatus.INCOMPLETE):
+            raise DataIntegrityError(state.reason)
+
+
+async def _check_never_loaded(job: JobView, report: ReportProblem, table: Table) -> None:
+    """Reject or warn about a table with no recorded load. Reads of absent keys would make the run look fast."""
+    is_empty = await table.is_empty()
+    text = lifecycle_for(job.workload).not_loaded_text(table, is_empty=is_empty)
+    _report_or_raise(
+        job,
+        report,
+        make_problem(ProblemKind.NOT_LOADED, f"{text}; load it first, or write --ignore-manifest"),
+        is_fatal=is_empty,
+    )
+
+
+async def _check_key_profile(job: JobView, report: ReportProblem, driver: Driver | SyncDriver, records: range) -> None:
+    """Reject or warn about a table that was loaded with the other key profile (YCSB or go-ycsb).
+
+    go-ycsb hashes record numbers differently, and stores no manifest.
+    """
+    first = records[:3]
+    if job.has_workload_object or await sample_missing_fraction(driver, job.workload, first[1:] or first) != 1:
+        return  # record 0 has the same key in both
+    profile, tool = ("ycsb", "YCSB") if job.config.text("profile") == "go-ycsb" else ("go-ycsb", "go-ycsb")
+    other = make_workload(job.config.with_value("profile", profile, ""), job.seed)
+    if await sample_missing_fraction(driver, other, first) == 0:
+        text = f"the table {printable(other.table)} was loaded with the keys of {tool}; write -p profile={profile}"
+        _report_or_raise(job, report, make_problem(ProblemKind.OTHER_KEYS, text), is_fatal=job.expects_all_records)
+
+
+def _report_or_raise(job: JobView, report: ReportProblem, problem: Problem, *, is_fatal: bool) -> None:
+    """Raise ``RunError`` for a fatal problem, and report any other.
+
+    A verification always continues, to count the missing records. So does an insert-only run.
+    """
+    reads = set(job.workload.operation_names(Phase.RUN)) - {OpKind.INSERT.name, OpKind.BATCH_INSERT.name}
+    if is_fatal and reads and not job.needs_existing_data:
+        raise RunError(problem.text)
+    report(problem)
+
+
+async def _check_sample(job: JobView, report: ReportProblem, driver: Driver | SyncDriver, records: range) -> None:
+    """Read a sample of the records, for a run whose operations would not notice that they are missing. A scan succeeds
+    with any later record, and many databases call the delete of a missing record a success."""
+    fraction = await sample_missing_fraction(driver, job.workload, records)
+    if (
+        fraction is not None
+        and fraction > 1 / SAMPLE_SIZE
+        and not are_misses_allowed(job, fraction * len(records), len(records))
+    ):
+        text = (
+            f"{fraction:.0%} of a sample of the {len(records):,} records are missing: perhaps nothing was loaded into "
+            "this table, or recordcount is too large"
+        )
+        report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text, RunError.exit_code))

@@ -1,0 +1,419 @@
+"""Heartbeats, through which the commands that write to a table detect each other.
+
+Each command rewrites its own metadata entry once a second. A command whose entry stays unchanged for a few seconds
+counts as dead. Admission never depends on timestamps, because the clocks of machines differ.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import secrets
+import socket
+import time
+from contextlib import asynccontextmanager, suppress
+from dataclasses import asdict, dataclass, field, fields, replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.connection_log import connection_log
+from ycsbpy.errors import RunError, UsageError, YcsbpyError
+from ycsbpy.formats import Format
+from ycsbpy.measure.problems import Problem, ProblemKind, make_problem
+from ycsbpy.runner.run_problems import CACHE_MISSES_HINT
+from ycsbpy.runner.stop import TABLE_LOST, StopSignal
+from ycsbpy.tables.metadata import load_parts
+from ycsbpy.tables.metadata.manifest import DROP_MARKER
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Awaitable, Callable
+
+    from ycsbpy.tables.job_view import ReportProblem
+    from ycsbpy.tables.table import Table
+
+__all__ = [
+    "Heartbeat",
+    "TableWriter",
+    "call_every_second",
+    "check_no_conflicting_writer",
+    "check_not_dropped",
+    "keep_heartbeat",
+    "table_writers",
+]
+
+FORMAT = Format("user of a table", key="format")
+
+HEARTBEAT_INTERVAL_S = 1.0
+HEARTBEAT_TIMEOUT_S = 3.5
+"""A command counts as dead if its heartbeat does not change for this long."""
+_POLL_INTERVAL_S = 0.2
+_READ_TIMEOUT_S = 5.0
+_ENTRIES_READ_PER_BEAT = 32
+_STALE_AFTER_S = 600.0
+_HEARTBEAT_PREFIX = "user-"
+_WRITES_LOST_MESSAGE = "the database has lost writes that it had acknowledged, as after a restart or a failover"
+
+
+@dataclass(frozen=True, slots=True)
+class TableWriter:
+    """A command that writes to a table, as stored in its heartbeat. The field names are JSON keys."""
+
+    command: str
+    records: dict[str, str] = field(default_factory=dict)
+    """The properties that define the command's record format; empty if unknown."""
+    numbers: bool = False
+    """Whether the command appends records or deletes the oldest ones, assuming that no other command does."""
+    shard: int = 0
+    group: str = ""
+    """An identifier that all shards of one run share."""
+    host: str = field(default_factory=socket.gethostname)
+    pid: int = field(default_factory=os.getpid)
+    is_admitted: bool = False
+    """Whether the command may write. False while it waits to see whether a conflicting command is alive."""
+    written_s: float = 0.0
+
+    def __str__(self) -> str:
+        return printable(f"ycsbpy {self.command} (process {self.pid} on {self.host})", 200)
+
+    def conflict_with(self, other: TableWriter) -> str:
+        """Describe what ``other`` is doing that conflicts with this command; empty if both can run together."""
+        if other.command == "drop":
+            return "is dropping it"
+        activity = "is loading it" if other.command == "load" else "is writing to it"
+        if self.command == "drop":
+            return activity
+        if "load" in (self.command, other.command):
+            for name in sorted(self.records.keys() & other.records.keys()):
+                if self.records[name] != other.records[name]:
+                    return printable(f"{activity} with {name}={other.records[name]}", 200)
+        return ""
+
+    def shares_record_numbers(self, other: TableWriter) -> bool:
+        """Return whether both commands would insert or delete the same record numbers."""
+        are_shards = self.group == other.group and self.shard != other.shard
+        return self.numbers and other.numbers and not are_shards
+
+
+def table_writers(table: Table) -> dict[str, TableWriter]:
+    """Return the commands that have a heartbeat on the table, by entry name. Some may be dead."""
+    writers, usual = {}, TableWriter("")
+    for name in table.metadata:
+        stored = table.parse_entry(name, FORMAT) if name.startswith(_HEARTBEAT_PREFIX) else None
+        if stored is not None:
+            values = {each.name: stored.get(each.name) for each in fields(TableWriter)}
+            if all(type(value) is type(getattr(usual, member)) for member, value in values.items()):
+                writers[name] = TableWriter(**values)  # type: ignore[arg-type]  # the types were just checked
+    return writers
+
+
+def _dead_writers(table: Table) -> list[str]:
+    return [name for name, text in table.stale_heartbeats.items() if table.metadata.get(name) == text]
+
+
+def _writers_to_watch(
+    table: Table, is_relevant: Callable[[TableWriter], bool], own_name: str
+) -> dict[str, TableWriter]:
+    ignored = {own_name, *_dead_writers(table)}
+    return {
+        name: writer for name, writer in table_writers(table).items() if name not in ignored and is_relevant(writer)
+    }
+
+
+async def _find_live_writer(
+    table: Table, is_relevant: Callable[[TableWriter], bool], own_name: str = ""
+) -> TableWriter | None:
+    """Poll the heartbeats of the commands selected by ``is_relevant``, and return the first command seen alive.
+
+    Nothing is written. If two commands wait for each other, the one with the smaller entry name proceeds.
+    """
+    first_seen: dict[str, TableWriter] = {}
+    deadline = time.monotonic() + HEARTBEAT_TIMEOUT_S
+    while writers := _writers_to_watch(table, is_relevant, own_name):
+        alive = {name: writer for name, writer in writers.items() if first_seen.setdefault(name, writer) != writer}
+        for name, writer in alive.items():
+            if writer.is_admitted or name < own_name or time.monotonic() > deadline + HEARTBEAT_TIMEOUT_S:
+                return writer
+        if not alive and time.monotonic() > deadline:
+            table.stale_heartbeats |= {name: table.metadata[name] for name in writers}
+            return None
+        await asyncio.sleep(_POLL_INTERVAL_S)
+        await table.refresh()
+    return None
+
+
+async def check_not_dropped(table: Table) -> None:
+    """Raise ``UsageError`` if the table is being dropped, and ``RunError`` if a drop was interrupted."""
+    if DROP_MARKER not in table.metadata:
+        return
+    if (other := await _find_live_writer(table, lambda writer: writer.command == "drop")) is not None:
+        raise _table_in_use_error(table, other, "is dropping it")
+    if DROP_MARKER in table.metadata:
+        raise RunError(
+            f"the drop of {table} was interrupted, so records are missing; repeat it, or load the table again"
+        )
+
+
+async def check_no_conflicting_writer(table: Table, writer: TableWriter) -> None:
+    """Raise ``UsageError`` if a live command conflicts with this one. Call this before the first heartbeat."""
+    if (other := await _find_live_writer(table, lambda other: bool(writer.conflict_with(other)))) is not None:
+        raise _table_in_use_error(table, other, writer.conflict_with(other))
+
+
+def _table_in_use_error(table: Table, other: TableWriter, activity: str) -> UsageError:
+    return UsageError(f"{table} is in use: {other} {activity}; wait for it or stop it, or use another --table")
+
+
+class Heartbeat:
+    """Maintains this command's heartbeat in the table's metadata.
+
+    The heartbeat is read before it is renewed: if it has disappeared, records may have been lost too.
+    """
+
+    def __init__(self, table: Table, writer: TableWriter, report: ReportProblem, stop: StopSignal) -> None:
+        self.name = _HEARTBEAT_PREFIX + secrets.token_hex(8)
+        self._table, self._writer, self._report, self._stop = table, writer, report, stop
+        self._seen_writers: dict[str, TableWriter] = {}
+        self._reported_kinds: set[str] = set()
+        self._is_listed = False
+        """Whether the catalog has listed this heartbeat. Some TiKV drivers cannot list metadata entries."""
+        self._had_manifest = False
+        self._acknowledged = 0.0
+        self._unacknowledged: set[float] = set()
+        """The timestamps of unacknowledged heartbeat writes, which the database may or may not have applied."""
+        self._registered_s = self._renewed_s = time.monotonic()
+        self._beats = 0
+        self._lock = asyncio.Lock()
+
+    async def write(self) -> None:
+        stamp, began_s = time.time(), time.monotonic()
+        self._unacknowledged.add(stamp)
+        entry = {**FORMAT.version_field, **asdict(replace(self._writer, written_s=stamp))}
+        if not await self._table.write(self.name, json.dumps(entry)):
+            self._unacknowledged.discard(stamp)
+            self._acknowledged, self._renewed_s = stamp, began_s
+
+    async def register(self) -> None:
+        """Register this command as a writer. Raises ``UsageError`` if a live command conflicts with it."""
+        table, writer = self._table, self._writer
+        await table.refresh()  # after writing, so that at least one of two commands sees the other
+        other = await _find_live_writer(table, lambda other: bool(writer.conflict_with(other)), self.name)
+        if other is not None:
+            raise _table_in_use_error(table, other, writer.conflict_with(other))
+        await table.delete(*_dead_writers(table))
+        self._writer = replace(self._writer, is_admitted=True)
+        self._is_listed, self._had_manifest = self.name in table.metadata, self._has_matching_manifest()
+        self._seen_writers, self._registered_s = table_writers(table), time.monotonic()
+        self._warn_of_collision()
+
+    async def beat(self) -> None:
+        """Read the metadata and renew the heartbeat. With many shards, each reads less often."""
+        async with self._lock:
+            self._beats += 1
+            is_turn = self._beats % (1 + len(self._table.metadata) // _ENTRIES_READ_PER_BEAT) == 0
+            if self._writer.is_admitted and (is_turn or self._is_overdue()):
+                if not await self.poll(_READ_TIMEOUT_S):
+                    return  # a new heartbeat would hide the loss of the old one
+                self._warn_of_collision()
+                await self._delete_stale_heartbeats()
+            await self.write()
+
+    async def check(self) -> None:
+        """Raise ``RunError`` if another command has taken over the table."""
+        if self._table.uses_metadata and self._is_overdue():
+            await self.beat()
+        if self._table.is_lost:
+            raise RunError(f"another command has taken {self._table} while this one was stalled, so this one stops")
+
+    async def poll_between_beats(self) -> None:
+        """Poll the metadata now, holding the lock so that no heartbeat is written during the read."""
+        async with self._lock:
+            await self.poll(_READ_TIMEOUT_S)
+
+    def _is_overdue(self) -> bool:
+        return time.monotonic() > self._renewed_s + HEARTBEAT_TIMEOUT_S / 2
+
+    async def poll(self, seconds: float) -> bool:
+        """Read the metadata, and stop the command if its table is lost. Return whether the read succeeded."""
+        expected = set(self._table.known_entries)
+        try:
+            async with asyncio.timeout(seconds):
+                await self._table.refresh()
+                if self._is_rolled_back():  # the response may have come from a replica
+                    await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+                    await self._table.refresh()
+        except (YcsbpyError, TimeoutError):
+            return False
+        if self._table.is_evictable and DROP_MARKER not in self._table.metadata and self._table.manifest is None:
+            await self._restore_evicted(expected)
+        elif self._is_listed and not self._table.is_lost and not await self._recover_after_failover():
+            self._check_heartbeat()
+        return True
+
+    async def _recover_after_failover(self) -> bool:
+        """Restore metadata that a failover has lost during a load, and return whether that was done.
+
+        This applies only to loads that can check their records afterwards. ``--resume`` needs the restored entries.
+        """
+        table, load = self._table, self._table.failover_watch
+        if (
+            load is None
+            or DROP_MARKER in table.metadata
+            or (table.manifest is not None and not self._has_matching_manifest())
+        ):
+            return False
+        are_gone = self.name not in table.metadata or table.manifest is None
+        if not (load.explains_missing_metadata() if are_gone else self._is_rolled_back()):
+            return False
+        load.on_metadata_rollback()
+        self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
+        if are_gone:
+            for name in sorted(table.written_entries.keys() - table.metadata.keys() - {self.name}, reverse=True):
+                await table.write(name, table.written_entries[name])
+        await self.write()
+        return True
+
+    async def _restore_evicted(self, expected: set[str]) -> None:
+        """Rewrite the metadata entries that a cache has evicted."""
+        table = self._table
+        # Store the manifest last: while it is missing, the next poll restores the entries again.
+        for name in sorted(expected & table.known_entries.keys(), reverse=True):
+            if name not in table.metadata and name != DROP_MARKER and not name.startswith(_HEARTBEAT_PREFIX):
+                text = f"the metadata of {table} was gone, and was restored; allowmisses treats that as an eviction"
+                self._report_once(make_problem(ProblemKind.NOTES_EVICTED, text))
+                await table.write(name, table.written_entries.get(name) or table.known_entries.get(name, ""))
+
+    def _check_heartbeat(self) -> None:
+        """Stop the command or warn if the heartbeat or manifest is gone, or the heartbeat was rolled back."""
+        table, has_manifest = self._table, self._has_matching_manifest()
+        is_gone = self.name not in table.metadata and (DROP_MARKER in table.metadata or not table.is_evictable)
+        if is_gone or (self._had_manifest and not has_manifest):
+            self._stop_for_lost_table(self._loss_reason())
+        elif self._is_rolled_back():
+            if self._writer.command == "load":
+                self._stop_for_lost_table(_WRITES_LOST_MESSAGE)
+            else:
+                self._report_once(make_problem(ProblemKind.WRITES_LOST, _WRITES_LOST_MESSAGE))
+        self._had_manifest = has_manifest
+
+    def _is_rolled_back(self) -> bool:
+        """Return whether the stored heartbeat is older than the last one that the database acknowledged."""
+        own = table_writers(self._table).get(self.name)
+        return own is not None and own.written_s != self._acknowledged and own.written_s not in self._unacknowledged
+
+    def _has_matching_manifest(self) -> bool:
+        """Return whether the table has a manifest that matches this command's record format."""
+        stored = self._table.manifest
+        return stored is not None and not self._writer.conflict_with(TableWriter("load", stored.record_format))
+
+    def _loss_reason(self) -> str:
+        table = self._table
+        if DROP_MARKER in table.metadata:
+            return "a drop has taken it while this command was stalled"
+        if table.manifest is None:
+            return f"its metadata is gone, so it was dropped, or the database has lost its data ({CACHE_MISSES_HINT})"
+        if not self._has_matching_manifest():
+            return "it was loaded with other records while this command was stalled"
+        return "this command's metadata is gone, so another command has taken the table, or the database has lost data"
+
+    def _stop_for_lost_table(self, why: str) -> None:
+        self._table.is_lost = True
+        text = f"this {self._writer.command} has lost {self._table}: {why}; records may be missing or wrong"
+        self._report(make_problem(ProblemKind.TABLE_LOST, f"{text}, so load it again", RunError.exit_code))
+        if not self._stop.reason:
+            self._stop.request(TABLE_LOST)
+
+    async def _delete_stale_heartbeats(self) -> None:
+        """Delete heartbeats that are both old and unchanging. An old timestamp alone may be due to clock skew."""
+        if time.monotonic() > self._registered_s + HEARTBEAT_TIMEOUT_S:
+            same = {
+                name: writer
+                for name, writer in table_writers(self._table).items()
+                if self._seen_writers.get(name) == writer
+            }
+            old = [
+                name
+                for name, writer in same.items()
+                if name != self.name and writer.written_s < time.time() - _STALE_AFTER_S
+            ]
+            await self._table.delete(*old)
+
+    def _warn_of_collision(self) -> None:
+        for name, other in table_writers(self._table).items():
+            is_alive = (
+                self._seen_writers.setdefault(name, other) != other
+                or abs(time.time() - other.written_s) < 1.5 * HEARTBEAT_INTERVAL_S
+            )
+            if name != self.name and is_alive and self._writer.shares_record_numbers(other):
+                text = (
+                    f"{other} also inserts into or deletes from {self._table}, so both use the same records; "
+                    "divide one run with --shard or --workers instead"
+                )
+                self._report_once(make_problem(ProblemKind.SHARED_TABLE, text))
+
+    def _report_once(self, problem: Problem) -> None:
+        if problem.kind not in self._reported_kinds:
+            self._reported_kinds.add(problem.kind)
+            self._report(problem)
+
+
+@asynccontextmanager
+async def keep_heartbeat(
+    table: Table, writer: TableWriter, report: ReportProblem = lambda _: None, stop: StopSignal | None = None
+) -> AsyncIterator[Heartbeat]:
+    """Keep a heartbeat on the table within the context. Raises ``UsageError`` if another command conflicts.
+
+    If the table is dropped or lost meanwhile, report a problem and request ``stop``.
+    """
+    heartbeat = Heartbeat(table, writer, report, stop or StopSignal())
+    if not table.uses_metadata:
+        yield heartbeat
+        return
+    try:
+        await heartbeat.write()
+        if (
+            writer.command == "run"
+            and heartbeat.name not in table.known_entries
+            and connection_log().has_reconnect_rounds
+        ):
+            table.is_read_only = True  # as a replica is
+        async with call_every_second(heartbeat.beat):
+            await heartbeat.register()
+            yield heartbeat
+        if stop is not None and (table.is_evictable or not stop.reason):
+            await heartbeat.poll(_READ_TIMEOUT_S)
+    finally:
+        progress = [
+            name for name in table.written_entries if table.is_lost and name.startswith(load_parts.CHECKPOINT_PREFIX)
+        ]
+        await table.delete(heartbeat.name, *progress)
+
+
+@asynccontextmanager
+async def call_every_second(work: Callable[[], Awaitable[object]]) -> AsyncIterator[None]:
+    """Call ``work`` once a second for the duration of the context."""
+    ended = asyncio.Event()
+
+    async def repeat() -> None:
+        began_s = time.monotonic()
+        while not await _is_set_within(
+            ended, max(HEARTBEAT_INTERVAL_S / 10, began_s + HEARTBEAT_INTERVAL_S - time.monotonic())
+        ):
+            began_s = time.monotonic()
+            await work()
+
+    repeating = asyncio.create_task(repeat())
+    try:
+        yield
+    finally:
+        ended.set()
+        await asyncio.wait(
+            [repeating], timeout=HEARTBEAT_INTERVAL_S
+        )  # a write in flight could recreate a deleted entry
+        repeating.cancel()
+
+
+async def _is_set_within(event: asyncio.Event, seconds: float) -> bool:
+    with suppress(TimeoutError):
+        await asyncio.wait_for(event.wait(), seconds)
+    return event.is_set()

@@ -1,0 +1,177 @@
+"""The hooks through which jobs plan, prepare, load, resume, check and drop a workload's data.
+
+``DataLifecycle`` implements them for numbered records in one table, as in the core workload and ``Workload`` classes.
+``ScenarioLifecycle`` overrides some for scenarios. Only ``lifecycle_for`` tests which kind a workload is.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.settings import is_cache
+from ycsbpy.drivers.capabilities import catalog_of
+from ycsbpy.tables.metadata.load_parts import LoadPart
+from ycsbpy.tables.metadata.manifest import DELETES_ENTRY, DROP_MARKER
+from ycsbpy.tables.progress.checkpoints import Checkpointer
+from ycsbpy.tables.table import Table
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.capabilities import Capabilities, JobIntent
+    from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.scenario.load import ScenarioLoad
+    from ycsbpy.tables.job_view import Broadcast, JobView
+    from ycsbpy.tables.scenarios.resume_point import ResumePoint
+
+__all__ = ["DataLifecycle"]
+
+
+class DataLifecycle:
+    """The data management hooks that differ between YCSB workloads and scenarios.
+
+    A ``table`` argument is ``None`` if the data do not outlive the job.
+    """
+
+    tables: Sequence[str] = ()
+    """The tables that the workload declares itself, independently of the ``table`` property."""
+    has_schema = False
+    """Whether the load may create objects whose names do not depend on the ``table`` property."""
+    needs_completeness_proof = False
+    """Whether records cannot be looked up by number, so that a load needs other proof of completeness."""
+    ordered_load: ScenarioLoad | None = None
+    """The scenario's load, if it has steps that all workers must complete in order."""
+
+    # -- plan
+
+    def complete_intent(self, intent: JobIntent) -> JobIntent:
+        """Add workload-specific details to the job summary that the database's checks receive."""
+        return intent
+
+    def check_supported_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
+        """Raise ``NotSupportedError`` if the load would make a call that the database does not support."""
+
+    def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
+        """Return warnings about workload settings that behave differently on this database."""
+        return ()
+
+    def unused_defaults(self, database: str, driver: DriverBase | None) -> Iterable[str]:
+        """Return the properties that the workload sets only for another database. Reports omit them."""
+        return ()
+
+    def key_ranges(self) -> Mapping[str, Sequence[int]]:
+        """Return the tables that a load can pre-split, with the highest value of each primary key column."""
+        return {}
+
+    # -- prepare
+
+    def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
+        """Return the table ``name``, by default the configured one, or ``None`` if the driver has no catalog."""
+        if (catalog := catalog_of(driver, config, lambda: _known_entry_names(config))) is None:
+            return None
+        uses_metadata = not config.boolean("ignoremanifest")
+        name = name or config.text("table")
+        return Table(driver, catalog, name, uses_metadata=uses_metadata, is_evictable=is_cache(config))
+
+    async def detect_properties(self, table: Table, config: Config) -> Config:
+        """Fill in the properties that can be detected from a table without a manifest, such as its size."""
+        return config
+
+    async def check_load(self, job: JobView, table: Table) -> None:
+        """Raise ``UsageError`` if the existing data make it unsafe to load."""
+
+    async def create_table(self, table: Table) -> None:
+        """Create the table unless it exists, before a job writes to it."""
+        await table.catalog.create(table.name)
+
+    # -- load, resume and run
+
+    async def begin_load(
+        self, job: JobView, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
+    ) -> None:
+        """Create anything else that the load needs, such as a scenario's schema."""
+
+    def make_checkpointer(self, job: JobView, table: Table) -> Checkpointer:
+        """Create the checkpointer for a load."""
+        return Checkpointer(table, job.config, job.workload)
+
+    async def finish_load(self, driver: DriverBase, table: Table | None, notify: Callable[[str], None]) -> None:
+        """Run the one-time work after the last record, such as ``after_load``. Raises ``RunError`` or
+        ``ClusterError``."""
+
+    def can_retry_finish(self) -> bool:
+        """Return whether ``finish_load`` can be retried without applying a write twice."""
+        return True
+
+    async def analyze(self, table: Table, notify: Callable[[str], None]) -> None:
+        """Update the database's statistics after a load."""
+        await table.catalog.analyze(table.name)
+
+    async def check_resume(self, table: Table, config: Config) -> None:
+        """Raise ``UsageError`` if the checkpoint belongs to a load with different steps or tables."""
+
+    async def safe_resume_point(self, table: Table, part: LoadPart, start: int) -> ResumePoint | None:
+        """Return where a load can safely resume, given a checkpoint at ``start``.
+
+        ``None`` means that the caller can find out by looking up the records.
+        """
+        return None
+
+    async def begin_run(
+        self,
+        job: JobView,
+        driver: DriverBase,
+        table: Table | None,
+        notify: Callable[[str], None],
+        broadcast: Broadcast | None,
+    ) -> None:
+        """Run the one-time setup before a run. Every worker calls this; ``broadcast`` is ``None`` without workers."""
+
+    async def end_writes(self, table: Table) -> None:
+        """Update the metadata so that the data can be dropped later, even if the job has failed."""
+
+    # -- check
+
+    def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
+        """Return the message for a table that has no recorded load."""
+        return f"{table} {'is empty' if is_empty else 'has keys, but no load is known'}"
+
+    async def loaded_tables_text(self, table: Table) -> str:
+        """Format the names of the tables that a load has created. Raises ``UsageError`` if one is someone else's."""
+        return ""
+
+    def schema_changes(self, table: Table) -> str:
+        """Return a warning if the workload's schema is known to have changed since the load, or an empty string."""
+        return ""
+
+    async def has_undeclared_tables(self, table: Table) -> bool:
+        """Return whether a load has created tables that are declared by neither ``table`` nor ``tables``."""
+        return False
+
+    # -- drop
+
+    def key_pattern(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
+        """Return a predicate that matches the workload's keys, or ``None`` if it writes ordinary numbered records."""
+        return None
+
+    def drops_recorded_objects(self, table: Table) -> bool:
+        """Return whether a drop deletes the recorded list of created objects, instead of scanning the keys."""
+        return False
+
+    async def drop_prompt(self, table: Table) -> str:
+        """Return a prompt that lists what a drop would delete and keep. Raises ``UsageError`` if it is not allowed."""
+        return ""
+
+    async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
+        """Delete the workload's data, and return remarks to show to the user."""
+        return await table.catalog.drop(table.name, selection)
+
+
+def _known_entry_names(config: Config) -> list[str]:
+    """Return the predictable names of metadata entries, for drivers that cannot list them."""
+    names = [DROP_MARKER, DELETES_ENTRY]
+    if config.integer("recordcount"):
+        names.append(LoadPart.from_config(config).checkpoint_name(config))
+    return names

@@ -1,0 +1,34 @@
+"""Selects the ``DataLifecycle`` for a workload. Scenario support is imported only when it is needed."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.config import Config
+from ycsbpy.scenario.load_config import LoadConfig
+from ycsbpy.tables.lifecycle.base import DataLifecycle
+
+if TYPE_CHECKING:
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.tables.table import Table
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["lifecycle_for", "open_table"]
+
+
+def lifecycle_for(source: Workload | Config) -> DataLifecycle:
+    """Return the data lifecycle hooks for a workload, or for the workload that a configuration names."""
+    config = source if isinstance(source, Config) else getattr(source, "config", None)
+    if not isinstance(config, LoadConfig):
+        return DataLifecycle()
+
+    from ycsbpy.scenario.workload import ScenarioWorkload
+    from ycsbpy.tables.lifecycle.scenario import ScenarioLifecycle
+
+    workload = config.make_workload(0) if source is config else source
+    return ScenarioLifecycle(workload) if isinstance(workload, ScenarioWorkload) else DataLifecycle()
+
+
+def open_table(driver: DriverBase, config: Config, name: str = "") -> Table | None:
+    """Return the table ``name``, by default the configured one, or ``None`` if the driver has no catalog."""
+    return lifecycle_for(config).open_table(driver, config, name)

@@ -1,0 +1,404 @@
+"""The data lifecycle of a scenario, whose data are either keys in one table or tables that it creates itself."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import nullcontext, suppress
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.registry import DATABASE_TIKV, driver_class
+from ycsbpy.drivers.scenario_tables import SchemaHook
+from ycsbpy.errors import RunError, UsageError, YcsbpyError
+from ycsbpy.scenario.after_load import call_after_load
+from ycsbpy.scenario.before_drop import drop_with_hooks
+from ycsbpy.scenario.config import ScenarioConfig
+from ycsbpy.scenario.hooks import call_hook
+from ycsbpy.scenario.load import ScenarioLoad
+from ycsbpy.scenario.settings import scenario_warnings, unused_defaults
+from ycsbpy.scenario.table_size import with_detected_size
+from ycsbpy.scenario.traits import advice_on_tables, key_ranges, partial_load_parameters
+from ycsbpy.tables.lifecycle.base import DataLifecycle
+from ycsbpy.tables.metadata.created_objects import CreatedObjects
+from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_ENTRY, DROP_MARKER, MANIFEST_ENTRY
+from ycsbpy.tables.scenarios.catalog import KeyValueScenarioCatalog, ScenarioCatalog
+from ycsbpy.tables.scenarios.drop import ScenarioDropper
+from ycsbpy.tables.scenarios.emptied_marker import record_load_end, record_run_end, record_run_start
+from ycsbpy.tables.scenarios.key_patterns import key_pattern
+from ycsbpy.tables.scenarios.ownership import ObjectInventory
+from ycsbpy.tables.scenarios.resume_point import ResumePoint, check_tables_not_emptied, scenario_resume_point
+from ycsbpy.tables.scenarios.schema import (
+    changed_functions,
+    check_create_tables,
+    check_operations,
+    create_tables,
+    guard_schema_changes,
+    wait_until_created,
+)
+from ycsbpy.tables.scenarios.step_checkpoints import StepCheckpointer, check_same_steps
+from ycsbpy.tables.state import LoadStatus, read_table_state
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping, Sequence
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import DriverBase
+    from ycsbpy.drivers.capabilities import Capabilities, JobIntent
+    from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.drivers.scenario_tables import SchemaGuard
+    from ycsbpy.scenario.workload import ScenarioWorkload
+    from ycsbpy.tables.job_view import Broadcast, JobView
+    from ycsbpy.tables.metadata.load_parts import LoadPart
+    from ycsbpy.tables.progress.checkpoints import Checkpointer
+    from ycsbpy.tables.state import TableState
+    from ycsbpy.tables.table import Table
+
+__all__ = ["ScenarioLifecycle"]
+
+_FINAL_METADATA_TIMEOUT_S = 60.0
+"""The timeout for the final metadata update, for which Redis may have to scan all keys."""
+
+
+class ScenarioLifecycle(DataLifecycle):
+    needs_completeness_proof = True
+    _after_load_guard: SchemaGuard | None = None
+
+    def __init__(self, workload: ScenarioWorkload) -> None:
+        assert isinstance(workload.config, ScenarioConfig)
+        self._workload, self._scenario, self._config = workload, workload.scenario, workload.config
+        self.tables = workload.tables
+        self.has_schema = bool(self._scenario.schema_steps) or self._config.has_after_load
+        if isinstance(workload, ScenarioLoad) and workload.config.has_sequential_steps:
+            self.ordered_load = workload
+
+    def complete_intent(self, intent: JobIntent) -> JobIntent:
+        transactions = [step.transaction for step in self._scenario.steps if step.transaction]
+        return replace(intent, is_scenario=True, scenario_tables=self.tables, transactions=transactions)
+
+    def check_supported_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
+        may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
+        if may_lack_calls and (intent.loads or "keys" not in capabilities.scenario_calls):
+            self._workload.check_load_calls()
+
+    def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
+        return scenario_warnings(self._scenario, self._config, database, capabilities)
+
+    def unused_defaults(self, database: str, driver: DriverBase | None) -> Iterable[str]:
+        if database == DATABASE_TIKV:
+            return ()
+        return unused_defaults(self._scenario, self._config, capabilities_of(driver or driver_class(database)))
+
+    def key_ranges(self) -> Mapping[str, Sequence[int]]:
+        return key_ranges(self._config) if self._workload.needs_load else {}
+
+    def open_table(self, driver: DriverBase, config: Config, name: str = "") -> Table | None:
+        """Open the table. If the database supports scenario tables, wrap its catalog to present them as one table."""
+        table, capabilities = super().open_table(driver, config, name), capabilities_of(driver)
+        if table is None or capabilities.scenario_tables is None:
+            return table
+        uses_metadata = table.uses_metadata
+        table.uses_metadata &= self._workload.needs_load  # without a load, the database may be an application's
+        manager = capabilities.scenario_tables(driver)
+        inventory = ObjectInventory(table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata)
+        has_keys = "keys" in capabilities.scenario_calls and not self.tables
+        kind = KeyValueScenarioCatalog if has_keys else ScenarioCatalog
+        table.catalog = kind(inventory, ScenarioDropper(inventory, driver, has_keys=has_keys))
+        if self._scenario.loads_in_blocks:
+            table.batch_log_reader = manager.load_log
+        return table
+
+    async def detect_properties(self, table: Table, config: Config) -> Config:
+        if (catalog := _scenario_catalog(table)) is None or "sql" not in capabilities_of(table.driver).scenario_calls:
+            return config
+        await self._check_table_option(catalog, table)
+        return await with_detected_size(self._config, table.driver)
+
+    async def _check_table_option(self, catalog: ScenarioCatalog, table: Table) -> None:
+        """Raise ``UsageError`` if ``--table`` names an SQL table, which the scenario's statements would not use."""
+        is_usual = table.name in (self._scenario.properties["table"], *self.tables)
+        if (
+            is_usual
+            or not self.tables
+            or not catalog.table_manager.has_objects
+            or CREATED_OBJECTS_ENTRY in table.metadata
+        ):
+            return
+        if all(map(str.isidentifier, table.name.split(".", 1))) and await catalog.table_manager.identities(
+            [table.name]
+        ):
+            reason = f"names only the scenario's metadata, so {table} would not be used"
+            raise UsageError(f"--table {reason}; {advice_on_tables(self._scenario)}")
+
+    async def check_load(self, job: JobView, table: Table) -> None:
+        """Raise ``UsageError`` if the load conflicts with existing tables, rows or schema parameters.
+
+        Existing rows are allowed if ``insertstart`` is set, by ``--resume`` or by a user who adds records.
+        """
+        if (catalog := _scenario_catalog(table)) is None:
+            return
+        await self._check_table_option(catalog, table)
+        adds_records = job.config.was_set("insertstart")
+        is_first = _is_first_loader(job) or (self._config.is_resumed_load() and job.config.integer("insertstart") > 0)
+        if is_first:  # the other parts may see its schema half done
+            found = (await self._state_for_load(table, self._config)).ownership
+            is_new_load = not (job.drops_table or adds_records)
+            if is_new_load and found and found.created.is_ready and found.owned_tables and not await table.is_empty():
+                raise UsageError(
+                    f"an earlier load has filled {catalog.inventory.format_names(found.owned_tables)}; -p dropdata=true starts "
+                    "over, and --resume continues that load"
+                )
+            if _is_first_loader(job) and not job.drops_table and found:
+                await check_create_tables(catalog, found, is_only_loader=_is_only_loader(job))
+        if _is_first_loader(job) and not (
+            job.drops_table or _is_only_loader(job)
+        ):  # then the tables and their log stay
+            await check_tables_not_emptied(table, self._config)
+        if adds_records and not job.drops_table and table.manifest is not None:
+            earlier = await read_table_state(
+                table, job.config, range(job.config.integer("insertstart")), inspect_tables=False
+            )
+            implied = partial_load_parameters(job.config) if earlier.status is LoadStatus.COMPLETE else ()
+            table.manifest.check_same_schema(job.config, except_for=implied)
+
+    async def _state_for_load(self, table: Table, config: Config) -> TableState:
+        """Return the table's load state. Raises ``UsageError`` if a declared table belongs to someone else."""
+        catalog, state = _scenario_catalog(table), await read_table_state(table, config)
+        if catalog is not None and state.ownership is not None and state.ownership.unowned_tables:
+            consequence = "so nothing is loaded; use another database, or run without a load"
+            raise await catalog.inventory.ownership_error(state.ownership, consequence)
+        return state
+
+    async def create_table(self, table: Table) -> None:
+        """Create the default table on TiKV only. Other databases need no YCSB table for a scenario."""
+        if table.driver.needs_tikv:
+            await super().create_table(table)
+
+    async def begin_load(
+        self, job: JobView, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
+    ) -> None:
+        """Create the scenario's schema on the first load generator. The others wait for the tables."""
+        schema, catalog = partial(self._workload.create_schema, driver, notify), _scenario_catalog(table)
+        if isinstance(catalog, KeyValueScenarioCatalog) and self._workload.loads_keys:
+            await catalog.table_manager.create_key_table(self._workload.table)
+        if table is not None and self._scenario.schema_steps:
+            table.was_empty = bool(self.tables) or await table.is_empty()
+        has_own_objects = self.tables or self.has_schema or self._scenario._writing_before_run_steps  # noqa: SLF001  ours
+        if catalog is None or not has_own_objects:
+            if _is_first_loader(job):
+                await schema()
+        elif _is_first_loader(job):
+            await create_tables(catalog, schema, notify, is_only_loader=_is_only_loader(job))
+        else:
+            await wait_until_created(catalog.inventory, notify)
+
+    def make_checkpointer(self, job: JobView, table: Table) -> Checkpointer:
+        if self.ordered_load is not None:
+            return StepCheckpointer(table, self.ordered_load)
+        return super().make_checkpointer(job, table)
+
+    async def finish_load(self, driver: DriverBase, table: Table | None, notify: Callable[[str], None]) -> None:
+        if not self._config.has_after_load:
+            return
+        if (catalog := _scenario_catalog(table)) is None:
+            await call_after_load(self._config, driver, notify)
+            return
+        is_retry = self._after_load_guard is not None
+        async with guard_schema_changes(
+            catalog.inventory, SchemaHook.AFTER_LOAD, notify, is_retry=is_retry
+        ) as self._after_load_guard:
+            await call_after_load(self._config, driver, notify)
+
+    def can_retry_finish(self) -> bool:
+        return self._after_load_guard is None or self._after_load_guard.is_retryable
+
+    async def analyze(self, table: Table, notify: Callable[[str], None]) -> None:
+        if (catalog := _scenario_catalog(table)) is not None and self.tables:
+            await catalog.table_manager.analyze(self.tables, self._config.integer("threadcount"), notify)
+        else:
+            await super().analyze(table, notify)
+
+    async def check_resume(self, table: Table, config: Config) -> None:
+        check_same_steps(table, self._config)
+        state = await self._state_for_load(table, config)
+        if (
+            state.status is LoadStatus.LOST
+            and state.ownership
+            and state.ownership.owned_tables
+            and state.ownership.missing
+        ):
+            raise UsageError(f"--resume: {state.reason}")
+
+    async def safe_resume_point(self, table: Table, part: LoadPart, start: int) -> ResumePoint:
+        return await scenario_resume_point(table, self._config, part, start)
+
+    async def begin_run(
+        self,
+        job: JobView,
+        driver: DriverBase,
+        table: Table | None,
+        notify: Callable[[str], None],
+        broadcast: Broadcast | None,
+    ) -> None:
+        shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._writing_before_run_steps  # noqa: SLF001
+        if catalog is not None and shard.index == 0 and not self._workload.needs_load:
+            with suppress(YcsbpyError):  # the run itself reports what is wrong with the database
+                await catalog.inventory.watch_absent_tables()
+        created = (
+            None if table is None else CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
+        )
+        if catalog is not None and created is not None and created.colliding_tables and not created.lacks_object_list:
+            await check_operations(catalog.inventory, notify)
+        if table is not None and self.tables and created is not None and not (resets or table.is_evictable):
+            await record_run_start(table)
+        if resets:
+            await self._run_before_run_writes(job, driver, table, notify, broadcast)
+
+    async def _run_before_run_writes(
+        self,
+        job: JobView,
+        driver: DriverBase,
+        table: Table | None,
+        notify: Callable[[str], None],
+        broadcast: Broadcast | None,
+    ) -> None:
+        """Call the writing ``before_run`` functions on the first load generator, and broadcast their results."""
+        shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._writing_before_run_steps  # noqa: SLF001
+        wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
+        results: dict[str, object] | None = dict.fromkeys(step.name for step in resets)
+        assert results is not None
+        if broadcast is None and not shard.is_unsharded and (names := sorted(wanted & results.keys())):
+            raise UsageError(f"--shard: only the first shard gets the result of {names[0]}; use --workers instead")
+        if shard.index == 0:
+            if table is not None and not job.config.boolean("ignoremanifest"):
+                await self._check_reset(table, resets[0].name)
+            async with (
+                nullcontext()
+                if catalog is None
+                else guard_schema_changes(catalog.inventory, SchemaHook.BEFORE_RUN, notify)
+            ):
+                for step in resets:
+                    notify(f"before the run: {step.name} …")
+                    result = await call_hook(step, self._scenario, self._config, driver, only_reads=False)
+                    results[step.name] = result if step.name in wanted else None
+        if broadcast is not None and (results := await broadcast(results)) is None:
+            raise RunError("the first worker has ended during before_run")
+        self._workload._before_run_results.update(results)  # noqa: SLF001  ours
+
+    async def _check_reset(self, table: Table, name: str) -> None:
+        """Raise ``UsageError`` if a writing ``before_run`` function could modify someone else's tables."""
+        catalog, ownership = _scenario_catalog(table), (await read_table_state(table, self._config)).ownership
+        if catalog is not None and ownership is not None and ownership.unowned_tables:
+            reason = await catalog.inventory.explain_unowned(ownership)
+            raise UsageError(
+                f"{name} is not called, because it writes, and {reason}; --ignore-manifest calls it all the same"
+            )
+
+    async def end_writes(self, table: Table) -> None:
+        with suppress(YcsbpyError, TimeoutError):
+            async with asyncio.timeout(_FINAL_METADATA_TIMEOUT_S):
+                if (catalog := _scenario_catalog(table)) is not None and CREATED_OBJECTS_ENTRY not in table.metadata:
+                    await catalog.inventory.restore_created_objects()
+                    await catalog.inventory.claim_new_tables()
+                if catalog is not None and self.tables and self._config.is_load and not table.is_lost:
+                    await record_load_end(table, catalog.inventory)
+                await record_run_end(table)
+                if table.is_lost and MANIFEST_ENTRY in table.known_entries:
+                    await _record_table_loss(table)
+                if isinstance(self._workload, ScenarioLoad):
+                    await self._workload.compact_log()
+
+    def not_loaded_text(self, table: Table, *, is_empty: bool) -> str:
+        if _scenario_catalog(table) is not None and not is_empty:
+            return "no load of this scenario is known"
+        if self.tables:
+            return "this scenario's tables are empty or missing"
+        return super().not_loaded_text(table, is_empty=is_empty)
+
+    async def loaded_tables_text(self, table: Table) -> str:
+        catalog, found = _scenario_catalog(table), (await self._state_for_load(table, self._config)).ownership
+        return (
+            catalog.inventory.format_names(found.owned_tables)
+            if catalog is not None and found is not None and found.owned_tables
+            else ""
+        )
+
+    def schema_changes(self, table: Table) -> str:
+        created = CreatedObjects.parse(table.metadata.get(CREATED_OBJECTS_ENTRY, ""), table.name)
+        if created is None or not (changed := changed_functions(created, self._config)):
+            return ""
+        return (
+            f"the scenario's {' and '.join(changed)} changed after the load, so the database may lack "
+            "that change; load -p dropdata=true applies it"
+        )
+
+    async def has_undeclared_tables(self, table: Table) -> bool:
+        if (
+            (catalog := _scenario_catalog(table)) is None
+            or self.tables
+            or await catalog.table_manager.has_key_table(table.name)
+        ):
+            return False
+        created = (await catalog.inventory.ownership()).created
+        return (
+            created.is_ready
+            and (bool(created.objects) or created.lacks_object_list)
+            and catalog.table_manager.has_objects
+        )
+
+    async def drop_prompt(self, table: Table) -> str:
+        catalog = _scenario_catalog(table)
+        return "" if catalog is None else await catalog.dropper.confirmation_prompt()
+
+    def key_pattern(self, *, load_only: bool) -> Callable[[bytes], bool] | None:
+        return key_pattern(self._config, load_only=load_only)
+
+    def drops_recorded_objects(self, table: Table) -> bool:
+        return _scenario_catalog(table) is not None
+
+    async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
+        """Call ``before_drop`` and delete the data. For scenario tables, the catalog does both, as it tracks
+        ownership."""
+        lines: list[str] = []
+
+        async def delete_data() -> None:
+            lines.extend(await table.catalog.drop(table.name, selection))
+
+        if _scenario_catalog(table) is None and await self._has_written(table):
+            await drop_with_hooks(self._scenario, self._config, table.driver, delete_data, selection.say)
+        else:
+            await delete_data()
+        if _scenario_catalog(table) is not None and not table.uses_metadata:
+            await table.catalog.forget(table.name)
+        return lines
+
+    async def _has_written(self, table: Table) -> bool:
+        """Return whether this scenario is known to have written the table. Without a load step, there is no
+        manifest."""
+        if table.manifest is not None:
+            return table.manifest.applies_to(self._config)
+        return bool(self._scenario._drop_steps) and not self._workload.needs_load and not await table.is_empty()  # noqa: SLF001
+
+
+async def _record_table_loss(table: Table) -> None:
+    """Rewrite the manifest if records were written after the metadata was lost.
+
+    Later commands treat a manifest without a checkpoint as a lost table (``read_table_state``).
+    """
+    await table.refresh()
+    if not table.metadata.keys() & {MANIFEST_ENTRY, DROP_MARKER} and not await table.is_empty():
+        await table.catalog.write_note(table.name, MANIFEST_ENTRY, table.known_entries[MANIFEST_ENTRY])
+
+
+def _scenario_catalog(table: Table | None) -> ScenarioCatalog | None:
+    """Return the catalog of the scenario's tables, or ``None`` on a pure key-value store such as TiKV."""
+    return table.catalog if table is not None and isinstance(table.catalog, ScenarioCatalog) else None
+
+
+def _is_first_loader(job: JobView) -> bool:
+    return job.settings.shard.index == 0 and job.config.integer("insertstart") == 0
+
+
+def _is_only_loader(job: JobView) -> bool:
+    return job.settings.shard.is_unsharded and not job.config.was_set("insertcount")

@@ -1,0 +1,110 @@
+"""The metadata entry that lists the database objects created by a scenario's load."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.scenario_tables import DatabaseObject
+from ycsbpy.formats import Format
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+__all__ = ["CreatedObjects", "SchemaStage", "parse_object"]
+
+FORMAT = Format("note of a scenario's tables", key="format")
+
+
+class SchemaStage(Enum):
+    """The progress of creating a scenario's schema."""
+
+    NONE = auto()
+    """There is no usable schema: its creation failed, or its tables are being dropped."""
+    BEGUN = auto()
+    """Schema creation has started, but its objects are not recorded yet. The load may have been killed."""
+    READY = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class CreatedObjects:
+    """The stored list of the tables and other objects that a scenario has created, and therefore owns."""
+
+    tables: Mapping[str, str] = field(default_factory=dict)
+    """Maps each table in ``tables=`` to its identity, which distinguishes it from a later table of the same name."""
+    objects: Sequence[DatabaseObject] = ()
+    """The other objects, such as indexes and views, that the schema and ``after_load`` have created."""
+    stage: SchemaStage = SchemaStage.NONE
+    lacks_object_list: bool = False
+    """Whether ``objects`` is unknown, because releases before 0.6.0 recorded only ``tables``."""
+    was_left_empty: bool = False
+    """Whether the last load wrote no rows, so that empty tables do not indicate data loss."""
+    sent_ddl: frozenset[str] | None = frozenset()
+    """Checksums of the DDL statements that ``after_load`` has already sent; ``None`` if they were not recorded."""
+    colliding_tables: frozenset[str] = frozenset()
+    """The user's existing tables that the scenario's schema tried to create."""
+    checksums: Mapping[str, str] | None = field(default_factory=dict)
+    """Checksums of the source code of ``schema`` and ``after_load`` when they last ran.
+
+    ``None`` before version 0.7.0, whose predecessors may also have listed the user's objects (``scenarios/legacy.py``).
+    """
+    planned_tables: Sequence[str] = ()
+    """The names of the tables that the schema is about to create."""
+    planned_properties: Mapping[str, str] = field(default_factory=dict)
+    """The user's sizes and parameters, kept for ``--resume`` in case the load stops before it stores its manifest."""
+
+    @property
+    def is_ready(self) -> bool:
+        return self.stage is SchemaStage.READY
+
+    @classmethod
+    def parse(cls, text: str, table: str) -> CreatedObjects | None:
+        """Parse the entry, or return ``None`` if it is invalid. Raises ``NotSupportedError`` for a newer version."""
+        try:
+            stored = json.loads(text)
+            FORMAT.check_version(stored, f"table {printable(table)}")
+            return cls(
+                tables={name: str(identity) for name, identity in stored["tables"].items()},
+                objects=tuple(map(parse_object, stored.get("objects", ()))),
+                stage=_parse_stage(stored),
+                # With "replace", 0.6.0 has cleared "whole" even if nothing had been loaded.
+                lacks_object_list=not (stored.get("whole") or stored.get("replace")),
+                was_left_empty=bool(stored.get("empty")),
+                colliding_tables=frozenset(map(str, stored.get("mistaken", ()))),
+                checksums=None if stored.get("checksums") is None else dict(stored["checksums"]),
+                sent_ddl=None if stored.get("sent") is None else frozenset(map(str, stored["sent"])),
+                planned_tables=tuple(map(str, stored.get("planned_tables", ()))),
+                planned_properties={name: str(text) for name, text in stored.get("planned_properties", {}).items()},
+            )
+        except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
+            return None
+
+    def serialize(self) -> str:
+        """Serialise the entry as JSON."""
+        members = {
+            "tables": self.tables,
+            "objects": [each._asdict() for each in self.objects],
+            "ready": self.is_ready,
+            "unfinished": self.stage is SchemaStage.BEGUN,
+            "whole": not self.lacks_object_list,
+            "empty": self.was_left_empty,
+            "sent": None if self.sent_ddl is None else sorted(self.sent_ddl),
+            "mistaken": sorted(self.colliding_tables),
+            "checksums": self.checksums,
+            "planned_tables": self.planned_tables if self.stage is SchemaStage.BEGUN else (),
+            "planned_properties": self.planned_properties,
+        }
+        return json.dumps(FORMAT.version_field | members)
+
+
+def parse_object(stored: Mapping[str, object]) -> DatabaseObject:
+    return DatabaseObject(*(str(stored[member]) for member in DatabaseObject._fields))
+
+
+def _parse_stage(stored: Mapping[str, object]) -> SchemaStage:
+    if stored.get("ready"):
+        return SchemaStage.READY
+    return SchemaStage.BEGUN if stored.get("unfinished") else SchemaStage.NONE

@@ -1,0 +1,78 @@
+"""Records the objects that a scenario may have created but does not own. A drop keeps and lists them.
+
+These objects outlive a drop, and a sweep encounters them under other values of ``table``. So the metadata entry's
+location depends only on the scenario's name.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from enum import Enum
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.scenario_tables import DatabaseObject, SchemaHook
+from ycsbpy.formats import Format
+from ycsbpy.tables.metadata.created_objects import parse_object
+
+if TYPE_CHECKING:
+    from ycsbpy.drivers.catalog import Catalog
+
+__all__ = ["KeepReason", "KeptObjectStore", "KeptObjects"]
+
+FORMAT = Format("note of kept objects", key="format")
+_ENTRY_NAME = "kept"
+
+
+class KeepReason(Enum):
+    """The reason why a drop keeps an object. The member names are stored, and the values appear in messages."""
+
+    BEFORE_RUN = "which before_run has created"
+    UNLISTED = "which a load before version 0.6.0 may have created"
+    DOUBTFUL = "which may be yours, because an earlier version has not recorded the origin"
+    REPLACED = "which somebody has rebuilt or replaced since the load"
+    INTERRUPTED = "which an interrupted load may have created"
+
+    def allows_replacement(self, purpose: SchemaHook) -> bool:
+        """Return whether a scenario function of this kind may drop, truncate or replace the kept object."""
+        if self is KeepReason.DOUBTFUL:
+            return purpose is SchemaHook.BEFORE_RUN
+        return self in (KeepReason.BEFORE_RUN, KeepReason.UNLISTED)
+
+
+KeptObjects = dict[DatabaseObject, KeepReason]
+
+
+class KeptObjectStore:
+    """Reads and writes the list of objects that dropping a scenario must keep."""
+
+    def __init__(self, catalog: Catalog, table: str, scenario: str, *, may_write: bool) -> None:
+        schema, dot, _ = table.rpartition(".")  # metadata is stored in the table's schema
+        self._metadata_table = f"{schema}{dot}ycsbpy_kept_{hashlib.sha256(ascii(scenario).encode()).hexdigest()[:16]}"
+        self._catalog, self._scenario, self._may_write = catalog, scenario, may_write
+        self._entries: KeptObjects | None = None
+
+    async def read(self) -> KeptObjects:
+        """Read the kept objects and their reasons. Raises ``NotSupportedError`` for a newer version."""
+        if self._entries is None:
+            self._entries = self._parse((await self._catalog.notes(self._metadata_table)).get(_ENTRY_NAME, ""))
+        return dict(self._entries)
+
+    def _parse(self, text: str) -> KeptObjects:
+        try:
+            stored = json.loads(text)
+            FORMAT.check_version(stored, f"scenario {printable(self._scenario)}")
+            return {parse_object(each): KeepReason[each["reason"]] for each in stored["objects"]}
+        except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
+            return {}
+
+    async def write(self, entries: KeptObjects) -> None:
+        if self._may_write and entries != await self.read():
+            if objects := [{**each._asdict(), "reason": reason.name} for each, reason in entries.items()]:
+                await self._catalog.write_note(
+                    self._metadata_table, _ENTRY_NAME, json.dumps({**FORMAT.version_field, "objects": objects})
+                )
+            else:
+                await self._catalog.delete_note(self._metadata_table, _ENTRY_NAME)
+        self._entries = dict(entries)

@@ -1,0 +1,85 @@
+"""The parts into which load generators divide a load, and their combined progress."""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from hashlib import blake2b
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.settings import RunSettings
+from ycsbpy.tables.metadata.manifest import Manifest, with_legacy_masking
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ycsbpy.config import Config
+
+__all__ = ["CHECKPOINT_PREFIX", "LoadPart", "first_unwritten_record"]
+
+CHECKPOINT_PREFIX = "load-"
+"""The name prefix of the metadata entries that hold load checkpoints."""
+
+
+class LoadPart(NamedTuple):
+    """One shard's part of the records from ``first`` to ``end``. Its records before ``next`` have been written.
+
+    The field names are the JSON keys of a checkpoint.
+    """
+
+    first: int
+    next: int
+    end: int
+    shard: int
+    shards: int
+    batch: int
+    recordcount: int
+
+    @classmethod
+    def from_config(cls, config: Config) -> LoadPart:
+        """Return the part of the load that this configuration selects, with no progress yet."""
+        settings = RunSettings.from_config(config, "load")
+        first, shard = config.integer("insertstart"), settings.shard
+        end = first + (settings.operations or 0)
+        return cls(
+            first=first,
+            next=first,
+            end=end,
+            shard=shard.index,
+            shards=shard.count,
+            batch=settings.batch,
+            recordcount=config._total_load_count(),  # noqa: SLF001  ours
+        )
+
+    def record_at(self, offset: int) -> int:
+        """Convert an offset within this shard to a record number. Shards take batches round-robin."""
+        turn, index = divmod(offset, self.batch)
+        return self.first + (turn * self.shards + self.shard) * self.batch + index
+
+    def offset_of(self, record: int) -> int:
+        """Convert a record number to an offset within this shard, rounding up for another shard's record."""
+        turn, index = divmod(record - self.record_at(0), self.shards * self.batch)
+        return turn * self.batch + min(index, self.batch)
+
+    def checkpoint_name(self, config: Config, loaded_with: Mapping[str, str] | None = None) -> str:
+        """Return the name of this part's checkpoint entry: a hash of its range, shard and record format.
+
+        The record format comes from ``loaded_with``, or else from ``config``.
+        """
+        records = with_legacy_masking(loaded_with or Manifest.from_config(config).record_properties)
+        manifest = {**records, "recordcount": str(self.recordcount)}
+        text = json.dumps([[self.end, self.shard, self.shards, self.batch], manifest])
+        return CHECKPOINT_PREFIX + blake2b(text.encode(), digest_size=8).hexdigest()
+
+
+def first_unwritten_record(parts: Iterable[LoadPart], start: int) -> int:
+    """Return the first record from ``start`` on that the checkpoints do not show as written."""
+    loads = defaultdict(list)
+    for part in parts:
+        loads[part.end, part.shards, part.batch, part.recordcount].append(part)
+    with_all_shards = [load for load in loads.values() if len(load) == load[0].shards]
+    written = [(max(part.first for part in load), min(part.next for part in load)) for load in with_all_shards]
+    for first, behind in sorted(written):
+        if first <= start < behind:
+            start = behind
+    return start

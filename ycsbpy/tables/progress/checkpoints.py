@@ -1,0 +1,295 @@
+"""Stores load checkpoints, so that ``--resume`` can continue after Ctrl-C, ``kill -9`` or a reboot.
+
+Once a second, each load generator writes a checkpoint to the table's metadata. It holds the number of the first
+unacknowledged record, and the earlier ranges in which the database may have lost records (``SuspectRanges``).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from ycsbpy.config.resume_origin import set_by_resume
+from ycsbpy.config.values import printable
+from ycsbpy.errors import ClusterError
+from ycsbpy.formats import Format
+from ycsbpy.measure.progress import NullObserver
+from ycsbpy.scenario.load_config import LoadConfig
+from ycsbpy.tables.heartbeat import HEARTBEAT_TIMEOUT_S
+from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, LoadPart, first_unwritten_record
+from ycsbpy.tables.metadata.manifest import DELETES_ENTRY, DROP_MARKER, MANIFEST_ENTRY, Manifest, with_legacy_masking
+from ycsbpy.tables.metadata.suspect_ranges import SuspectRanges
+from ycsbpy.tables.progress.outage import retry_after_outage
+from ycsbpy.tables.records.failover_watch import FailoverWatch
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping
+
+    from ycsbpy.config import Config
+    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.summary import Summary
+    from ycsbpy.tables.table import Table
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["Checkpointer", "read_checkpoints", "read_suspect_ranges", "suspect_ranges_for_resume"]
+
+FORMAT = Format("load progress", 2, key="format")
+"""The checkpoint format. Version 1 is the list ``[first, next]``, identified only by the hash in the entry's name."""
+
+
+_WRITE_TIMEOUT_S = 3.0
+
+
+def read_checkpoints(
+    table: Table, config: Config, loaded_with: Mapping[str, str] | None = None
+) -> dict[str, LoadPart | None]:
+    """Return the table's load checkpoints by entry name.
+
+    The value is ``None`` for a load with another record format, and for a version 1 checkpoint with other properties.
+    Raises ``NotSupportedError`` for a newer version.
+    """
+    entries = {name: text for name, text in table.metadata.items() if name.startswith(CHECKPOINT_PREFIX)}
+    return {name: _parse_checkpoint(config, name, text, loaded_with) for name, text in entries.items()}
+
+
+def _parse_checkpoint(config: Config, name: str, text: str, loaded_with: Mapping[str, str] | None) -> LoadPart | None:
+    try:
+        stored = json.loads(text)
+        if isinstance(stored, list):
+            first, behind = map(int, stored)
+            own = LoadPart.from_config(config)._replace(first=first, next=behind)
+            possible = [own, own._replace(end=own.recordcount, shard=0, shards=1, batch=1)]
+        else:
+            FORMAT.check_version(stored, f"table {printable(config.text('table'))}")
+            possible = [LoadPart(*(int(stored[field]) for field in LoadPart._fields))]
+            if (
+                stored.get("after")
+                and isinstance(config, LoadConfig)
+                and {*config.after_load_names} - {*stored["after"]}
+            ):
+                possible = [part._replace(next=min(part.next, part.end - 1)) for part in possible]  # rerun after_load
+    except (AttributeError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
+        return None
+    return next((part for part in possible if part.checkpoint_name(config, loaded_with) == name), None)
+
+
+def read_suspect_ranges(table: Table, names: Iterable[str]) -> SuspectRanges:
+    """Return the record ranges that the named checkpoints mark as possibly lost."""
+    return sum(
+        (SuspectRanges.from_checkpoint(table.parse_entry(name, FORMAT) or {}) for name in names), SuspectRanges()
+    )
+
+
+def suspect_ranges_for_resume(table: Table, config: Config, start: int) -> SuspectRanges:
+    """Return the ranges to check for lost records before a load resumes at ``start``.
+
+    The end of each earlier part is included: its process may have died with the server, and its checkpoint may have
+    survived while its last records did not.
+    """
+    parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
+    ends = SuspectRanges.at_records(start - 1, *(part.next - 1 for part in parts.values() if part.next > part.first))
+    return (read_suspect_ranges(table, parts) + ends).before(start)
+
+
+class Checkpointer(NullObserver):
+    """Observes a load, and periodically stores its checkpoint in the table's metadata."""
+
+    has_ordered_steps = False
+    """Whether the load has ordered stages: several steps, or ``after_load``."""
+
+    def __init__(self, table: Table, config: Config, workload: Workload) -> None:
+        self._table = table
+        self._config = config
+        self._workload = workload
+        self.part = LoadPart.from_config(config)
+        """The records that this command has to write."""
+        self.failover_watch = FailoverWatch(self.part, workload, HEARTBEAT_TIMEOUT_S)
+        self.previously_loaded = range(self.part.first, self.part.first)
+        """With ``--resume``: the records before ``part`` that earlier commands have loaded."""
+        self._first = self._next = self.part.first
+        """The bounds of the records that have been acknowledged, in this command or earlier ones."""
+        self._end_of_records = self.part.end
+        self._name = self.part.checkpoint_name(config)
+        self._writing: asyncio.Task[None] | None = None
+        self.has_batch_log = False
+        """Whether a batch log, committed together with the records, proves which records exist."""
+        self.is_unverifiable = False
+        """Whether the records cannot be verified, so that the load counts as complete only if no failover occurred."""
+        self._proven_until: int | None = None
+        self._ended_cleanly = False
+        """Whether the load has ended cleanly, without writing any record beyond its checkpoint."""
+
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether a possible failover may have lost acknowledged records that cannot be verified."""
+        failover_watch = self.failover_watch
+        if not self.is_unverifiable or not (failover_watch.servers_lost or failover_watch.has_lost_metadata):
+            return False
+        return bool(self.previously_loaded) or any(
+            span.stop > self.part.first + 1 for span in failover_watch.suspects.interruptions
+        )
+
+    async def begin(self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
+        """Store the manifest and the first checkpoint, and delete outdated metadata."""
+        table, config, part = self._table, self._config, self.part
+        old, new, parts = table.manifest, Manifest.from_config(config, seed), read_checkpoints(table, config)
+        if set_by_resume(config, "insertstart"):
+            self.previously_loaded = range(
+                _first_written([each for each in parts.values() if each], part.first), part.first
+            )
+        if (
+            self.previously_loaded and old is not None and old.schema_parameters is None
+        ):  # the values of its schema are not known
+            new = replace(new, properties=new.record_properties, schema_parameters=None)
+        outdated = [
+            name for name in (DROP_MARKER, DELETES_ENTRY) if name in table.metadata and not self.previously_loaded
+        ]
+        if DROP_MARKER in outdated:
+            warn(f"the drop of {table} was interrupted; records that this load does not replace may remain")
+        shapes = (new.record_format, with_legacy_masking(new.record_format))
+        if old is not None and old.record_format in shapes and not outdated:  # the later records are still there
+            new = replace(new, total_records=max(new.total_records, old.total_records))
+        else:
+            outdated += [name for name, each in parts.items() if each is None or DROP_MARKER in outdated]
+            parts = {name: each for name, each in parts.items() if name not in outdated}
+        if (
+            self.is_unverifiable and not self.previously_loaded
+        ):  # this load rewrites the suspect records of earlier loads
+            outdated += [
+                name for name in parts if name != self._name and read_suspect_ranges(table, [name]).interruptions
+            ]
+        if new.is_scenario and await self._has_unrelated_keys(old, new):
+            new = replace(new, has_unrelated_keys=True)
+            warn(f"{table} has keys that this scenario is not known to have written; it may overwrite them")
+        await table.delete(*outdated)
+        if reason := await self._write_with_retries(MANIFEST_ENTRY, new.serialize(), notify):
+            warn(f"the manifest of {table} was not stored ({reason}), so later commands need its properties")
+        self._first = self._checkpoint_start(parts)
+        if not self.previously_loaded:
+            self.failover_watch.suspects += read_suspect_ranges(table, parts.keys() & {self._name}).before(part.first)
+        elif table.failover_watch is not None and not new.is_scenario:  # which means that the holes will be searched
+            self.failover_watch.suspects += suspect_ranges_for_resume(table, config, part.first)
+        await self._write()
+        if new.total_records > (loaded := config.integer("recordcount")):
+            notify(
+                f"the table has {new.total_records:,} records from an earlier load; later commands use the first "
+                f"{loaded:,}, and all with -p recordcount={new.total_records}"
+            )
+
+    def _checkpoint_start(self, parts: dict[str, LoadPart | None]) -> int:
+        """Return the start of the contiguous loaded range that this command extends."""
+        part = self.part
+        earlier = [each for each in parts.values() if each is not None and each.end == part.end]
+        firsts = [each.first for each in earlier if first_unwritten_record(earlier, each.first) >= part.first]
+        if (own := parts.get(self._name)) is not None and own.next >= part.first:
+            firsts.append(own.first)
+        return min([part.first, *firsts])
+
+    def _extra_fields(self) -> dict[str, Any]:
+        return {}
+
+    async def _has_unrelated_keys(self, old: Manifest | None, new: Manifest) -> bool:
+        """Return whether the table has keys that this scenario is not known to have written."""
+        if old is not None and old.workload == new.workload:
+            return old.has_unrelated_keys
+        if self._table.was_empty or await self._table.is_empty():
+            return False
+        await self._table.refresh()  # another shard may have stored the manifest and started loading
+        now = self._table.manifest
+        return now is None or now.workload != new.workload or now.has_unrelated_keys
+
+    def progress(self, progress: Progress) -> None:
+        self.failover_watch.window_ended(progress.window)
+        if self._writing is None or self._writing.done():
+            self._advance()
+            self._writing = asyncio.create_task(self._write())
+
+    async def end(self, summary: Summary) -> None:
+        """Store the final checkpoint after the last operation."""
+        self.failover_watch.window_ended(summary.windows[-1] if summary.windows else None)
+        self._advance()
+        if summary.accounting.ok == summary.accounting.planned:
+            self._next = self._end_of_records
+        ended = summary.accounting
+        self._ended_cleanly = (
+            ended.done == ended.ok and ended.ok * self.part.batch == self._workload.loaded_operations()
+        )
+        await self._write_with_timeout()
+
+    async def ensure_stored(self, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
+        """Write the last checkpoint again if an outage has kept it from being stored."""
+        text = await self._build_checkpoint()
+        is_outdated = self._table.known_entries.get(self._name, text) != text
+        if is_outdated and (reason := await self._write_with_retries(self._name, text, notify)):
+            warn(f"the last checkpoint of {self._table} was not stored ({reason}); load --resume stores it")
+
+    async def _write_with_retries(self, name: str, text: str, notify: Callable[[str], None]) -> str:
+        """Write a metadata entry, retrying after an outage. Return the error message, or an empty string."""
+
+        async def write() -> None:
+            if reason := await self._table.write(name, text):
+                raise ClusterError(reason)
+
+        try:
+            await retry_after_outage(write, self._table, self._config, notify)
+        except ClusterError as error:
+            return str(error)
+        return ""
+
+    async def rewind_to(self, record: int) -> None:
+        """Rewind the checkpoint to ``record``, overriding any progress stored by this or an earlier command."""
+        self._proven_until = record
+        await self._write_with_timeout()
+
+    async def replace_suspect_ranges(self, holes: list[range]) -> None:
+        """Replace the checkpoint's suspect ranges with the ranges in which a search found lost records."""
+        self.failover_watch.suspects = self.failover_watch.suspects.before(
+            self.previously_loaded.start
+        ) + SuspectRanges(holes)
+        await self._write_with_timeout()
+
+    def _advance(self) -> None:
+        part = self.part
+        whole_turns = self._workload.loaded_operations() // part.batch
+        self._next = min(part.end, part.first + whole_turns * part.batch * part.shards)
+
+    async def _write_with_timeout(self) -> None:
+        """Store the checkpoint, giving up after a few seconds if the database is unavailable."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_WRITE_TIMEOUT_S):
+                if self._writing is not None and not self._writing.done():
+                    await self._writing
+                await self._write()
+
+    async def _write(self) -> None:
+        await self._table.write(self._name, await self._build_checkpoint())
+
+    async def _build_checkpoint(self) -> str:
+        part = self.part._replace(first=self._first, next=self._next)
+        if (end := self._first if self.is_in_doubt else self._proven_until) is not None:
+            part = part._replace(next=min(part.next, end))
+            await self._delete_checkpoints_beyond(end)
+        suspects = self.failover_watch.suspects.before(part.next)  # --resume writes the later records anyway
+        checkpoint = {**FORMAT.version_field, **part._asdict(), **suspects.to_checkpoint(), **self._extra_fields()}
+        if self.is_unverifiable and self._ended_cleanly and end is None:
+            checkpoint["exact"] = True
+        return json.dumps(checkpoint)
+
+    async def _delete_checkpoints_beyond(self, record: int) -> None:
+        """Delete this load's checkpoints from other shards or earlier commands that are ahead of ``record``."""
+        others = {
+            name: part for name, part in read_checkpoints(self._table, self._config).items() if name != self._name
+        }
+        await self._table.delete(
+            *(name for name, part in others.items() if part and part.end == self.part.end and part.next > record)
+        )
+
+
+def _first_written(parts: list[LoadPart], end: int) -> int:
+    """Return the start of the contiguous written range that reaches ``end``. A shard counts only its own records."""
+    return min(
+        [end, *(part.first for part in parts if part.next >= end or first_unwritten_record(parts, part.first) >= end)]
+    )

@@ -1,0 +1,249 @@
+"""Tracks in the table's metadata which records runs have deleted. Only those records may be missing.
+
+Keys are hashed, so a later command could not work this out. A run updates the entry once a second. If the run is
+killed, missing records beyond the recorded range are in doubt.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from contextlib import asynccontextmanager, suppress
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.errors import ClusterError
+from ycsbpy.formats import Format
+from ycsbpy.ops import OpKind
+from ycsbpy.tables.heartbeat import call_every_second, table_writers
+from ycsbpy.tables.metadata.manifest import DELETES_ENTRY
+from ycsbpy.tables.metadata.suspect_ranges import merge_ranges
+from ycsbpy.tables.records.lookup import (
+    MIN_UNUSED_RECORDS,
+    first_existing_record,
+    first_unused_record,
+    records_exist,
+    sample_missing_fraction,
+)
+from ycsbpy.wording import format_count
+from ycsbpy.workload.core import CoreWorkload, initial_records, known_gaps, next_to_delete
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Iterable
+
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.job_view import JobView
+    from ycsbpy.tables.table import Table
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["DeletedRanges", "has_deletes", "read_deleted_ranges", "track_deletes"]
+
+FORMAT = Format("note of deletes", key="format")
+
+_MAX_UNRECORDED_INTERVALS = 10
+"""A killed run has probably deleted at most this many update intervals' worth of records since its last update."""
+_MAX_IN_FLIGHT = 4096
+_FINAL_READ_TIMEOUT_S = 2.0
+
+
+def has_deletes(workload: Workload) -> bool:
+    """Return whether a run of this workload deletes the oldest records."""
+    if not isinstance(workload, CoreWorkload) or workload.native_source is None:
+        return False
+    return workload.settings.proportions[OpKind.DELETE] > 0
+
+
+@dataclass(frozen=True, slots=True)
+class DeletedRanges:
+    """The ranges of record numbers that runs have deleted, and those that killed runs may have deleted."""
+
+    confirmed: tuple[range, ...] = ()
+    in_doubt: tuple[range, ...] = ()
+    suggests_data_loss: bool = False
+    """Whether more records are missing than the delete rate of a killed run can explain."""
+
+    def __bool__(self) -> bool:
+        return bool(self.confirmed or self.in_doubt)
+
+    def remaining(self, records: range) -> list[range]:
+        """Return the subranges of ``records`` that no run can have deleted."""
+        parts, start = [], records.start
+        for gone in _join_ranges((*self.confirmed, *self.in_doubt)):
+            parts.append(range(start, min(gone.start, records.stop)))
+            start = max(start, gone.stop)
+        return [part for part in (*parts, range(start, records.stop)) if part]
+
+    def first_remaining(self, start: int) -> int:
+        return self.remaining(range(start, MAX_COUNT + 1))[0].start
+
+    def in_doubt_message(self, records: range = range(MAX_COUNT)) -> str:
+        """Return a message that counts the ``records`` which a killed run may have deleted; empty if there are none."""
+        count = sum(len(range(max(one.start, records.start), min(one.stop, records.stop))) for one in self.in_doubt)
+        if not count:
+            return ""
+        return f"a run that was killed, or still runs, may have deleted {format_count(count, 'record')}, now in doubt"
+
+
+class _UnfinishedRun(NamedTuple):
+    """The delete progress of a run that was killed or is still running.
+
+    The records before ``next`` are deleted, and probably at most ``max_likely_deletes`` more. Up to ``in_flight`` deletes were
+    pending, and may have completed in any order.
+    """
+
+    next: int
+    in_flight: int
+    max_likely_deletes: int
+
+
+def _join_ranges(parts: Iterable[range]) -> tuple[range, ...]:
+    return tuple(merge_ranges(filter(None, parts)))
+
+
+async def read_deleted_ranges(
+    driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload
+) -> DeletedRanges:
+    """Read from the table's metadata which records runs have deleted.
+
+    Sample reads confirm the result, because another tool may have reloaded the records.
+    """
+    if table is None or (stored := table.parse_entry(DELETES_ENTRY, FORMAT)) is None:
+        return DeletedRanges()
+    try:
+        recorded, unfinished = _parse_entry(stored, table)
+    except (KeyError, TypeError, ValueError):
+        return DeletedRanges()
+    done = tuple(
+        [
+            part
+            for part in recorded.confirmed
+            if await sample_missing_fraction(driver, workload, part, include_gaps=True)
+        ]
+    )
+    doubtful = tuple(
+        [part for part in recorded.in_doubt if await sample_missing_fraction(driver, workload, part, include_gaps=True)]
+    )
+    is_suspect = recorded.suggests_data_loss and bool(doubtful)
+    if unfinished is not None:
+        more = range(unfinished.next, await _find_end_of_deletes(driver, workload, unfinished))
+        is_unlikely = known_gaps(workload).only_exact().count_outside(more) > unfinished.max_likely_deletes
+        doubtful, is_suspect = _join_ranges((*doubtful, more)), is_suspect or is_unlikely
+    return DeletedRanges(done, doubtful, is_suspect)
+
+
+def _parse_entry(stored: dict[str, Any], table: Table) -> tuple[DeletedRanges, _UnfinishedRun | None]:
+    if "done" not in stored:  # the legacy format; a killed run has left its heartbeat behind
+        oldest = _parse_number(stored["oldest"])
+        was_killed = any(
+            user.numbers for name, user in table_writers(table).items() if name not in table.written_entries
+        )
+        killed_run = (
+            _UnfinishedRun(next=oldest, in_flight=MIN_UNUSED_RECORDS, max_likely_deletes=0) if was_killed else None
+        )
+        return DeletedRanges(_join_ranges([range(oldest)])), killed_run
+    done, doubtful = (
+        _join_ranges(range(_parse_number(a), _parse_number(b)) for a, b in stored[name])
+        for name in ("done", "doubtful")
+    )
+    unfinished = _UnfinishedRun(*map(_parse_number, stored["unfinished"])) if stored["unfinished"] else None
+    return DeletedRanges(done, doubtful, bool(stored["suspect"])), unfinished
+
+
+def _parse_number(value: object) -> int:
+    if type(value) is not int or not 0 <= value <= MAX_COUNT:
+        raise ValueError(value)
+    return value
+
+
+async def _find_end_of_deletes(driver: Driver | SyncDriver, workload: CoreWorkload, run: _UnfinishedRun) -> int:
+    """Return the number after the last record that an unfinished run appears to have deleted."""
+    records = initial_records(workload)
+    first = await first_existing_record(driver, workload, run.next, max(1, len(records)), search_beyond=True)
+    if first is None:
+        return records.stop
+    end = await first_unused_record(driver, workload, max(first, records.stop))
+    gaps = known_gaps(workload)
+    following = (gaps.record_after(first, offset) for offset in range(min(2 * run.in_flight, _MAX_IN_FLIGHT)))
+    near = [number for number in following if number < end]
+    existing = await records_exist(driver, workload, near)
+    return max((number + 1 for number, is_there in zip(near, existing, strict=True) if not is_there), default=first)
+
+
+class _DeleteTracker:
+    """Stores the ranges that this run and earlier runs have deleted in the table's metadata."""
+
+    def __init__(self, table: Table, workload: CoreWorkload, before: DeletedRanges, in_flight: int) -> None:
+        self._table, self._workload, self._earlier_deletes, self._in_flight = table, workload, before, in_flight
+        self._next_to_delete = initial_records(workload).start
+        self._max_per_interval = 0
+        """The maximum number of records that the run has deleted between two metadata updates."""
+
+    def _advance(self) -> None:
+        position = max(self._next_to_delete, next_to_delete(self._workload))
+        if position == self._workload.settings.recordcount:  # without inserts, the records end here at the latest
+            position = max(self._next_to_delete, initial_records(self._workload).stop)
+        self._next_to_delete, self._max_per_interval = (
+            position,
+            max(self._max_per_interval, position - self._next_to_delete),
+        )
+
+    async def renew(self) -> None:
+        self._advance()
+        done = max(initial_records(self._workload).start, self._next_to_delete - self._in_flight)
+        likely = min(MAX_COUNT, 2 * self._in_flight + _MAX_UNRECORDED_INTERVALS * self._max_per_interval)
+        await self._write(done, _UnfinishedRun(done, self._in_flight, likely))
+
+    async def end(self, driver: Driver | SyncDriver) -> None:
+        """Store the final deleted range. The last records are read first, as their deletes may have failed or not
+        run."""
+        self._advance()
+        first, done = initial_records(self._workload).start, self._next_to_delete
+        with suppress(ClusterError, TimeoutError):
+            async with asyncio.timeout(_FINAL_READ_TIMEOUT_S):
+                while last := range(done - 1, max(first, done - MIN_UNUSED_RECORDS) - 1, -1):
+                    existing = await records_exist(driver, self._workload, last)
+                    if not all(existing):
+                        done -= existing.index(False)
+                        break
+                    done -= len(last)
+        await self._write(done, None)
+
+    async def _write(self, end: int, unfinished: _UnfinishedRun | None) -> None:
+        records = initial_records(self._workload)
+        loaded, inserted = range(records.start, min(end, records.stop)), range(self._workload.settings.recordcount, end)
+        now = replace(
+            self._earlier_deletes, confirmed=_join_ranges((*self._earlier_deletes.confirmed, loaded, inserted))
+        )
+        entry = {
+            **FORMAT.version_field,
+            "oldest": end,  # the only key that earlier releases read
+            "done": [[part.start, part.stop] for part in now.confirmed],
+            "doubtful": [[part.start, part.stop] for part in now.in_doubt],
+            "suspect": now.suggests_data_loss,
+            "unfinished": unfinished,
+        }
+        await self._table.write(DELETES_ENTRY, json.dumps(entry))
+
+
+@asynccontextmanager
+async def track_deletes(
+    job: JobView, driver: Driver | SyncDriver, table: Table, workload: Workload
+) -> AsyncIterator[None]:
+    """Record the run's deletes in the table's metadata once a second, for the duration of the context."""
+    if (
+        job.command != "run"
+        or not isinstance(workload, CoreWorkload)
+        or not has_deletes(workload)
+        or not table.uses_metadata
+    ):
+        yield
+        return
+    before = await read_deleted_ranges(driver, table, workload)
+    tracker = _DeleteTracker(table, workload, before, job.settings.threadcount * job.settings.batch)
+    await tracker.renew()
+    try:
+        async with call_every_second(tracker.renew):
+            yield
+    finally:
+        await tracker.end(driver)

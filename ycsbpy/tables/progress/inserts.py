@@ -1,0 +1,282 @@
+"""Tracks unacknowledged inserts in the table's metadata. These *gaps* are in doubt; all other records must exist.
+
+Each shard of a run updates its own entry once a second. The entry also records where the shard's pending inserts begin.
+If the run is killed, or the shard inserts fewer records than the others, those are in doubt too. The next run that
+inserts takes over the entries. A run that leaves nothing in doubt deletes its entry.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from contextlib import asynccontextmanager, suppress
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ycsbpy._native.workload import OperationSource
+from ycsbpy.config.properties import MAX_COUNT
+from ycsbpy.errors import ClusterError
+from ycsbpy.formats import Format
+from ycsbpy.ops import OpKind
+from ycsbpy.tables.heartbeat import call_every_second
+from ycsbpy.tables.metadata.manifest import INSERTS_ENTRY
+from ycsbpy.tables.records.lookup import first_unused_record, records_exist, sample_missing_fraction
+from ycsbpy.workload.core import CoreWorkload, initial_records, insert_tracker, reset_insert_tracking
+from ycsbpy.workload.gaps import RecordGap, RecordGaps
+from ycsbpy.workload.insert_results import MAX_GAPS, InsertNumbering
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Callable, Iterable
+
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.job_view import JobView
+    from ycsbpy.tables.table import Table
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["end_of_inserts", "narrow_insert_gaps", "read_insert_gaps", "track_inserts"]
+
+FORMAT = Format("note of inserts", key="format")
+
+_ENTRY_NAME_PATTERN = re.compile(rf"{INSERTS_ENTRY}(?:-(?P<shard>[0-9]{{1,4}}))?")
+_READ_BATCH_SIZE = 256
+_PROGRESS_INTERVAL_S = 5.0
+
+
+class _PendingInserts(NamedTuple):
+    """The tail of a shard's inserts, whose results are unknown.
+
+    The first has the sequence number ``insert``, and writes ``record``. ``may_be_sent`` is false if the shard ended
+    before sending any of them.
+    """
+
+    insert: int
+    record: int
+    may_be_sent: bool
+    numbering: InsertNumbering
+
+
+class _InsertsEntry(NamedTuple):
+    """One shard's metadata entry about unacknowledged inserts. ``end`` is one past the last acknowledged record."""
+
+    shard: int
+    gaps: RecordGaps
+    end: int
+    pending: _PendingInserts | None
+
+
+def _entry_name(shard: int) -> str:
+    return f"{INSERTS_ENTRY}-{shard}" if shard else INSERTS_ENTRY
+
+
+def _serialize(entry: _InsertsEntry) -> str:
+    """Serialise a shard's entry as compact JSON.
+
+    Each gap is a list: its distance from the previous gap, its length, and, if inexact, its maximum missing records.
+    """
+    gaps, previous_stop = [], 0
+    for gap in entry.gaps.merge_down_to(MAX_GAPS):
+        numbers = [gap.start - previous_stop, len(gap.records)]
+        gaps.append(numbers if gap.is_exact else [*numbers, gap.max_missing])
+        previous_stop = gap.stop
+    stored: dict[str, Any] = {**FORMAT.version_field, "end": entry.end, "gaps": gaps, "rest": None}
+    if entry.pending is not None:
+        stored["rest"] = {**entry.pending._asdict(), "numbering": entry.pending.numbering._asdict()}
+    return json.dumps(stored, separators=(",", ":"))
+
+
+def _parse(shard: int, stored: dict[str, Any]) -> _InsertsEntry:
+    gaps, stop = [], 0
+    for distance, length, *max_missing in stored["gaps"]:
+        start = stop + _parse_number(distance)
+        stop = _parse_number(start + _parse_number(length))
+        if max_missing:
+            gaps.append(RecordGap(start, stop, _parse_number(max_missing[0]), is_exact=False))
+        else:
+            gaps.append(RecordGap.from_range(range(start, stop)))
+    pending = None
+    if (members := stored["rest"]) is not None:
+        numbering = InsertNumbering(*(members["numbering"][name] for name in InsertNumbering._fields))
+        pending = _PendingInserts(
+            _parse_number(members["insert"]), _parse_number(members["record"]), bool(members["may_be_sent"]), numbering
+        )
+    return _InsertsEntry(shard, RecordGaps.coalesce(gaps), _parse_number(stored["end"]), pending)
+
+
+def _parse_number(value: object) -> int:
+    if type(value) is not int or not 0 <= value <= MAX_COUNT:
+        raise ValueError(value)
+    return value
+
+
+def _read_entries(table: Table) -> list[_InsertsEntry]:
+    entries = []
+    for name in table.metadata:
+        if (found := _ENTRY_NAME_PATTERN.fullmatch(name)) and (stored := table.parse_entry(name, FORMAT)) is not None:
+            with suppress(KeyError, TypeError, ValueError):
+                entries.append(_parse(int(found["shard"] or 0), stored))
+    return entries
+
+
+def _collect_gaps(entries: Iterable[_InsertsEntry], workload: CoreWorkload, end: int) -> RecordGaps:
+    """Return the records below ``end`` whose inserts the metadata entries do not show as acknowledged."""
+    gaps: list[RecordGap] = []
+    for entry in entries:
+        gaps += entry.gaps
+        if entry.pending is not None and entry.pending.record < end:
+            is_exact = not entry.pending.may_be_sent
+            gaps += (
+                RecordGap.from_range(records, is_exact=is_exact)
+                for records in _pending_records(entry.pending, workload, end)
+            )
+    return RecordGaps.coalesce(gaps).within(range(end))
+
+
+def _pending_records(pending: _PendingInserts, workload: CoreWorkload, end: int) -> list[range]:
+    """Return the records that a shard's pending inserts would have written, computed from the shard's seed."""
+    if pending.numbering.shards == 1:
+        return [range(pending.record, end)]
+    no_records: dict[str, Any] = {"recordcount": 0, "insertstart": 0, "insertcount": 0}
+    try:
+        source = OperationSource(**(workload.settings.source_arguments() | no_records | pending.numbering._asdict()))
+    except (OverflowError, TypeError, ValueError):  # the entry is corrupt
+        return []
+    return source.records_of_inserts(min(pending.insert, end), min(pending.insert, end) + end - pending.record)
+
+
+async def end_of_inserts(driver: Driver | SyncDriver, table: Table, workload: Workload, loaded: int) -> int:
+    """Return the number after the last acknowledged insert according to the metadata, or 0.
+
+    ``loaded`` is the first record that runs inserted. If none of their records exists, another tool has reloaded the
+    table, and the result is 0.
+    """
+    end = max((entry.end for entry in _read_entries(table)), default=0)
+    if end > loaded and await sample_missing_fraction(driver, workload, range(loaded, end)) != 1:
+        return end
+    return 0
+
+
+async def read_insert_gaps(driver: Driver | SyncDriver, table: Table | None, workload: CoreWorkload) -> None:
+    """Load the ranges of unacknowledged inserts from the metadata into the workload, so that lookups skip them."""
+    reset_insert_tracking(workload, RecordGaps(), 0)
+    if table is None or not (entries := _read_entries(table)):
+        return
+    loaded = 0 if table.manifest is None else table.manifest.total_records  # a load has filled the gaps below
+    acknowledged_end = await end_of_inserts(driver, table, workload, loaded or initial_records(workload).stop)
+    end = MAX_COUNT
+    if rests := [
+        entry.pending.record for entry in entries if entry.pending is not None and entry.pending.numbering.shards > 1
+    ]:
+        end = await first_unused_record(driver, workload, max(acknowledged_end, min(rests)))
+    reset_insert_tracking(workload, _collect_gaps(entries, workload, end).without(range(loaded)), acknowledged_end)
+
+
+async def narrow_insert_gaps(
+    driver: Driver | SyncDriver,
+    workload: CoreWorkload,
+    records: range,
+    max_reads: int = MAX_COUNT,
+    notify: Callable[[str], None] = lambda _: None,
+) -> RecordGaps:
+    """Return the unacknowledged inserts among ``records``, narrowing inexact ranges by reading them.
+
+    Only missing records stay in doubt. If more are missing than a range can explain, the excess is expected to exist,
+    so that a later read reports the loss.
+    """
+    known = insert_tracker(workload).all_gaps().within(records)
+    all_reads = min(max_reads, known.size - known.only_exact().size)
+    gaps: list[RecordGap] = []
+    reads, last_progress_s = 0, time.monotonic()
+    for gap in known:
+        if gap.is_exact:
+            gaps.append(gap)
+            continue
+        to_read, excused = gap.records[: max_reads - reads], 0
+        for offset in range(0, len(to_read), _READ_BATCH_SIZE):
+            numbers = to_read[offset : offset + _READ_BATCH_SIZE]
+            for number, is_there in zip(numbers, await records_exist(driver, workload, numbers), strict=True):
+                if not is_there and excused < gap.max_missing:
+                    _append_record(gaps, number)
+                    excused += 1
+            reads += len(numbers)
+            if time.monotonic() > last_progress_s + _PROGRESS_INTERVAL_S:
+                notify(f"looking for the records in doubt: {reads:,} of {all_reads:,} read")
+                last_progress_s = time.monotonic()
+        gaps.append(RecordGap.from_range(range(gap.start + len(to_read), gap.stop), is_exact=False))
+    return RecordGaps.coalesce(gaps)
+
+
+def _append_record(gaps: list[RecordGap], number: int) -> None:
+    gap = RecordGap.from_range(range(number, number + 1))
+    if gaps and gaps[-1].is_exact and gaps[-1].stop == number:
+        gap = gaps.pop().join(gap)
+    gaps.append(gap)
+
+
+class _InsertTracker:
+    """Stores one shard's unacknowledged inserts in the metadata, together with those inherited from earlier runs."""
+
+    def __init__(self, table: Table, workload: CoreWorkload, inherited: RecordGaps, end: int) -> None:
+        self._table, self._results = table, insert_tracker(workload)
+        self._inherited_gaps, self._end = inherited, end
+        self._name = _entry_name(workload.settings.shard)
+
+    def _build_entry(self, *, has_ended: bool) -> _InsertsEntry:
+        results = self._results
+        results.update()
+        self._inherited_gaps = results.without_rewritten(self._inherited_gaps)
+        may_be_sent = not has_ended or results.settled < results.source.inserted
+        pending = None
+        if may_be_sent or results.numbering.shards > 1:
+            pending = _PendingInserts(
+                results.settled, results.record_number(results.settled), may_be_sent, results.numbering
+            )
+        return _InsertsEntry(
+            results.numbering.shard,
+            self._inherited_gaps | results.current_job_gaps(),
+            max(self._end, results.end),
+            pending,
+        )
+
+    async def renew(self) -> bool:
+        """Update the metadata entry, and return whether the write succeeded."""
+        return not await self._table.write(self._name, _serialize(self._build_entry(has_ended=False)))
+
+    async def end(self) -> None:
+        entry = self._build_entry(has_ended=True)
+        if entry.gaps or entry.pending is not None:
+            await self._table.write(self._name, _serialize(entry))
+        else:
+            await self._table.delete(self._name)
+
+
+def _has_inserts(workload: CoreWorkload) -> bool:
+    return workload.native_source is not None and workload.settings.proportions[OpKind.INSERT] > 0
+
+
+@asynccontextmanager
+async def track_inserts(
+    job: JobView, driver: Driver | SyncDriver, table: Table, workload: Workload
+) -> AsyncIterator[None]:
+    """Record the run's unacknowledged inserts in the metadata once a second, for the duration of the context."""
+    if (
+        job.command != "run"
+        or not isinstance(workload, CoreWorkload)
+        or not _has_inserts(workload)
+        or not table.uses_metadata
+    ):
+        yield
+        return
+    numbering = insert_tracker(workload).numbering
+    inherited = [entry for entry in _read_entries(table) if entry.shard % numbering.shards == numbering.shard]
+    end = numbering.firstinsert
+    if inherited and not job.settings.insert_from_found:
+        with suppress(ClusterError):  # the run itself reports what is wrong with the database
+            end = await first_unused_record(driver, workload, end)
+    writer = _InsertTracker(table, workload, _collect_gaps(inherited, workload, end), end)
+    if await writer.renew():
+        await table.delete(*(_entry_name(entry.shard) for entry in inherited if entry.shard != numbering.shard))
+    try:
+        async with call_every_second(writer.renew):
+            yield
+    finally:
+        await writer.end()

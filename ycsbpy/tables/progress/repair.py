@@ -1,0 +1,96 @@
+"""Plans how a resumed load rewrites previously loaded records that the database has lost."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.resume_origin import RESUME_ORIGIN
+from ycsbpy.config.settings import is_cache
+from ycsbpy.config.shard import UNSHARDED, Shard
+from ycsbpy.ops import Phase
+from ycsbpy.tables.progress.deletes import read_deleted_ranges
+from ycsbpy.tables.records.lost_records import (
+    AcknowledgedRecords,
+    LostRecordSearch,
+    has_numbered_records,
+    search_margin,
+)
+from ycsbpy.workload.core import CoreWorkload
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ycsbpy.config import Config
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.job_view import JobView
+    from ycsbpy.tables.metadata.load_parts import LoadPart
+    from ycsbpy.tables.progress.checkpoints import Checkpointer
+    from ycsbpy.tables.records.lost_records import LostRecords
+    from ycsbpy.tables.table import Table
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["RepairPlan", "can_detect_lost_records", "plan_repair", "records_expire", "undeleted_ranges"]
+
+
+class RepairPlan(NamedTuple):
+    """The ranges of lost records, and the configurations of the small loads that rewrite them."""
+
+    lost: LostRecords
+    loads: list[Config]
+
+
+def records_expire(config: Config, workload: Workload) -> bool:
+    """Return whether the loaded records have a TTL."""
+    return bool(config.integer("tikv.ttl")) or workload.sets_ttl(Phase.LOAD)
+
+
+def can_detect_lost_records(config: Config, workload: Workload) -> bool:
+    """Return whether lost records can be detected: they can be looked up, and neither expire nor get evicted."""
+    return has_numbered_records(workload) and not is_cache(config) and not records_expire(config, workload)
+
+
+async def undeleted_ranges(
+    driver: Driver | SyncDriver, table: Table, workload: Workload, records: range
+) -> list[range]:
+    """Return the subranges of ``records`` that no run has deleted."""
+    if not records or not isinstance(workload, CoreWorkload):
+        return [records]
+    return (await read_deleted_ranges(driver, table, workload)).remaining(records)
+
+
+async def plan_repair(
+    job: JobView, driver: Driver | SyncDriver, table: Table, checkpointer: Checkpointer, notify: Callable[[str], None]
+) -> RepairPlan | None:
+    """Search this shard's previously loaded records, and plan the loads that rewrite the lost ones.
+
+    Return ``None`` if none is missing. Raises ``ClusterError`` if reads fail.
+    """
+    if not can_detect_lost_records(job.config, job.workload):
+        return None
+    kept = await undeleted_ranges(driver, table, job.workload, checkpointer.previously_loaded)
+    search = LostRecordSearch(
+        driver, job.workload, AcknowledgedRecords(checkpointer.part, kept), search_margin(job.settings), notify
+    )
+    holes = await search.find_all(checkpointer.failover_watch.suspects)
+    if not checkpointer.failover_watch.servers_lost:  # otherwise, the suspect ranges are read again after the load
+        await checkpointer.replace_suspect_ranges(holes.ranges)
+    loads = [
+        _repair_load_config(
+            job.config, checkpointer.part, range(max(hole.start, run.start), min(hole.stop, run.stop)), run.start
+        )
+        for hole in holes.ranges
+        for run in kept
+        if hole.start < run.stop and run.start < hole.stop
+    ]
+    return RepairPlan(holes, loads) if holes else None
+
+
+def _repair_load_config(config: Config, part: LoadPart, records: range, min_record: int) -> Config:
+    """Return the configuration of a load that writes this shard's part of ``records``, and nothing below ``min_record``."""
+    batches, index = divmod(records.start - part.first, part.batch)
+    start, shard = records.start - index, Shard((part.shard - batches) % part.shards, part.shards)
+    if part.shards == 1 or start < min_record:
+        start, shard = records.start, UNSHARDED
+    for name, value in {"insertstart": start, "insertcount": records.stop - start, "shard": shard}.items():
+        config = config.with_value(name, str(value), RESUME_ORIGIN)
+    return config

@@ -1,0 +1,94 @@
+"""Watches a load for signs of a restart or failover, and remembers which records were being written at the time."""
+
+from __future__ import annotations
+
+import math
+from collections import deque
+from time import monotonic
+from typing import TYPE_CHECKING, TypeGuard
+
+from ycsbpy.tables.metadata.suspect_ranges import SuspectRanges
+from ycsbpy.tables.records.lost_records import has_numbered_records
+from ycsbpy.workload.core import CoreWorkload
+
+if TYPE_CHECKING:
+    from ycsbpy.measure.windows import Window
+    from ycsbpy.tables.metadata.load_parts import LoadPart
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["FailoverWatch"]
+
+_STALL_THRESHOLD_NS = 500_000_000
+_DETECTION_WINDOWS = 4
+"""The number of time windows that a command may need to notice that its heartbeat was rolled back."""
+
+
+class FailoverWatch:
+    """Tracks the record ranges in which a restart or failover may have lost one load generator's writes.
+
+    ``part`` is the range to load. If this process stalls for ``heartbeat_timeout_s``, other commands consider it dead.
+    """
+
+    def __init__(self, part: LoadPart, workload: Workload, heartbeat_timeout_s: float) -> None:
+        self._part, self._workload, self._heartbeat_timeout_s = part, workload, heartbeat_timeout_s
+        self.suspects = SuspectRanges()
+        self.servers_lost = 0
+        self.has_lost_metadata = False
+        self._positions = deque([part.first], maxlen=_DETECTION_WINDOWS)
+        """The record number that the load had reached at the end of each recent time window."""
+        self._last_window_s = math.inf
+        self._stalled_earlier = False
+
+    def on_server_lost(self) -> None:
+        """Mark the current records as suspect, because a connection broke or a server changed its role."""
+        self.servers_lost += 1
+        part, position = self._part, self._position()
+        start = position
+        if not has_numbered_records(self._workload):  # no search can find where the hole begins
+            start = max(part.first, min(self._positions[0], position - part.batch * part.shards))
+        self.suspects += SuspectRanges([range(start, position + 1)])
+
+    def window_ended(self, window: Window | None) -> None:
+        position = self._position()
+        if window is not None and any(one.service.max_ns >= _STALL_THRESHOLD_NS for one in window.series.values()):
+            self.suspects += SuspectRanges(stalls=[range(self._positions[-1], position)])
+        self._positions.append(position)
+        self._stalled_earlier, self._last_window_s = self._has_stalled(), monotonic()
+
+    def on_metadata_rollback(self) -> None:
+        """Mark the recent records as suspect, because the database has lost a recent metadata write."""
+        self.has_lost_metadata = True
+        lately = [range(self._positions[0], self._position() + 1)]
+        self.suspects += SuspectRanges(stalls=lately) if self.servers_lost else SuspectRanges(interruptions=lately)
+
+    def explains_missing_metadata(self) -> bool:
+        """Return whether a failover explains why the table's metadata is missing.
+
+        Otherwise another command may have dropped the table, which it does only if this process has stalled.
+        """
+        return self.servers_lost > 0 and not self._has_stalled()
+
+    def _has_stalled(self) -> bool:
+        return self._stalled_earlier or monotonic() > self._last_window_s + self._heartbeat_timeout_s
+
+    def _position(self) -> int:
+        """Return the number of the first record whose insert has not finished."""
+        workload = self._workload
+        ended = workload.source.finished_load_inserts if _tracks_each_insert(workload) else workload.loaded_operations()
+        return min(self._part.end, self._part.record_at(ended))
+
+    def acknowledged_ranges(self) -> list[range]:
+        """Return the record ranges in which the database has acknowledged all of this load generator's inserts."""
+        part, workload = self._part, self._workload
+        edges = [0, workload.loaded_operations()]
+        if _tracks_each_insert(workload):
+            ended = workload.source.finished_load_inserts
+            failed = workload.source.failed_loads(0, ended)
+            edges = [0, *(edge for run in failed for edge in (run.start, run.stop)), ended]
+        records = [min(part.end, part.record_at(edge)) for edge in edges]
+        return [range(start, stop) for start, stop in zip(records[::2], records[1::2], strict=True)]
+
+
+def _tracks_each_insert(workload: Workload) -> TypeGuard[CoreWorkload]:
+    """Return whether the native generator tracks each insert. Other workloads report only the successful prefix."""
+    return isinstance(workload, CoreWorkload) and type(workload).loaded_operations is CoreWorkload.loaded_operations

@@ -1,0 +1,230 @@
+"""Finds acknowledged records that the database has lost, without reading the whole table.
+
+A restart or failover loses the most recent writes, and a load writes records in numerical order. So the lost records
+form a *hole* that ends where the failure happened. The search reads every record around that position, in both
+directions, until it has passed a *margin* of consecutive existing records. The cost depends on the size of the holes,
+not of the table.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from bisect import bisect_right
+from dataclasses import dataclass, field
+from itertools import accumulate
+from time import monotonic
+from typing import TYPE_CHECKING
+
+from ycsbpy.errors import ClusterError, NotSupportedError
+from ycsbpy.tables.metadata.suspect_ranges import merge_ranges
+from ycsbpy.tables.records.lookup import SAMPLE_SIZE, records_exist
+from ycsbpy.wording import format_count
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+
+    from ycsbpy.config.settings import RunSettings
+    from ycsbpy.drivers.base import Driver, SyncDriver
+    from ycsbpy.tables.metadata.load_parts import LoadPart
+    from ycsbpy.tables.metadata.suspect_ranges import SuspectRanges
+    from ycsbpy.workload.base import Workload
+
+__all__ = ["AcknowledgedRecords", "LostRecordSearch", "LostRecords", "has_numbered_records", "search_margin"]
+
+_MIN_SEARCH_MARGIN = 4096
+_READ_BATCH_SIZE = 256
+_MAX_EXHAUSTIVE_READS = 1_000_000
+"""The size up to which a range of lost records is read in full. Beyond it, the search skips ahead to find the end."""
+_PROBES_BEFORE_FAILURE, _PROBES_PER_STALL, _MAX_PROBED_GAPS = 64, 192, 64
+"""The sample sizes before a stall or failed insert and within a stall, and the maximum failed ranges to sample."""
+_LOOKBACK_DISTANCES = [round(2 ** (step / 4)) for step in range(4, 64)]
+"""How far before a suspected failover single records are probed, in multiples of ``search_margin``."""
+_RETRY_PAUSES_S = (0.5, 2.0)
+_PROGRESS_INTERVAL_S = 5.0
+
+
+def search_margin(settings: RunSettings) -> int:
+    """Return how many consecutive records must exist before the search for lost records stops.
+
+    The number grows with the concurrency, because records in flight are written in any order.
+    """
+    return max(_MIN_SEARCH_MARGIN, 8 * settings.threadcount * settings.batch)
+
+
+def has_numbered_records(workload: Workload) -> bool:
+    """Return whether the workload can compute a key from a record number. A scenario cannot."""
+    try:
+        workload.key(0)
+    except NotSupportedError:
+        return False
+    return True
+
+
+class AcknowledgedRecords:
+    """The records of one shard whose inserts were acknowledged, and which must therefore exist.
+
+    A record's *rank* is its index in this set. Searching by rank skips other shards' records and failed inserts.
+    """
+
+    def __init__(self, part: LoadPart, ranges: Iterable[range]) -> None:
+        self._part = part
+        offsets = (range(part.offset_of(run.start), part.offset_of(run.stop)) for run in ranges)
+        self._ranges = merge_ranges(filter(None, offsets))
+        self._starts = [run.start for run in self._ranges]
+        self.first_ranks = [0, *accumulate(map(len, self._ranges))]
+        """The rank of the first record in each range, followed by the total number of records."""
+
+    def __len__(self) -> int:
+        return self.first_ranks[-1]
+
+    def record(self, rank: int) -> int:
+        index = bisect_right(self.first_ranks, rank) - 1
+        return self._part.record_at(self._ranges[index][rank - self.first_ranks[index]])
+
+    def ranks(self, records: range) -> range:
+        return range(self._count_before(records.start), self._count_before(records.stop))
+
+    def _count_before(self, record: int) -> int:
+        offset = self._part.offset_of(record)
+        index = bisect_right(self._starts, offset) - 1
+        if index < 0:
+            return 0
+        return self.first_ranks[index] + min(offset - self._starts[index], len(self._ranges[index]))
+
+
+@dataclass(slots=True)
+class LostRecords:
+    """The lost records found so far. Each of ``ranges`` contains missing records, but may also contain existing
+    ones."""
+
+    ranges: list[range] = field(default_factory=list)
+    missing: int = 0
+    is_exact: bool = True
+    """Whether ``missing`` is an exact count. If part of a range was not read, it is a lower bound."""
+
+    def __bool__(self) -> bool:
+        return bool(self.ranges)
+
+    def __str__(self) -> str:
+        first, last = self.ranges[0].start, self.ranges[-1][-1]
+        count = format_count(self.missing, "acknowledged record")
+        text = f"{count} is gone" if self.missing == 1 else f"{count} are gone"
+        span = f"number {first:,}" if first == last else f"between the numbers {first:,} and {last:,}"
+        return f"{text} ({span})" if self.is_exact else f"at least {text} ({span})"
+
+
+class LostRecordSearch:
+    """Searches the acknowledged records for lost ones. Its methods raise ``ClusterError`` if reads keep failing."""
+
+    def __init__(
+        self,
+        driver: Driver | SyncDriver,
+        workload: Workload,
+        records: AcknowledgedRecords,
+        margin: int,
+        notify: Callable[[str], None] = lambda _: None,
+    ) -> None:
+        self._driver, self._workload, self._records, self._margin, self._notify = (
+            driver,
+            workload,
+            records,
+            margin,
+            notify,
+        )
+        self.lost = LostRecords()
+        self._reads = 0
+        self._last_progress_s = monotonic()
+
+    async def find_all(self, suspects: SuspectRanges) -> LostRecords:
+        """Find and count the missing records around each suspect range, and around each probe that finds no record."""
+        spans = [self._records.ranks(span) for span in suspects.interruptions]
+        spans += [range(rank, rank + 1) for rank in await self._missing_ranks(self._probes(suspects))]
+        read_until = 0
+        for span in merge_ranges(spans):
+            await self._scan_from(span.start, -1, limit=read_until, at_least=0)
+            if span.stop + self._margin > read_until:
+                start = max(span.start, read_until)
+                read_until = await self._scan_from(start, 1, limit=len(self._records), at_least=span.stop - start)
+        return self.lost
+
+    async def finds_any(self, suspects: SuspectRanges) -> bool:
+        """Return whether any record is found missing. Unlike ``find_all``, stop at the first one."""
+        if await self._missing_ranks(self._probes(suspects)):
+            return True
+        spans = map(self._records.ranks, suspects.interruptions)
+        for around in merge_ranges(range(one.start - self._margin, one.stop + self._margin) for one in spans):
+            for start in range(around.start, around.stop, _READ_BATCH_SIZE):
+                if await self._missing_ranks(range(start, min(around.stop, start + _READ_BATCH_SIZE))):
+                    return True
+        return False
+
+    def _probes(self, suspects: SuspectRanges) -> list[int]:
+        """Return the ranks of the records to spot-check, where a loss is possible but unlikely."""
+        records = self._records
+        ranks = _evenly_spaced(range(len(records)), SAMPLE_SIZE)
+        for span in map(records.ranks, suspects.interruptions):
+            ranks.update(span.start - distance * self._margin for distance in _LOOKBACK_DISTANCES)
+        for stall in map(records.ranks, suspects.stalls):
+            ranks.update(
+                range(stall.start - _PROBES_BEFORE_FAILURE, stall.start), _evenly_spaced(stall, _PROBES_PER_STALL)
+            )
+        for after_gap in records.first_ranks[1:-1][:_MAX_PROBED_GAPS]:
+            ranks.update(range(after_gap - _PROBES_BEFORE_FAILURE, after_gap))
+        return sorted(ranks)
+
+    async def _scan_from(self, start: int, direction: int, *, limit: int, at_least: int) -> int:
+        """Scan for missing records upward (1) or downward (-1) from ``start``, and return where the scan stopped.
+
+        Read ``at_least`` records, and continue until enough consecutive records exist.
+        """
+        max_distance = (limit - start) * direction
+        distance, wanted = 0, at_least + self._margin
+
+        def next_ranks(count: int) -> range:
+            ends = (start + direction * distance, start + direction * min(max_distance, distance + count))
+            return range(min(ends), max(ends))
+
+        while distance < min(max_distance, wanted):
+            ranks = next_ranks(_READ_BATCH_SIZE)
+            distance += len(ranks)
+            if missing := await self._missing_ranks(ranks):
+                self._add_lost_range(missing[0], missing[-1], len(missing))
+                if distance >= _MAX_EXHAUSTIVE_READS and (skipped := next_ranks(distance // 8)):
+                    self._add_lost_range(skipped[0], skipped[-1], 0)
+                    self.lost.is_exact = False
+                    distance += len(skipped)
+                wanted = max(wanted, distance + self._margin)
+        return start + direction * distance
+
+    def _add_lost_range(self, first_rank: int, last_rank: int, missing: int) -> None:
+        hole = range(self._records.record(first_rank), self._records.record(last_rank) + 1)
+        self.lost.ranges = merge_ranges([*self.lost.ranges, hole], gap=self._margin)
+        self.lost.missing += missing
+
+    async def _missing_ranks(self, ranks: Sequence[int]) -> list[int]:
+        """Read the records with these ranks, and return the ranks of the missing ones. Invalid ranks are ignored."""
+        ranks, missing = [rank for rank in ranks if 0 <= rank < len(self._records)], []
+        for at in range(0, len(ranks), _READ_BATCH_SIZE):
+            some = ranks[at : at + _READ_BATCH_SIZE]
+            existing = await self._exist_with_retries([self._records.record(rank) for rank in some])
+            missing += [rank for rank, is_there in zip(some, existing, strict=True) if not is_there]
+            self._reads += len(some)
+            if monotonic() > self._last_progress_s + _PROGRESS_INTERVAL_S:
+                self._last_progress_s = monotonic()
+                self._notify(f"looking for lost records: {self._reads:,} read, {self.lost.missing:,} missing so far …")
+        return missing
+
+    async def _exist_with_retries(self, numbers: list[int]) -> list[bool]:
+        """Return whether each record exists. Retry, as reads after a restart may hit a dead connection or old
+        leader."""
+        for pause_s in _RETRY_PAUSES_S:
+            try:
+                return await records_exist(self._driver, self._workload, numbers)
+            except ClusterError:
+                await asyncio.sleep(pause_s)
+        return await records_exist(self._driver, self._workload, numbers)
+
+
+def _evenly_spaced(ranks: range, count: int) -> set[int]:
+    """Return up to ``count`` evenly spaced values from the range, including the first and the last."""
+    return {ranks[(len(ranks) - 1) * step // (count - 1)] for step in range(count) if ranks}

@@ -1,0 +1,54 @@
+"""Distinguishes benchmark records from an application's data, on any database."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from ycsbpy.ops import Row
+    from ycsbpy.tables.metadata.manifest import Manifest
+
+__all__ = ["RecordRecognizer"]
+
+_MIN_HASHED_KEY = 10**12
+"""The lowest key number that is taken for a hash. Applications count ids from 1, and almost no hash is this small."""
+
+
+class RecordRecognizer:
+    """Recognises benchmark keys and fields, using both the command's properties and the stored manifest."""
+
+    def __init__(self, configured: Manifest, stored: Manifest | None) -> None:
+        loads = (stored or configured, configured)
+        key_starts = [load.properties["keyprefix"].encode(errors="surrogateescape") for load in loads]
+        self._numbered_key = re.compile(b"(?:%s)-?(?P<number>[0-9]+)" % b"|".join(map(re.escape, key_starts)))
+        field_starts = [load.properties["fieldnameprefix"].lower() for load in loads]
+        self._field = re.compile(f"(?:{'|'.join(map(re.escape, field_starts))})[0-9]+")
+        self._first_fields = {f"{start}0" for start in field_starts}
+        self._loaded = range(0)
+        if stored is not None and not stored.is_scenario:
+            self._loaded = range(_MIN_HASHED_KEY, 2**63 + 1)
+            if stored.properties["insertorder"] == "ordered":
+                self._loaded = range(stored.total_records)
+
+    def is_numbered(self, key: bytes) -> bool:
+        """Return whether a key consists of ``keyprefix`` and a number."""
+        return self._numbered_key.fullmatch(key) is not None
+
+    def was_loaded(self, key: bytes) -> bool:
+        """Return whether the key alone matches the manifest's load, so that its value need not be read."""
+        found = self._numbered_key.fullmatch(key)
+        return found is not None and int(found["number"][-30:]) in self._loaded
+
+    def is_field(self, name: str) -> bool:
+        """Return whether a name consists of ``fieldnameprefix`` and a number. Case is ignored, as SQL changes it."""
+        return self._field.fullmatch(name.lower()) is not None
+
+    def is_record(self, key: bytes, row: Row | None) -> bool:
+        """Return whether a key and its row look like a benchmark record.
+
+        Applications may have a ``field1`` too, so a row whose key is not numbered must have ``field0``.
+        """
+        if not row or not all(map(self.is_field, row)):
+            return False
+        return self.is_numbered(key) or any(name.lower() in self._first_fields for name in row)

@@ -1,0 +1,1 @@
+"""Creates, tracks and drops the tables and other database objects of a scenario."""

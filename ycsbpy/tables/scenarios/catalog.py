@@ -1,0 +1,63 @@
+"""Presents a scenario's tables as one table, so that all commands can treat them like a YCSB table."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ycsbpy.drivers.catalog import Catalog
+from ycsbpy.tables.metadata.manifest import MANIFEST_ENTRY
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ycsbpy.drivers.catalog import Selection
+    from ycsbpy.tables.scenarios.drop import ScenarioDropper
+    from ycsbpy.tables.scenarios.ownership import ObjectInventory
+
+__all__ = ["KeyValueScenarioCatalog", "ScenarioCatalog"]
+
+
+class ScenarioCatalog(Catalog):
+    """A catalog that presents a scenario's tables as one table. Metadata is stored under the ``table`` property."""
+
+    _ycsbpy_drops_whole = True
+
+    def __init__(self, inventory: ObjectInventory, dropper: ScenarioDropper) -> None:
+        self.inventory, self.dropper = inventory, dropper
+        self._catalog, self.table_manager, self.names = inventory.catalog, inventory.table_manager, inventory.names
+
+    async def notes(self, table: str) -> dict[str, str]:
+        if table == self.inventory.table:
+            return await self.inventory.read_metadata()
+        return await self._catalog.notes(table)
+
+    async def write_note(self, table: str, name: str, text: str) -> None:
+        await self._catalog.write_note(table, name, text)
+
+    async def delete_note(self, table: str, name: str) -> None:
+        await self._catalog.delete_note(table, name)
+
+    async def forget(self, table: str) -> None:
+        await self._catalog.forget(table)
+        await self.dropper.record_remaining_objects()
+
+    async def is_empty(self, table: str) -> bool:
+        """Return whether all of the scenario's tables are empty. False if it declares none, as its data are unknown."""
+        return bool(self.names) and await self.table_manager.are_empty(self.names)
+
+    async def drop(self, table: str, selection: Selection) -> Sequence[str]:
+        return await self.dropper.drop(selection)
+
+
+class KeyValueScenarioCatalog(ScenarioCatalog):
+    """The catalog for a scenario without ``tables=``, whose key-value table is created on first use."""
+
+    async def is_empty(self, table: str) -> bool:
+        """Return whether the scenario has no data. A load that created no key-value table has written elsewhere."""
+        if await self.table_manager.has_key_table(table):
+            return await self._catalog.is_empty(table)
+        return self.inventory.uses_metadata and MANIFEST_ENTRY not in await self.notes(table)
+
+    async def analyze(self, table: str) -> None:
+        if await self.table_manager.has_key_table(table):
+            await self._catalog.analyze(table)

@@ -1,0 +1,89 @@
+"""Applies the current ownership rule to the metadata of earlier releases, using the scenario's source as evidence.
+
+The source never makes the scenario an object's owner. It only removes objects from the owned list, or identifies
+objects that a drop keeps.
+"""
+# ruff: noqa: SLF001  these parts of Scenario are hidden from users
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.scenario.source_literals import collect_literals
+from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaStage
+from ycsbpy.tables.metadata.kept_objects import KeepReason
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ycsbpy.drivers.scenario_tables import DatabaseObject, ScenarioTableManager
+    from ycsbpy.scenario.definition import Scenario
+    from ycsbpy.tables.metadata.kept_objects import KeptObjects
+
+__all__ = ["infer_created_objects", "split_legacy_objects", "unlisted_objects"]
+
+_VERSIONS_WITHOUT_OBJECT_LIST = ("0.1.", "0.2.", "0.3.", "0.4.", "0.5.")
+
+
+def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
+    """Infer the list of created objects for a load that stored only a manifest.
+
+    Before 0.6.0, that was true of every load without ``tables=``.
+    """
+    stored = json.loads(manifest)
+    is_old = str(stored.get("version")).startswith(_VERSIONS_WITHOUT_OBJECT_LIST)
+    if is_old and stored["workload"] == f"scenario {scenario.name}":
+        return CreatedObjects(stage=SchemaStage.READY, lacks_object_list=True, sent_ddl=None)
+    return CreatedObjects(stage=SchemaStage.READY)
+
+
+async def split_legacy_objects(
+    created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
+) -> tuple[CreatedObjects, KeptObjects]:
+    """Split a pre-0.7.0 list of created objects into those that the scenario owns and those to keep.
+
+    Objects that ``before_run`` may have created or renamed are kept. That function may since have been removed, so a
+    table stays owned only if the load's statements create it.
+    """
+    created_objects = replace(created_objects, checksums={})
+    if not (created_objects.objects or scenario._writing_before_run_steps):
+        return created_objects, {}
+    load_texts, run_texts = _load_statements(scenario), collect_literals(scenario._writing_before_run_steps)
+    created_by_load = _references((await manager.find_defined_objects(load_texts)).created)
+    created_by_run = _references((await manager.find_defined_objects(run_texts)).created)
+    renamed = (await manager.find_defined_objects([*load_texts, *run_texts])).renamed if run_texts else ()
+    kept: KeptObjects = {}
+    for each in created_objects.objects:
+        if each.reference in _references(renamed):
+            kept[each] = KeepReason.DOUBTFUL
+        elif each.reference in created_by_run:
+            kept[each] = KeepReason.BEFORE_RUN
+        elif each.reference not in created_by_load and (each.kind == "table" or scenario._writing_before_run_steps):
+            kept[each] = KeepReason.DOUBTFUL
+    doubtful = {manager.stable_identity(each.identity) for each in renamed}
+    tables = {
+        name: identity
+        for name, identity in created_objects.tables.items()
+        if manager.stable_identity(identity) not in doubtful
+    }
+    return replace(
+        created_objects, tables=tables, objects=tuple(each for each in created_objects.objects if each not in kept)
+    ), kept
+
+
+async def unlisted_objects(manager: ScenarioTableManager, scenario: Scenario) -> KeptObjects:
+    """Return the existing objects that a load before version 0.6.0 probably created without recording them."""
+    created, renamed = await manager.find_defined_objects(
+        [*_load_statements(scenario), *collect_literals(scenario._writing_before_run_steps)]
+    )
+    return {each: KeepReason.UNLISTED for each in created if each not in renamed}
+
+
+def _load_statements(scenario: Scenario) -> list[str]:
+    return collect_literals([*scenario.schema_steps.values(), *scenario._after_load_steps.values()])
+
+
+def _references(objects: Iterable[DatabaseObject]) -> set[str]:
+    return {each.reference for each in objects}

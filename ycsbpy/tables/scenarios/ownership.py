@@ -1,0 +1,280 @@
+"""Determines which database objects belong to a scenario.
+
+There is one rule: a scenario owns the tables in ``tables=`` that it has created, and whatever else its schema or
+``after_load`` has newly created. A rename or a move never changes the owner. Everything else belongs to the user.
+
+The metadata entry ``created`` holds the identity of each owned object. ``schema.py`` adds objects to that
+entry, and ``drop.py`` deletes only those whose identity still matches.
+"""
+
+from __future__ import annotations
+
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from ycsbpy.config.values import printable
+from ycsbpy.drivers.scenario_tables import CURRENT_GUARD, HookPermissions, SchemaHook, ScriptRefusedError
+from ycsbpy.errors import ClusterError, RunError, UsageError
+from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaStage
+from ycsbpy.tables.metadata.kept_objects import KeepReason, KeptObjectStore
+from ycsbpy.tables.metadata.manifest import CREATED_OBJECTS_ENTRY, MANIFEST_ENTRY, Manifest
+from ycsbpy.tables.scenarios.legacy import infer_created_objects, split_legacy_objects
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+
+    from ycsbpy.drivers.catalog import Catalog
+    from ycsbpy.drivers.scenario_tables import ScenarioTableManager, SchemaGuard
+    from ycsbpy.scenario.workload import ScenarioWorkload
+    from ycsbpy.tables.metadata.kept_objects import KeptObjects
+
+__all__ = ["ObjectInventory", "Ownership", "format_object_names", "use_guard"]
+
+
+@dataclass(frozen=True, slots=True)
+class Ownership:
+    """A comparison of the tables that a scenario is recorded to have created with those that exist now."""
+
+    created: CreatedObjects
+    """The recorded objects, without those that an earlier release listed wrongly; empty if nothing is recorded."""
+    stored: CreatedObjects | None
+    disowned: KeptObjects
+    """The objects that an earlier release recorded as the scenario's, but which the scenario does not own."""
+    has_manifest: bool
+    """Whether a manifest exists, which means that a load got past creating the schema."""
+    existing_tables: Mapping[str, str]
+    """Maps each of the scenario's tables that currently exists to its identity."""
+    owned_tables: Sequence[str]
+    """The existing tables that the scenario is proven to have created."""
+    missing: Sequence[str]
+    """The declared tables that do not exist. Recorded key prefixes are exempt, as they exist only while they have
+    keys."""
+
+    @property
+    def unowned_tables(self) -> list[str]:
+        owned_tables = set(self.owned_tables)
+        return [name for name in self.existing_tables if name not in owned_tables]
+
+    @property
+    def has_metadata(self) -> bool:
+        return self.stored is not None
+
+    @property
+    def is_legacy(self) -> bool:
+        """Whether a release before 0.7.0 wrote the list of created objects."""
+        return self.stored is not None and self.stored.checksums is None
+
+
+class ObjectInventory:
+    """Reads and writes the metadata about a scenario's objects, and compares it with the database."""
+
+    def __init__(
+        self,
+        catalog: Catalog,
+        manager: ScenarioTableManager,
+        table: str,
+        workload: ScenarioWorkload,
+        *,
+        uses_metadata: bool,
+    ) -> None:
+        self.catalog, self.table_manager, self.table, self.workload = catalog, manager, table, workload
+        self.names, self.scenario = workload.tables, workload.scenario
+        self.uses_metadata = uses_metadata
+        self.kept_store = KeptObjectStore(
+            catalog, table, self.scenario.name, may_write=uses_metadata and manager.has_objects
+        )
+        self.absent_tables: set[str] = set()
+        """The tables that did not exist when a run without a load began."""
+        self._table_ids_before_run: Collection[str] = ()
+        self._last_entry = ""
+        """The serialised list of created objects, as this command last read or wrote it."""
+        self._in_memory_entry: CreatedObjects | None = None
+        """The list of created objects with ``--ignore-manifest``, when it is kept only in memory."""
+
+    # -- the list of created objects
+
+    async def read_metadata(self) -> dict[str, str]:
+        metadata = await self.catalog.notes(self.table)
+        self._last_entry = metadata.get(CREATED_OBJECTS_ENTRY, self._last_entry)
+        return metadata
+
+    async def read_created_objects(self) -> CreatedObjects | None:
+        return CreatedObjects.parse((await self.read_metadata()).get(CREATED_OBJECTS_ENTRY, ""), self.table)
+
+    async def write(self, created: CreatedObjects) -> None:
+        if self.uses_metadata:
+            self._last_entry = created.serialize()
+            await self.catalog.write_note(self.table, CREATED_OBJECTS_ENTRY, self._last_entry)
+        else:
+            self._in_memory_entry = created
+
+    async def restore_created_objects(self) -> None:
+        """Rewrite the list of created objects if the database has lost it, as Redis does on a restart.
+
+        Data written since the loss can then be dropped, and the next load replaces it.
+        """
+        if not self._last_entry or CREATED_OBJECTS_ENTRY in await self.read_metadata():
+            return
+        state = await self._resolve_ownership(CreatedObjects.parse(self._last_entry, self.table), "")
+        if state.owned_tables:
+            await self.write(replace(state.created, stage=SchemaStage.NONE))
+
+    # -- ownership
+
+    async def ownership(self) -> Ownership:
+        metadata, table = await self.read_metadata(), self.table
+        manifest = Manifest.parse(metadata.get(MANIFEST_ENTRY, ""), table)
+        if manifest is not None and not manifest.is_scenario:
+            raise UsageError(f"the table {printable(table)} belongs to another workload; name another with --table")
+        stored = self._in_memory_entry or CreatedObjects.parse(metadata.get(CREATED_OBJECTS_ENTRY, ""), table)
+        return await self._resolve_ownership(stored, metadata[MANIFEST_ENTRY] if manifest else "")
+
+    async def _resolve_ownership(self, stored: CreatedObjects | None, manifest: str) -> Ownership:
+        created = stored or CreatedObjects()
+        disowned: KeptObjects = {}
+        if stored is None and manifest:
+            created = infer_created_objects(manifest, self.scenario)
+        elif created.checksums is None:
+            created, disowned = await split_legacy_objects(created, self.table_manager, self.scenario)
+        present = await self.table_manager.identities(list(dict.fromkeys([*self.names, *created.planned_tables])))
+        if self.scenario._tables_function is not None:  # noqa: SLF001  a load with other parameters has other names
+            others = await self.table_manager.identities([name for name in created.tables if name not in self.names])
+            present |= {name: others[name] for name in await self.table_manager.verified_tables(created.tables, others)}
+        unnamed = {each.identity for each in created.objects}  # tables= may name them only now
+        recorded = {**{name: identity for name, identity in present.items() if identity in unnamed}, **created.tables}
+        missing = [name for name in self.names if name not in present and recorded.get(name) != ""]
+        owned_tables = await self.table_manager.verified_tables(recorded, present)
+        return Ownership(created, stored, disowned, bool(manifest), present, owned_tables, missing)
+
+    async def verify_objects(self, state: Ownership) -> tuple[CreatedObjects, KeptObjects]:
+        """Verify the recorded objects against the database. Return those still owned, and those that a drop must
+        keep."""
+        manager = self.table_manager
+        if not manager.has_objects:
+            return state.created, {}
+        proven = await manager.verified_objects(state.created.objects)
+        owned = {each.reference for each in proven}
+        entries = {each: KeepReason.REPLACED for each in state.created.objects if each.reference not in owned}
+        entries |= await self.kept_store.read() | state.disowned
+        kept: KeptObjects = {}
+        for reason in KeepReason:
+            objects = [each for each in entries if entries[each] is reason]
+            has_identity = reason not in (KeepReason.REPLACED, KeepReason.INTERRUPTED)
+            find = manager.verified_objects if has_identity else manager.objects_named_like
+            kept |= {each: reason for each in await find(objects) if each not in kept and each not in proven}
+        return replace(state.created, objects=tuple(proven)), kept
+
+    def rights(
+        self, purpose: SchemaHook, state: Ownership, kept: KeptObjects, notify: Callable[[str], None]
+    ) -> HookPermissions:
+        replaceable = [each for each, reason in kept.items() if reason.allows_replacement(purpose)]
+        created = state.created
+        rights = HookPermissions(
+            purpose,
+            self.names,
+            state.owned_tables,
+            created.objects,
+            replaceable,
+            notify,
+            is_schema_done=created.is_ready,
+        )
+        if purpose is not SchemaHook.SCHEMA:
+            rights.colliding_tables = set(created.colliding_tables)
+        return rights
+
+    async def unowned_table_ids(self, state: Ownership) -> set[str]:
+        """Return the database's internal ids of the user's tables. A rename does not change these ids."""
+        identities = [
+            *(state.existing_tables[name] for name in state.owned_tables),
+            *(each.identity for each in state.created.objects),
+        ]
+        return await self.table_manager.table_ids() - {"", *map(self.table_manager.table_id_of, identities)}
+
+    async def without_renamed(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
+        """Filter out the names to which one of the user's tables has been renamed."""
+        present = await self.table_manager.identities(names) if unowned_table_ids else {}
+        return [
+            name for name in names if self.table_manager.table_id_of(present.get(name, "")) not in unowned_table_ids
+        ]
+
+    # -- for a run without a load, such as that of a cache
+
+    async def watch_absent_tables(self) -> None:
+        if self.uses_metadata and self.names:
+            state = await self.ownership()
+            if absent := set(self.names) - state.existing_tables.keys():
+                self._table_ids_before_run = await self.unowned_table_ids(state)
+                self.absent_tables = absent
+
+    async def claim_new_tables(self) -> None:
+        """Record the tables created since ``watch_absent_tables`` as owned, so that they can be dropped."""
+        names = list(await self.table_manager.identities(sorted(self.absent_tables)))
+        if appeared := await self.table_manager.claim(await self.without_renamed(names, self._table_ids_before_run)):
+            created = (await self.ownership()).created
+            await self.write(replace(created, tables={**created.tables, **appeared}, stage=SchemaStage.READY))
+
+    # -- messages
+
+    async def explain_unowned(self, state: Ownership) -> str:
+        """Return a message that explains why some existing tables do not count as the scenario's."""
+        names = self.format_names(state.unowned_tables)
+        if state.created.stage is SchemaStage.BEGUN:
+            return f"a load has ended during its schema, and it is not known whether it has created {names}"
+        if other := await self._other_owner(state):
+            return f"a load or a sweep with --table {other} has created {names}"
+        reason = f"according to the metadata, this scenario's load has not created {names}"
+        if state.created.tables.keys() & state.unowned_tables:
+            return f"{reason} (a copy, a restore or a rebuild counts as another one)"
+        if state.stored is not None and state.stored.tables.keys() & state.unowned_tables:
+            return f"before_run may have renamed a table of yours to {names}"
+        return reason
+
+    async def ownership_error(self, state: Ownership, consequence: str) -> UsageError:
+        """Build the error for tables that the scenario does not own, including how to delete them."""
+        _, kept = await self.verify_objects(state)
+        if interrupted := [str(each) for each, reason in kept.items() if reason is KeepReason.INTERRUPTED]:
+            consequence += f"; an interrupted load may also have left {printable(', '.join(interrupted), 4000)}"
+        if other := await self._other_owner(state):
+            way = f"delete them with ycsbpy drop, the scenario of that load, and --table {other}"
+        else:
+            way = f"delete them with: {printable(await self.table_manager.drop_statement(list(state.existing_tables)), 1 << 20)}"
+        return UsageError(f"{await self.explain_unowned(state)}, {consequence}; if nobody needs the data, {way}")
+
+    async def _other_owner(self, state: Ownership) -> str:
+        """Return the ``--table`` value of another load that owns the conflicting tables, or an empty string."""
+        foreign = {name: state.existing_tables[name] for name in state.unowned_tables}
+        with suppress(ClusterError, UsageError):  # the user may lack permission to read the metadata
+            for other, text in (
+                await self.table_manager.metadata_of_other_tables(self.table, CREATED_OBJECTS_ENTRY)
+            ).items():
+                created = CreatedObjects.parse(text, other)
+                if created is not None and len(
+                    await self.table_manager.verified_tables(created.tables, foreign)
+                ) == len(foreign):
+                    return printable(other)
+        return ""
+
+    def format_names(self, names: Sequence[str]) -> str:
+        return printable(format_object_names(self.table_manager.noun, names), 400)
+
+
+def format_object_names(kind: str, names: Sequence[str]) -> str:
+    """Format object names for a message, such as ``the indexes a, b``."""
+    if len(names) > 1 and not kind.endswith("s"):
+        kind = f"{kind}s".replace("xs", "xes").replace("cys", "cies")
+    return f"the {kind} {', '.join(printable(name, 300) for name in names)}"
+
+
+@contextmanager
+def use_guard(guard: SchemaGuard) -> Iterator[None]:
+    """Check all statements within the context with ``guard``. A rejection raises ``UsageError``, not ``RunError``."""
+    token = CURRENT_GUARD.set(guard)
+    try:
+        yield
+    except RunError as error:
+        if isinstance(error.__cause__, ScriptRefusedError):
+            raise UsageError(str(error)) from None
+        raise
+    finally:
+        CURRENT_GUARD.reset(token)

@@ -1,0 +1,167 @@
+"""Decides whether a scenario's load is complete, and where ``--resume`` continues it.
+
+A scenario's records cannot be looked up. Only two things prove that they exist: a load without any sign of a failover,
+or a batch log that is committed together with the records. After a possible failover, a load without a batch log resets
+its checkpoint to the start.
+
+Without the log, ``--resume`` must rewrite records that may already exist. It then rejects every call that is not
+idempotent (``scenario/idempotent_db.py``).
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple
+
+from ycsbpy.config.resume_origin import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR
+from ycsbpy.errors import ClusterError, UsageError
+from ycsbpy.measure.progress import NullObserver
+from ycsbpy.runner.stop import REFUSED_CALL
+from ycsbpy.tables.progress.checkpoints import FORMAT, read_checkpoints, read_suspect_ranges
+from ycsbpy.tables.scenarios.catalog import ScenarioCatalog
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ycsbpy.drivers.scenario_tables import LoadLog
+    from ycsbpy.measure.progress import Progress
+    from ycsbpy.measure.summary import ErrorCount, Summary
+    from ycsbpy.runner.stop import StopSignal
+    from ycsbpy.scenario.config import ScenarioConfig
+    from ycsbpy.scenario.load_steps import NumberedStep
+    from ycsbpy.tables.metadata.load_parts import LoadPart
+    from ycsbpy.tables.table import Table
+
+__all__ = [
+    "IdempotencyGuard",
+    "ResumePoint",
+    "check_tables_not_emptied",
+    "reload_advice",
+    "scenario_resume_point",
+    "why_batch_log_is_unreliable",
+]
+
+
+class ResumePoint(NamedTuple):
+    """The record at which a load resumes, and whether it may rewrite existing records."""
+
+    start: int
+    may_rewrite: bool = False
+
+
+def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
+    """Return advice on restarting a load from scratch. ycsbpy can delete only declared tables and key-value data."""
+    if has_only_keys:
+        return "to start over, delete its keys with ycsbpy drop, and load without --resume"
+    if table is not None and isinstance(table.catalog, ScenarioCatalog) and table.catalog.names:
+        return "start over with load -p dropdata=true, without --resume"
+    return "to start over, remove what the load has written, and load without --resume"
+
+
+async def why_batch_log_is_unreliable(table: Table) -> str:
+    """Return why the batch log may disagree with the tables after a crash, or an empty string if it is reliable."""
+    assert isinstance(table.catalog, ScenarioCatalog)
+    return await table.catalog.table_manager.why_not_durable(table.catalog.names)
+
+
+async def scenario_resume_point(table: Table, config: ScenarioConfig, this_part: LoadPart, start: int) -> ResumePoint:
+    """Return where a scenario's load resumes, given a checkpoint at ``start``. Raises ``UsageError`` if it cannot."""
+    parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
+    log = await table.read_batch_log()
+    was_disturbed = any(span.stop > this_part.first + 1 for span in read_suspect_ranges(table, parts).interruptions)
+    if was_disturbed and (log is None or await why_batch_log_is_unreliable(table)):
+        start = this_part.first  # version 0.4.0 kept the progress of such a load
+    if log is not None:
+        return ResumePoint(await _resume_from_batch_log(table, config, log, this_part, start))
+    if await table.is_empty():
+        return ResumePoint(this_part.first)
+    if start == this_part.end:
+        return ResumePoint(start)
+    if isinstance(table.catalog, ScenarioCatalog) and await table.catalog.table_manager.is_sharded():
+        return ResumePoint(
+            this_part.first, may_rewrite=True
+        )  # one server can lose writes while the metadata's server does not
+    return ResumePoint(start, may_rewrite=not _has_ended_cleanly(table, parts, this_part, start))
+
+
+async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None:
+    """Raise ``UsageError`` if the tables were emptied since their load. A new load would skip the logged batches."""
+    log = await table.read_batch_log()
+    if log is None or not log.loaded or not config.scenario._loads_records:  # noqa: SLF001  hidden from users
+        return
+    if await table.is_empty() and await _has_tables(table):
+        raise UsageError("the tables were emptied since their load; -p dropdata=true, without --resume, reloads them")
+
+
+async def _has_tables(table: Table) -> bool:
+    assert isinstance(table.catalog, ScenarioCatalog)
+    return bool(await table.catalog.table_manager.identities(table.catalog.names))
+
+
+async def _resume_from_batch_log(
+    table: Table, config: ScenarioConfig, log: LoadLog, this_part: LoadPart, start: int
+) -> int:
+    if not await _has_tables(table):
+        return this_part.first  # the load creates the tables again, and empties the log
+    with suppress(ClusterError):  # before each worker reads it; the log of an earlier release has a row for each batch
+        await log.compact()
+    await check_tables_not_emptied(table, config)
+    steps = config.numbered_steps()
+    if missing := log.missing(range(this_part.first, min(start, steps[-1].numbers.stop))):
+        start = missing[0].start
+    reason = ""
+    if log.has_partial_batch:
+        reason = "a statement of the load has committed a part of a batch"
+    elif _has_skipped_records(log, steps):
+        reason = "the database has lost records of a step, and a later step has run without them"
+    elif start < this_part.end and not await table.is_empty():
+        reason = await why_batch_log_is_unreliable(table)
+    if reason:
+        raise UsageError(f"--resume cannot tell which records are there: {reason}; {reload_advice(table)}")
+    return start
+
+
+def _has_skipped_records(log: LoadLog, steps: Sequence[NumberedStep]) -> bool:
+    """Return whether the batch log shows that a step has started although an earlier step is incomplete."""
+    begun = [step.numbers.start for step in steps if log.missing(step.numbers) != [step.numbers] and step.numbers]
+    return bool(begun and log.missing(range(begun[-1])))
+
+
+def _has_ended_cleanly(table: Table, parts: dict[str, LoadPart], this_part: LoadPart, start: int) -> bool:
+    """Return whether earlier loads are known to have written no record from ``start`` on, as after Ctrl-C."""
+    if this_part.shards > 1:
+        parts = {
+            name: part
+            for name, part in parts.items()
+            if part.shards != this_part.shards or part.shard == this_part.shard
+        }
+    furthest = {name: part for name, part in parts.items() if part.next >= start}
+    for name, part in furthest.items():
+        is_exact = part.next == part.end or (table.parse_entry(name, FORMAT) or {}).get("exact")
+        if part.next > start or not is_exact:
+            return False
+    return bool(furthest)
+
+
+class IdempotencyGuard(NullObserver):
+    """Stops a resumed load when it attempts a call that is not idempotent."""
+
+    def __init__(self, table: Table | None, stop: StopSignal) -> None:
+        self._table, self._stop = table, stop
+
+    def progress(self, progress: Progress) -> None:
+        if _find_rejected_call(progress.error_counts) is not None and not self._stop.reason:
+            self._stop.request(REFUSED_CALL)
+
+    def check(self, summary: Summary) -> None:
+        """Raise ``UsageError`` if the resumed load attempted a call that is not idempotent."""
+        if (rejection := _find_rejected_call(summary.errors)) is not None:
+            advice = reload_advice(self._table, has_only_keys=rejection.error == READ_MODIFY_WRITE_ERROR)
+            raise UsageError(
+                f"--resume would repeat records that may be there: {rejection.example}; {advice} (--force continues, if "
+                "you know that a repeated record changes nothing)"
+            )
+
+
+def _find_rejected_call(errors: Iterable[ErrorCount]) -> ErrorCount | None:
+    return next((one for one in errors if one.error in (NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR)), None)

@@ -1,0 +1,149 @@
+"""Checkpoints for a scenario's load that has several steps, or ``after_load``.
+
+Records are numbered consecutively across the steps (``scenario/load_steps.py``). Changing the steps changes what the
+numbers mean, so each checkpoint lists the steps and their counts.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, cast
+
+from ycsbpy.config.values import printable
+from ycsbpy.errors import UsageError
+from ycsbpy.tables.metadata.load_parts import CHECKPOINT_PREFIX, first_unwritten_record
+from ycsbpy.tables.progress.checkpoints import FORMAT, Checkpointer, read_checkpoints
+from ycsbpy.tables.scenarios.resume_point import reload_advice
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ycsbpy.scenario.load import ScenarioLoad
+    from ycsbpy.scenario.load_config import LoadConfig
+    from ycsbpy.tables.metadata.load_parts import LoadPart
+    from ycsbpy.tables.table import Table
+
+__all__ = ["StepCheckpointer", "added_steps_text", "check_same_steps", "unfinished_steps_text"]
+
+
+class StepCheckpointer(Checkpointer):
+    """The checkpointer for a multi-step load. The load stays incomplete until ``finish`` confirms ``after_load``."""
+
+    has_ordered_steps = True
+
+    def __init__(self, table: Table, load: ScenarioLoad) -> None:
+        super().__init__(table, load.config, load)
+        self._load = load
+        self._end_of_records = load.config.numbered_steps()[-1].numbers.stop
+
+    async def begin(self, seed: int, notify: Callable[[str], None], warn: Callable[[str], None]) -> None:
+        """Start checkpointing, and delete checkpoints with other record counts, which could be confused with this
+        load."""
+        others = read_checkpoints(self._table, self._config)
+        await super().begin(seed, notify, warn)
+        await self._table.delete(*(name for name, part in others.items() if part and part.end != self.part.end))
+
+    async def finish(self) -> None:
+        """Store the checkpoint that marks the load as complete."""
+        self._next = self.part.end
+        await self._write_with_timeout()
+
+    async def rewind_to_lost_batches(self) -> int:
+        """Rewind the checkpoint to the first batch missing from the batch log, and return the number of lost records.
+
+        Call this after all records were acknowledged.
+        """
+        log = await self._table.read_batch_log() if self.has_batch_log else None
+        missing = [] if log is None else log.missing(range(self._end_of_records))
+        if missing:
+            await self.rewind_to(missing[0].start)
+        return sum(map(len, missing))
+
+    def _advance(self) -> None:
+        self._next = self._load.loaded_until()
+
+    def _checkpoint_start(self, parts: dict[str, LoadPart | None]) -> int:
+        return 0
+
+    def _extra_fields(self) -> dict[str, Any]:
+        return {"steps": _step_counts(self._load.config), "after": self._load.config.after_load_names}
+
+
+def _step_counts(config: LoadConfig) -> list[list[str | int]]:
+    return [[numbered.step.name, len(numbered.numbers)] for numbered in config.numbered_steps()]
+
+
+def check_same_steps(table: Table, config: LoadConfig) -> None:
+    """Raise ``UsageError`` if the scenario's load steps differ from those in the checkpoint.
+
+    A single-step load can be resumed as the first of several steps, if the record counts match.
+    """
+    counts = _step_counts(config)
+    parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
+    was_extended = not config.has_sequential_steps and any(part.recordcount == counts[0][1] for part in parts.values())
+    for name, part in parts.items():
+        if was_extended and part.next == part.end:  # a later load has added records to this complete one
+            continue
+        stored = (table.parse_entry(name, FORMAT) or {}).get("steps")
+        if stored is None and (not config.has_sequential_steps or part.recordcount == counts[0][1]):
+            continue
+        if stored != counts or not config.has_sequential_steps:
+            raise UsageError(
+                f"--resume: the load of {table} has begun with other steps or counts than the scenario has now "
+                f"({printable(str(stored or part.recordcount), 300)}); {reload_advice(table)}"
+            )
+
+
+def added_steps_text(table: Table, config: LoadConfig, parts: list[LoadPart]) -> str:
+    """Describe load work that was added to the scenario after the table was loaded; empty if there is none.
+
+    Renamed and removed steps are tolerated.
+    """
+    assert table.manifest is not None
+    as_loaded = config.with_value("recordcount", table.manifest.properties["recordcount"], "")
+    now = _step_counts(cast("LoadConfig", as_loaded))
+    end = max(part.recordcount for part in parts)
+    stored = _stored_steps(table)
+    if not stored or (
+        len(stored) == 1 and not config.has_sequential_steps and now[0][1] == end
+    ):  # a later load has added records
+        stored = [["", end]]
+    then = {str(step[0]): step[1] for step in stored}
+    renamed = [count for name, count in then.items() if name not in {step[0] for step in now}]
+    advice = reload_advice(table)
+    if list(then) == [""] or stored == now:
+        advice = "load --resume continues it"
+    for name, count in now:
+        loaded = then[str(name)] if name in then else renamed.pop(0) if renamed else 0
+        if int(count) > loaded:
+            advice = reload_advice(table) if loaded else advice
+            written = f"{loaded:,} of the {count:,} records of the step {name}"
+            return f"the load is unfinished: it has written {written}; {advice}"
+    if config.has_after_load and end == sum(then.values()):
+        return f"the load is unfinished: it was made without after_load; {advice}"
+    return ""
+
+
+def _stored_steps(table: Table) -> list[Any] | None:
+    """Return the step names and counts from the checkpoint, or ``None`` if it lists no steps."""
+    checkpoints = (
+        table.parse_entry(name, FORMAT) or {} for name in table.metadata if name.startswith(CHECKPOINT_PREFIX)
+    )
+    return next((checkpoint["steps"] for checkpoint in checkpoints if "steps" in checkpoint), None)
+
+
+def unfinished_steps_text(table: Table, parts: list[LoadPart]) -> str:
+    """Describe where an unfinished multi-step load stopped, or return an empty string. Its partial data are
+    unusable."""
+    steps, number = _stored_steps(table), first_unwritten_record(parts, 0)
+    if steps is None or number >= max(part.end for part in parts):
+        return ""
+    location = "before the end of after_load"
+    with suppress(TypeError, ValueError):  # the checkpoint is corrupt
+        for name, count in steps:
+            if number < count:
+                position = f"at record {number:,} of {count:,} of" if number else "in"
+                location = f"{position} the step {printable(str(name))}"
+                break
+            number -= count
+    return f"the load is unfinished: it has stopped {location}; load --resume continues it"
