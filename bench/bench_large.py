@@ -36,8 +36,8 @@ from ycsbpy.databases.tikv.pre_split import split_and_scatter
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.tables.actions.drop import TableDropper
 from ycsbpy.tables.metadata.manifest import Manifest
-from ycsbpy.workload.boundaries import region_boundaries
 from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.region_boundaries import region_boundaries
 
 DELAY = "--delay=0.01"
 VERIFY = """

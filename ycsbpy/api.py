@@ -49,7 +49,7 @@ from ycsbpy.scenario.config import load_config_with_scenario
 from ycsbpy.scenario.definition import Scenario
 from ycsbpy.scenario.workers_property import AUTO
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.given_table import override_table
+from ycsbpy.workload.table_override import override_table
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -8,8 +8,8 @@ from collections import Counter
 import pytest
 
 from ycsbpy.config import make_config
-from ycsbpy.workload.boundaries import region_boundaries, suggested_regions
 from ycsbpy.workload.core import CoreWorkload
+from ycsbpy.workload.region_boundaries import region_boundaries, suggested_regions
 
 
 def workload(**properties: object) -> CoreWorkload:

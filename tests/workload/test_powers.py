@@ -2,7 +2,7 @@
 
 import ycsbpy
 from ycsbpy import CoreWorkload, Operation, Phase, load_config
-from ycsbpy.workload.boundaries import region_boundaries
+from ycsbpy.workload.region_boundaries import region_boundaries
 
 
 def test_only_a_subclass_that_changes_the_operations_leaves_the_engine():

@@ -19,7 +19,7 @@ from ycsbpy.config import make_config
 from ycsbpy.errors import UsageError
 from ycsbpy.jobs.execute import run_job
 from ycsbpy.ops import Operation, OpKind, Phase
-from ycsbpy.workload.trace_formats.own import format_trace_line
+from ycsbpy.workload.trace_formats.json_lines import format_trace_line
 from ycsbpy.workload.trace_formats.reader import TraceReader
 
 READ, UPDATE, INSERT, SCAN, _, DELETE = list(OpKind)[:6]

@@ -46,7 +46,7 @@ from ycsbpy.statistics.capacity_search import CapacitySearch, SearchEndReason
 from ycsbpy.tables.actions.record_range import workload_after_deletes
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.wording import format_count, format_latency
-from ycsbpy.workload.given_table import copy_table_override
+from ycsbpy.workload.table_override import copy_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

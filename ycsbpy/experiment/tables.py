@@ -22,8 +22,8 @@ from ycsbpy.report.sweep.state import OwnTable
 from ycsbpy.report.sweep.variants import variant_name
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.workload.core import CoreWorkload
-from ycsbpy.workload.given_table import with_default_table
 from ycsbpy.workload.registry import make_workload
+from ycsbpy.workload.table_override import with_default_table
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable

@@ -28,7 +28,7 @@ from ycsbpy.runner.phase_runner import run_in_process
 from ycsbpy.runner.stop import INTERRUPT, StopSignal
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.workload.core import CoreWorkload, insert_tracker
-from ycsbpy.workload.given_table import copy_table_override
+from ycsbpy.workload.table_override import copy_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -22,9 +22,9 @@ from ycsbpy.report.document import Document, environment
 from ycsbpy.runner.phase_runner import PhaseRequest, PhaseRunner, Search, run_in_process
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.workload.gaps import RecordGaps
-from ycsbpy.workload.given_table import table_warnings
-from ycsbpy.workload.namesakes import hide_name_collisions, settings_of
+from ycsbpy.workload.legacy import hide_name_collisions, settings_of
 from ycsbpy.workload.registry import ConfigWithWorkload, make_workload
+from ycsbpy.workload.table_override import table_warnings
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Iterable, Mapping

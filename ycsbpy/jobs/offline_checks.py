@@ -19,7 +19,7 @@ from ycsbpy.ops import OpKind, Phase
 from ycsbpy.runner.batches import check_batches
 from ycsbpy.runner.engine_choice import check_python_allowed, engine_unsupported_reason, phase_operation_names
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
-from ycsbpy.workload.namesakes import settings_of
+from ycsbpy.workload.legacy import settings_of
 
 if TYPE_CHECKING:
     from ycsbpy.config.settings import WorkloadSettings

@@ -28,7 +28,7 @@ from ycsbpy.tables.metadata.manifest import Manifest
 from ycsbpy.tables.progress.deletes import has_deletes
 from ycsbpy.tables.records.lookup import first_unused_record
 from ycsbpy.workload.core import CoreWorkload, initial_records, with_record_range
-from ycsbpy.workload.given_table import copy_table_override
+from ycsbpy.workload.table_override import copy_table_override
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

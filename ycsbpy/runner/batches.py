@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.ops import Operation, OpKind, Outcome, Result
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.given_table import copy_table_override
+from ycsbpy.workload.table_override import copy_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

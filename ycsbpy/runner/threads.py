@@ -24,7 +24,7 @@ from ycsbpy.runner.phase_state import NOT_STARTED, ClientsResult
 from ycsbpy.runner.python_delays import GilContentionWatch
 from ycsbpy.runner.read_modify_write import with_read_update_timing
 from ycsbpy.runner.stop import INTERRUPT
-from ycsbpy.workload.given_table import copy_table_override
+from ycsbpy.workload.table_override import copy_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -14,7 +14,7 @@ from ycsbpy.ops import OpKind, Outcome, Phase
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.explain import Explanation, explain
 from ycsbpy.workload.gaps import RecordGaps
-from ycsbpy.workload.insert_results import InsertNumbering, InsertTracker
+from ycsbpy.workload.insert_tracker import InsertNumbering, InsertTracker
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

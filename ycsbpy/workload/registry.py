@@ -15,8 +15,8 @@ from ycsbpy.config import Config
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.given_table import instantiate_workload
-from ycsbpy.workload.namesakes import hide_name_collisions
+from ycsbpy.workload.legacy import hide_name_collisions
+from ycsbpy.workload.table_override import instantiate_workload
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -14,7 +14,7 @@ from ycsbpy.errors import NotSupportedError, UsageError
 from ycsbpy.ops import Operation, OpKind, Outcome, Phase, Result
 from ycsbpy.workload.base import Workload
 from ycsbpy.workload.key_order import KeyOrder
-from ycsbpy.workload.trace_formats.own import format_trace_line
+from ycsbpy.workload.trace_formats.json_lines import format_trace_line
 from ycsbpy.workload.trace_formats.reader import TraceReader
 from ycsbpy.workload.trace_formats.request import unpack_details
 from ycsbpy.workload.trace_store import TraceStore

@@ -32,8 +32,8 @@ from ycsbpy.jobs.plans import phase_plans
 from ycsbpy.report.files import write_whole
 from ycsbpy.report.storage.overwrite_checks import check_distinct, check_files, report_files
 from ycsbpy.wording import format_count, format_rate, format_seconds
-from ycsbpy.workload.boundaries import DEFAULT_STORE_COUNT, region_boundaries, suggested_regions
 from ycsbpy.workload.explain import HOT_KEY_COUNT, OLD_TIKV_REGION_MIB, REGION_MIB, Explanation
+from ycsbpy.workload.region_boundaries import DEFAULT_STORE_COUNT, region_boundaries, suggested_regions
 
 if TYPE_CHECKING:
     from ycsbpy.config import Command

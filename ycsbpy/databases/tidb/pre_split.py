@@ -16,7 +16,7 @@ from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.jobs.offline_checks import job_intent
 from ycsbpy.tables.lifecycle.factory import lifecycle_for
 from ycsbpy.wording import format_count
-from ycsbpy.workload.boundaries import (
+from ycsbpy.workload.region_boundaries import (
     DEFAULT_STORE_COUNT,
     SCATTER_TIMEOUT_S,
     check_load_keys,

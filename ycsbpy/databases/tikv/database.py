@@ -24,7 +24,7 @@ from ycsbpy.measure.progress import ObserverGroup
 from ycsbpy.observe.clock_check import clock_warnings
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_attribute_of_type
-from ycsbpy.workload.namesakes import settings_of
+from ycsbpy.workload.legacy import settings_of
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Iterator

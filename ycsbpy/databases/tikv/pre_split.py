@@ -18,7 +18,7 @@ from ycsbpy.observe.pd_http import PdHttp, answer_or
 from ycsbpy.observe.snapshot import wanted_voters
 from ycsbpy.runner.blocking import run_to_completion
 from ycsbpy.wording import format_count
-from ycsbpy.workload.boundaries import SCATTER_TIMEOUT_S, check_load_keys, region_boundaries, suggested_regions
+from ycsbpy.workload.region_boundaries import SCATTER_TIMEOUT_S, check_load_keys, region_boundaries, suggested_regions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

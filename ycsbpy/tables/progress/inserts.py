@@ -23,7 +23,7 @@ from ycsbpy.tables.metadata.manifest import INSERTS_ENTRY
 from ycsbpy.tables.records.lookup import first_unused_record, records_exist, sample_missing_fraction
 from ycsbpy.workload.core import CoreWorkload, initial_records, insert_tracker, reset_insert_tracking
 from ycsbpy.workload.gaps import RecordGap, RecordGaps
-from ycsbpy.workload.insert_results import MAX_GAPS, InsertNumbering
+from ycsbpy.workload.insert_tracker import MAX_GAPS, InsertNumbering
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable

@@ -12,7 +12,7 @@ from ycsbpy.errors import UsageError
 from ycsbpy.wording import format_count
 from ycsbpy.workload.trace_formats.basic_db import BasicDbFormat, is_basic_db
 from ycsbpy.workload.trace_formats.cache_csv import detect_csv_format
-from ycsbpy.workload.trace_formats.own import JsonLinesFormat
+from ycsbpy.workload.trace_formats.json_lines import JsonLinesFormat
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Iterator, Sequence

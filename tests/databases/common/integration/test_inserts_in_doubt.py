@@ -14,7 +14,7 @@ import ycsbpy
 from ycsbpy.databases.tikv.python_driver import TikvPythonDriver
 from ycsbpy.drivers.registry import driver_class
 from ycsbpy.ops import Outcome, Result
-from ycsbpy.workload.insert_results import MAX_GAPS
+from ycsbpy.workload.insert_tracker import MAX_GAPS
 
 INSERTS = {"readproportion": 0, "updateproportion": 0, "insertproportion": 1}
 MIX = {"readproportion": 0.5, "updateproportion": 0, "insertproportion": 0.25, "deleteproportion": 0.25}

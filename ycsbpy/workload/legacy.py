@@ -16,8 +16,8 @@ from ycsbpy.config.settings import WorkloadSettings
 from ycsbpy.ops import Phase
 from ycsbpy.plugin_members import has_attribute_of_type, overrides_method
 from ycsbpy.workload.base import Workload
-from ycsbpy.workload.given_table import copy_table_override
 from ycsbpy.workload.key_order import KeyOrder
+from ycsbpy.workload.table_override import copy_table_override
 
 if TYPE_CHECKING:
     from collections.abc import Callable
