@@ -323,7 +323,8 @@ cdef class _CountedCall(_DelegatingCoroutine):
 @cython.no_gc
 @cython.freelist(8)
 cdef class _MergedInsert:
-    """The awaitable for an insert whose row a load has buffered. It never blocks, so it is cheaper than a `_CountedCall`."""
+    """The awaitable for an insert whose row a load has buffered. It never blocks, so it is cheaper than a
+    `_CountedCall`."""
 
     cdef DbCalls db  # None once the call was awaited
 

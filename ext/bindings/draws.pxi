@@ -1,4 +1,5 @@
-# The random choices of a scenario's operations. Part of workload.pyx. Definition: ext/common/generators/drawing.md, section 8.
+# The random choices of a scenario's operations. Part of workload.pyx. Definition: ext/common/generators/drawing.md,
+# section 8.
 
 from cpython.long cimport PyLong_AsLongLongAndOverflow
 from cpython.number cimport PyNumber_Index

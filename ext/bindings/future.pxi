@@ -58,7 +58,8 @@ cdef class _Future:
         self._resume_with(callback, context)
 
     cpdef _resume_with(self, callback, context):
-        """Register the completion callback. `DirectResumeCoroutine` (direct_resume.pxi) recognises native calls by this method."""
+        """Register the completion callback. `DirectResumeCoroutine` (direct_resume.pxi) recognises native calls by this
+        method."""
         if self.callback is not None:
             raise RuntimeError("the call is being awaited already")
         self.callback = callback
@@ -85,8 +86,8 @@ cdef class _Future:
     cdef resume_task(self, done_future):
         """Resume the waiting task immediately.
 
-        The task receives ``done_future``, a finished asyncio future: it only checks the future for an error, which is much
-        faster with asyncio's type. The real result or error is delivered when the task resumes this call.
+        The task receives ``done_future``, a finished asyncio future: it only checks the future for an error, which is
+        much faster with asyncio's type. The real result or error is delivered when the task resumes this call.
         """
         callback, self.callback = self.callback, None
         if callback is None:

@@ -6,7 +6,8 @@
 
 from weakref import WeakValueDictionary as _WeakValueDictionary
 
-cdef int64_t MAX_SEND_DELAY_NS = 500_000  # after this time, held statements are sent before the next response is processed
+# after this time, held statements are sent before the next response is processed
+cdef int64_t MAX_SEND_DELAY_NS = 500_000
 
 cdef object outboxes = _WeakValueDictionary()  # keyed by the id of the event loop
 

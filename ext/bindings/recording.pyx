@@ -316,7 +316,8 @@ cdef class SampleQueue:
         with nogil:
             ended = queue.is_closed()
             blocks = queue.take(wait_ns)
-        cdef SampleCsvFormatter* text = self._text.get()  # read it after waiting, because ``begin`` may have replaced it
+        # read it after waiting, because ``begin`` may have replaced it
+        cdef SampleCsvFormatter* text = self._text.get()
         with nogil:
             for i in range(blocks.size()):
                 text.append(made, blocks[i])

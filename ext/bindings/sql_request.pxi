@@ -124,7 +124,8 @@ cdef class SqlRequest(_Future):
     cdef vector[Parameter] parameters
     cdef tuple values  # the parameters point into these objects, so the request keeps them alive
     cdef list converted  # keeps converted values alive, such as dates
-    cdef tuple deferred_values  # the caller's values, while rewriting the statement waits for column types from the server
+    # the caller's values, while rewriting the statement waits for column types from the server
+    cdef tuple deferred_values
     cdef size_t size  # bytes of the text and the parameters
     cdef int64_t timeout_ns
     cdef TransactionGuard guard

@@ -376,7 +376,8 @@ def key_name(uint64_t number, *, str prefix not None, uint64_t zeropadding, str 
 
 
 cdef enum:
-    FIRST_NAMED_COLUMN = 1 << 25  # from this column on, a value begins with its field's name and 0xFF, which UTF-8 never uses
+    # from this column on, a value begins with its field's name and 0xFF, which UTF-8 never uses
+    FIRST_NAMED_COLUMN = 1 << 25
 
 
 def encode_row(values, columns, cbool any_names=False):

@@ -1,4 +1,5 @@
-"""A coroutine behind a ``DirectResumeCoroutine`` meets the same asyncio as one that its task resumes. Each test runs both."""
+"""A coroutine behind a ``DirectResumeCoroutine`` meets the same asyncio as one that its task resumes. Each test runs
+both."""
 
 import asyncio
 import contextvars

@@ -71,8 +71,8 @@ class SqlStatement:
     converts a value of an uncommon type, or raises ``TypeError``.
 
     ``types`` is a ``ParameterTypes`` for PostgreSQL, and ``origins`` maps each parameter to its placeholder there.
-    ``shapes`` is a ``StatementRewriter`` if some values require rewriting the text. With ``is_uncached``, PostgreSQL does not keep
-    the prepared statement.
+    ``shapes`` is a ``StatementRewriter`` if some values require rewriting the text. With ``is_uncached``, PostgreSQL
+    does not keep the prepared statement.
     """
 
     restarts_transaction: bool
@@ -209,7 +209,8 @@ class TransactionSender(SqlSender):
         """Send an internal transaction control statement, such as ``ROLLBACK``."""
 
 class BufferedInsert:
-    """An ``INSERT`` statement whose rows can be buffered and sent in bulk. The native base class of ``MergeableInsert``."""
+    """An ``INSERT`` statement whose rows can be buffered and sent in bulk. The native base class of
+    ``MergeableInsert``."""
 
     placeholder_count: int
     row_bytes: int

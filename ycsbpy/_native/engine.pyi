@@ -1,7 +1,7 @@
 """The native engines, which run one phase of a workload on threads that do not need the GIL.
 
-The TiKV engine does not query PD for routing. Until the phase ends, the caller must poll ``Engine.pd_queries`` and fetch
-the results from PD. The engine for other servers opens no connections; the caller must ``add`` them.
+The TiKV engine does not query PD for routing. Until the phase ends, the caller must poll ``Engine.pd_queries`` and
+fetch the results from PD. The engine for other servers opens no connections; the caller must ``add`` them.
 """
 
 from collections.abc import Callable, Sequence
@@ -65,7 +65,8 @@ class OperationQueue:
         """Signal that no more operations follow, so that the clients stop after the last one."""
 
     def is_full(self) -> bool:
-        """Return whether the queue is at its size limit. If so, ``free_space_fd`` becomes readable once a quarter is free."""
+        """Return whether the queue is at its size limit. If so, ``free_space_fd`` becomes readable once a quarter is
+        free."""
 
     def free_space_fd(self) -> int: ...
     def is_used_up(self) -> bool:
@@ -218,8 +219,8 @@ class Engine(PhaseEngine):
     def on_response(self, problem: str = "") -> None:
         """Notify the engine that its last PD queries are complete.
 
-        Pass the results to ``Engine.update_regions``, ``set_address`` and ``set_pd_leader`` first. ``problem`` is the error
-        message if PD did not respond.
+        Pass the results to ``Engine.update_regions``, ``set_address`` and ``set_pd_leader`` first. ``problem`` is the
+        error message if PD did not respond.
         """
 
     def set_pd_leader(self, address: str, cluster_id: int) -> None:

@@ -147,8 +147,8 @@ def run_and_report(
 ) -> None:
     """Run a job, show its progress and result, and write its reports.
 
-    ``executor`` executes the job, for example on workers. ``add_checks`` adds the results of post-run checks to the report.
-    Raises the job's most severe problem, which may be a regression against ``baseline``.
+    ``executor`` executes the job, for example on workers. ``add_checks`` adds the results of post-run checks to the
+    report. Raises the job's most severe problem, which may be a regression against ``baseline``.
     """
     job = with_reports(job, arguments.json_file, arguments.html_file, baseline, junit_file)
     line = make_live_progress()

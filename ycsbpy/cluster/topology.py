@@ -32,7 +32,8 @@ class Role(enum.StrEnum):
 
 
 class Phase(enum.StrEnum):
-    """The lifecycle phase of a playground. It is stale if the host process was killed; check with ``Home.is_running``."""
+    """The lifecycle phase of a playground. It is stale if the host process was killed; check with
+    ``Home.is_running``."""
 
     STARTING = "starting"
     RUNNING = "running"

@@ -61,8 +61,8 @@ _MIN_FAULT_GAP_S = 2.0
 class Fault(NamedTuple):
     """A planned fault.
 
-    ``at_s`` is its start time and ``seconds`` is the store's downtime. ``target_selector`` is a random number that selects the
-    store, the new leaders or the split key.
+    ``at_s`` is its start time and ``seconds`` is the store's downtime. ``target_selector`` is a random number that
+    selects the store, the new leaders or the split key.
     """
 
     at_s: float
@@ -115,7 +115,8 @@ async def run_jobs_under_faults(
     job: Job,
     **job_options: Any,
 ) -> Document:
-    """Run ``job`` and ``other_jobs`` concurrently while injecting faults. Return the report of ``job``, with the faults."""
+    """Run ``job`` and ``other_jobs`` concurrently while injecting faults. Return the report of ``job``, with the
+    faults."""
     with inject(job_options["notify"]) as injector:
         document, *_ = await asyncio.gather(
             run_job_async(job, **job_options), *(run_job_async(other, stop=job_options["stop"]) for other in other_jobs)

@@ -122,8 +122,8 @@ def capacity_search(
 ) -> JobExecutor:
     """Return a job executor that searches for the capacity for about ``minutes``.
 
-    ``executor`` is the underlying executor, by default ``run_job_async``. No step's target rate exceeds ``max_rate``. The
-    report has the result in ``capacity``, and its phase is the step that ran at the rate found.
+    ``executor`` is the underlying executor, by default ``run_job_async``. No step's target rate exceeds ``max_rate``.
+    The report has the result in ``capacity``, and its phase is the step that ran at the rate found.
     """
     if max_rate is not None and not 1 <= max_rate <= MAX_RATE:
         raise UsageError(f"--max-rate: a rate is from 1 to {MAX_RATE:,.0f} operations per second")
@@ -175,8 +175,8 @@ def validate_slos(slos: Sequence[Objective]) -> tuple[Objective, ...]:
 class _StepMeasurements:
     """The measurements of one search step, at one target rate.
 
-    ``violations`` counts the violations of each SLO. The step's initial settling period is excluded; ``settling_counts`` has the
-    counts at the end of that period.
+    ``violations`` counts the violations of each SLO. The step's initial settling period is excluded;
+    ``settling_counts`` has the counts at the end of that period.
     """
 
     rate: float

@@ -77,8 +77,8 @@ def verify_data(
 ) -> Verification:
     """Verify a table's records. With ``logs``, verify that the table contains all logged writes.
 
-    ``execute_job`` runs the job that reads the records. Raises ``YcsbpyError`` if the job cannot start, or if one of the
-    workload's checks fails.
+    ``execute_job`` runs the job that reads the records. Raises ``YcsbpyError`` if the job cannot start, or if one of
+    the workload's checks fails.
     """
     if logs and on_workers:
         raise UsageError("--log: cannot be used with --workers")

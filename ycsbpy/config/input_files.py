@@ -61,7 +61,8 @@ def file_name(path: str | PathLike[str]) -> str:
 
 
 def read_text(path: str | PathLike[str], limit: int, display_name: str = "") -> str:
-    """Read a whole file of at most ``limit`` characters. ``display_name`` is its name in messages. Raises ``UsageError``."""
+    """Read a whole file of at most ``limit`` characters. ``display_name`` is its name in messages. Raises
+    ``UsageError``."""
     display_name = display_name or file_name(path)
     too_large = UsageError(f"{display_name}: is too large; the limit is {limit / MIB:,g} MiB")
     blocks, size = [], 0

@@ -99,8 +99,8 @@ def pool_size(store: Store, pool: str) -> int:
 class PhaseMetrics:
     """The metrics of one phase, which are the input of the diagnosis rules.
 
-    ``covers_all_shards`` is false for a single shard of a phase. ``focus_operations`` names the operation types to explain; empty means
-    all.
+    ``covers_all_shards`` is false for a single shard of a phase. ``focus_operations`` names the operation types to
+    explain; empty means all.
     """
 
     summary: Summary
@@ -140,7 +140,8 @@ class PhaseMetrics:
 
     @cached_property
     def notable_calls(self) -> list[CallProfile]:
-        """The statements of the operation types in ``focus_operations``, or else of types with a notable fraction of the time."""
+        """The statements of the operation types in ``focus_operations``, or else of types with a notable fraction of
+        the time."""
         if self.focus_operations:
             return [call for call in self.calls if call.operation in self.focus_operations]
         min_ns = _MIN_OPERATION_FRACTION * self.service_ns * self.operations

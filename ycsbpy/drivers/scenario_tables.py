@@ -1,7 +1,7 @@
 """The interface for managing the tables that a scenario declares with ``tables=``.
 
-These are collections on MongoDB, and key prefixes on Redis. ``tables/scenarios/ownership.py`` decides which tables a load may
-fill and a drop may delete. Each method has a timeout, and raises ``ClusterError`` if the database fails.
+These are collections on MongoDB, and key prefixes on Redis. ``tables/scenarios/ownership.py`` decides which tables a
+load may fill and a drop may delete. Each method has a timeout, and raises ``ClusterError`` if the database fails.
 """
 
 from __future__ import annotations
@@ -149,8 +149,8 @@ class SchemaGuard:
         self.permissions = permissions
 
     async def find_colliding_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
-        """Search source code strings for a write to a table in ``HookPermissions.colliding_tables``. Return its description, or an empty
-        string."""
+        """Search source code strings for a write to a table in ``HookPermissions.colliding_tables``. Return its
+        description, or an empty string."""
         return ""
 
     async def owned_objects(self, *, has_failed: bool) -> OwnedObjects:
@@ -284,8 +284,8 @@ class ScenarioTableManager(ABC):
     ) -> None:
         """Drop exactly these tables and objects, reporting progress through the callback.
 
-        If an object outside the scenario depends on one of them, a drop with ``all_or_nothing`` deletes nothing and raises
-        ``UsageError``. A schema or extension that others use is kept.
+        If an object outside the scenario depends on one of them, a drop with ``all_or_nothing`` deletes nothing and
+        raises ``UsageError``. A schema or extension that others use is kept.
         """
 
     @abstractmethod

@@ -1,8 +1,8 @@
 """The session interface between scenarios and database servers. Each operation gets a session, which may pin a
 connection.
 
-For these databases, ``Driver.access`` returns a ``SessionFactory``. A database overrides the calls that it supports; the
-others raise an error that suggests an alternative.
+For these databases, ``Driver.access`` returns a ``SessionFactory``. A database overrides the calls that it supports;
+the others raise an error that suggests an alternative.
 """
 
 from __future__ import annotations
@@ -52,8 +52,8 @@ _MAX_STATEMENT_GROUPS, _MAX_STATEMENTS = 200, 25_000
 class StatementError(AccessError):
     """A scenario's statement or command has failed.
 
-    If ``is_script_error`` is true, the cause is a script error that the user must fix, so the report shows the scenario's
-    source line.
+    If ``is_script_error`` is true, the cause is a script error that the user must fix, so the report shows the
+    scenario's source line.
     """
 
     is_autocommit_conflict = False
@@ -172,7 +172,8 @@ class SessionFactory(ABC):
     continues_after_errors = False
     """Whether ``begin(is_expected=…)`` returns a transaction that can continue after an expected error."""
     merges_inserts = False
-    """Whether ``begin`` can return a transaction that merges the inserts of a load batch (``scenario/batch_loader.py``)."""
+    """Whether ``begin`` can return a transaction that merges the inserts of a load batch
+    (``scenario/batch_loader.py``)."""
 
     @abstractmethod
     def session(self) -> Session: ...

@@ -84,7 +84,8 @@ class DataPlan:
             self._check_load(case, self.with_table_size(case, config_of(case)))
 
     def refresh(self, case: SweepCase, config: Config) -> None:
-        """Look up the user's tables before a run, unless ``inspect_servers`` has a valid result. Raises ``YcsbpyError``."""
+        """Look up the user's tables before a run, unless ``inspect_servers`` has a valid result. Raises
+        ``YcsbpyError``."""
         if self._plan.options.before or self._server[case] not in self._existing[self.group[case]]:
             self._find_existing_data(case, config)
             self._check_reloads(case)

@@ -39,8 +39,8 @@ _MAIN_MODULE_PREFIX = "__main__:"
 def make_worker_executor(workers_spec: str | None) -> JobExecutor:
     """Return a function that runs a job on workers, with the interface of ``run_job_async``.
 
-    ``workers_spec`` is a number of local processes, ``auto``, or a Dask scheduler's address like ``tcp://10.0.0.1:8786``. With
-    ``None``, the scenario's ``workers`` property applies.
+    ``workers_spec`` is a number of local processes, ``auto``, or a Dask scheduler's address like
+    ``tcp://10.0.0.1:8786``. With ``None``, the scenario's ``workers`` property applies.
     """
 
     async def run_job(job: Job, *, notify: Notify = lambda _: None, **options: Any) -> Document:

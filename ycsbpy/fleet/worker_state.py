@@ -37,8 +37,8 @@ _FINAL_CHECKS_TIMEOUT_S = 600.0
 
 
 class WorkerLink(ABC):
-    """The message channel to one worker. Calls ``on_message`` for each message, and ``on_lost`` with a reason if the worker is
-    gone."""
+    """The message channel to one worker. Calls ``on_message`` for each message, and ``on_lost`` with a reason if the
+    worker is gone."""
 
     start_delay_ns: int
     """How long in advance the start time of a phase must be sent to the worker."""

@@ -53,7 +53,8 @@ def make_database(name: str, config: Config, driver: DriverBase | None = None) -
 class Database:
     """The target database of a job, with the hooks that the job calls in each step.
 
-    ``user_driver`` is the open driver that the user passed, if any. ``cluster_info`` describes the cluster in the report.
+    ``user_driver`` is the open driver that the user passed, if any. ``cluster_info`` describes the cluster in the
+    report.
     """
 
     def __init__(self, choice: DriverChoice, config: Config, user_driver: Driver | SyncDriver | None = None) -> None:

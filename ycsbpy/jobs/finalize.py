@@ -117,7 +117,8 @@ def with_resume_advice(job: Job, document: Document) -> Document:
 
 
 def _save_reports(job: Job, document: Document, *, is_delivered: bool) -> Document:
-    """Save the JSON and HTML reports. Remove the recovery journal if either was written, or if ``is_delivered`` is set."""
+    """Save the JSON and HTML reports. Remove the recovery journal if either was written, or if ``is_delivered`` is
+    set."""
     for file, write in ((job.json_file, write_document), (job.html_file, _write_html)):
         if file:
             document, is_written = _save_with_fallback(document, file, write)

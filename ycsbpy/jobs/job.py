@@ -58,7 +58,8 @@ _SEED_BITS = 53
 class DeferredConfig:
     """The deferred step that fills in a job's properties from the table's manifest after connecting.
 
-    ``read_config`` merges the table's metadata into the user's ``config``, and ``build_job`` builds the final job from the result.
+    ``read_config`` merges the table's metadata into the user's ``config``, and ``build_job`` builds the final job from
+    the result.
     """
 
     config: Config
@@ -75,9 +76,9 @@ class Job:
     """The immutable specification of one load or run.
 
     ``driver`` is an open driver passed by a library user; otherwise the configuration selects one. ``warnings``
-    describe settings that are valid but probably unintended. With ``needs_existing_data``, the job starts no cluster and
-    loads nothing, and raises ``ClusterError`` if there are no data. At the end, ``concluded`` compares the result with
-    ``baseline``, and writes ``json_file`` and ``html_file``.
+    describe settings that are valid but probably unintended. With ``needs_existing_data``, the job starts no cluster
+    and loads nothing, and raises ``ClusterError`` if there are no data. At the end, ``concluded`` compares the result
+    with ``baseline``, and writes ``json_file`` and ``html_file``.
     """
 
     command: Command

@@ -70,7 +70,8 @@ def fetch_expected_records(
 ) -> ExpectedRecords:
     """Return the records that must still exist, excluding those that runs have deleted or left in doubt.
 
-    ``config`` must come from ``fetch_table_config``, whose errors also apply here. Raises ``RunError`` if no record is left.
+    ``config`` must come from ``fetch_table_config``, whose errors also apply here. Raises ``RunError`` if no record is
+    left.
     """
     everything = ExpectedRecords([config])
     if not uses_metadata(database, config, driver):

@@ -1,7 +1,8 @@
 """Distinguishes script errors (bugs in a scenario) from other failures, so that a command can stop early and show them.
 
 Detection uses only the error counts, so it works for every database and for merged results of several workers.
-``scenario/step_executor.py`` returns a ``ScriptErrorResult``, which is counted as an ``ErrorCount`` with ``is_mistake``.
+``scenario/step_executor.py`` returns a ``ScriptErrorResult``, which is counted as an ``ErrorCount`` with
+``is_mistake``.
 """
 
 from __future__ import annotations

@@ -44,8 +44,8 @@ class Store:
     """A TiKV store's version, configuration and metrics during a phase.
 
     ``config`` has dotted names, and no secrets. ``cores`` is 0 if unknown. ``figures`` has the growth of each metric in
-    the ``seconds`` after ``begin_s``, for all clients, under the names in ``diagnosis/store_metrics.py``. ``problem`` is the
-    reason why the store could not be queried, if any.
+    the ``seconds`` after ``begin_s``, for all clients, under the names in ``diagnosis/store_metrics.py``. ``problem``
+    is the reason why the store could not be queried, if any.
     """
 
     id: int

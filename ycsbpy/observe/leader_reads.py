@@ -65,8 +65,8 @@ def read_regions(
 ) -> LeaderReads:
     """Read one key of each Region through its leader.
 
-    ``fetch_snapshot`` fetches a new snapshot of a key range, for retries. An unresponsive store ends the reads after the current
-    group. Raises ``ClusterError`` if PD does not respond.
+    ``fetch_snapshot`` fetches a new snapshot of a key range, for retries. An unresponsive store ends the reads after
+    the current group. Raises ``ClusterError`` if PD does not respond.
     """
     reader, regions = _RegionReader(tls), iter(snapshot.regions)
     read, without_key, seconds, refused = 0, 0, 0.0, dict[int, str]()
@@ -82,7 +82,8 @@ def read_regions(
 
 
 class _RegionReader:
-    """Reads a key of each Region, and collects the errors by store (``store_errors``) and by Region (``region_errors``)."""
+    """Reads a key of each Region, and collects the errors by store (``store_errors``) and by Region
+    (``region_errors``)."""
 
     def __init__(self, tls: TlsFiles | None) -> None:
         self._tls = tls

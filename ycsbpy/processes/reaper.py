@@ -20,8 +20,8 @@ if its start time matches, and a folder is removed only if its device and inode 
 affected.
 
 The owner may be killed while it starts a child, before it can report it, and children start processes that nobody
-reports. Therefore each child has a random value of the owner in the environment variable ``MARKER_ENV_VAR``, and all processes
-with this value are killed too, where the system shows environments.
+reports. Therefore each child has a random value of the owner in the environment variable ``MARKER_ENV_VAR``, and all
+processes with this value are killed too, where the system shows environments.
 """
 
 from __future__ import annotations

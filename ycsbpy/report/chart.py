@@ -38,9 +38,9 @@ class ChartLine:
     """One data series in a chart. ``points`` are (position, value) pairs in ascending order; ``None`` is a gap.
 
     ``colour`` is a number, or the name of a CSS class. Use the same colour for the same subject in every chart.
-    ``summary_value`` is the summary value that the legend shows until the reader points at a position; for a stepped line, it
-    defaults to the last value. ``intervals`` has each point's lower and upper bound. ``hollow`` selects the points that
-    are drawn as circles instead of dots.
+    ``summary_value`` is the summary value that the legend shows until the reader points at a position; for a stepped
+    line, it defaults to the last value. ``intervals`` has each point's lower and upper bound. ``hollow`` selects the
+    points that are drawn as circles instead of dots.
     """
 
     name: str

@@ -6,8 +6,8 @@ Busy clients alone prove nothing, because any other bottleneck also keeps them b
 operations neither compete for keys nor queue in the cluster.
 
 By Little's law, ``rate * service time`` clients are busy on average. Random arrivals need a few more: with the number
-that ``clients_needed`` returns, at most 0.15 % of Poisson arrivals find all clients busy (Erlang's C formula). Service times
-grow with the load, so the number is a lower bound.
+that ``clients_needed`` returns, at most 0.15 % of Poisson arrivals find all clients busy (Erlang's C formula). Service
+times grow with the load, so the number is a lower bound.
 """
 
 from __future__ import annotations
@@ -94,9 +94,9 @@ def too_few_clients(
 ) -> Finding | None:
     """Return a finding that advises more clients, if there is evidence that they would help.
 
-    ``has_headroom`` is whether the stores' metrics show no queueing, or ``None`` without metrics. ``has_write_metrics`` is
-    whether the server measured what its writes wait for. The caller has already ruled out that the client was CPU-bound
-    or that the target rate was met.
+    ``has_headroom`` is whether the stores' metrics show no queueing, or ``None`` without metrics. ``has_write_metrics``
+    is whether the server measured what its writes wait for. The caller has already ruled out that the client was
+    CPU-bound or that the target rate was met.
     """
     mean_ns, rate = _mean_ns(summary), _highest_rate(summary)
     is_worthless = not summary.accounting.ok or has_problem(summary.problems, ProblemKind.RECORDS_NOT_FOUND)

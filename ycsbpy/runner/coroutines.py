@@ -35,8 +35,8 @@ if TYPE_CHECKING:
 __all__ = ["run_coroutines"]
 
 _ASYNCIO_PRIVATE_FUNCTIONS = ("_enter_task", "_leave_task")
-"""The private asyncio functions that ``DirectResumeCoroutine`` needs. Without them, each scenario call takes slightly more CPU
-time."""
+"""The private asyncio functions that ``DirectResumeCoroutine`` needs. Without them, each scenario call takes slightly
+more CPU time."""
 
 
 async def run_coroutines(phase: PhaseState, driver: Driver) -> ClientsResult:
@@ -96,16 +96,16 @@ class _CoroutineClients(ClientLoop):
                 task.cancel()
 
     def start(self, number: int) -> asyncio.Task[None]:
-        """Start one client's task. A scenario's client is wrapped in ``DirectResumeCoroutine``, which makes awaiting native engine
-        calls cheaper."""
+        """Start one client's task. A scenario's client is wrapped in ``DirectResumeCoroutine``, which makes awaiting
+        native engine calls cheaper."""
         client = self.run_one(number)
         if self._phase.tallies and all(hasattr(asyncio, name) for name in _ASYNCIO_PRIVATE_FUNCTIONS):
             return asyncio.create_task(DirectResumeCoroutine(client))
         return asyncio.create_task(client)
 
     async def run_one(self, number: int) -> None:
-        """Run one client: take operations and call the driver until the phase ends. ``EventLoopWatch`` finds users' code
-        by the frame of this function."""
+        """Run one client: take operations and call the driver until the phase ends. ``EventLoopWatch`` finds users'
+        code by the frame of this function."""
         CLIENT_NUMBER.set(number)
         order = self._phase.workload.key_order
         slot = None if order is None else order.place()

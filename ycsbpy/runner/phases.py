@@ -143,8 +143,8 @@ class _PhaseRun:
         clients: ConnectedClients,
         counting_engine: EngineCountsReader | None,
     ) -> None:
-        """Set up the monitors and the collector. ``counting_engine`` is the native engine that runs the clients or serves
-        their calls."""
+        """Set up the monitors and the collector. ``counting_engine`` is the native engine that runs the clients or
+        serves their calls."""
         self._state = state
         self._plan = state.plan
         self._dispenser = state.dispenser

@@ -39,9 +39,9 @@ class PhasePlan:
     ``count`` is the number of operations; with ``None``, only ``seconds`` limits the phase. ``target`` is the total
     operations per second; with ``None``, the clients run as fast as possible. ``stages`` replace ``target`` if the rate
     changes. With an ``arrival_seed``, operations arrive at random. ``catch_up`` is the policy for late operations: see
-    ``OperationDispenser``. ``interval`` is the time between interval reports, 0 for none, and ``window`` the time between points
-    of the time series, both in seconds. With ``batch`` above 1, each operation is one call for that many records, and
-    ``count`` and ``target`` count records.
+    ``OperationDispenser``. ``interval`` is the time between interval reports, 0 for none, and ``window`` the time
+    between points of the time series, both in seconds. With ``batch`` above 1, each operation is one call for that many
+    records, and ``count`` and ``target`` count records.
 
     If several load generators share the phase, ``count`` and ``target`` are totals, while ``clients`` is for this
     ``shard``.
@@ -72,7 +72,8 @@ class PhasePlan:
     trace_schedule: TraceSchedule | None = None
     """When the operations of a replayed trace are due. ``target`` is then their average rate."""
     allowed_misses: AllowedErrors = field(default_factory=lambda: AllowedErrors(percent=1))
-    """How many operations may find no record before the run counts as invalid. Applies only with ``expects_all_records``."""
+    """How many operations may find no record before the run counts as invalid. Applies only with
+    ``expects_all_records``."""
     engine: str = "auto"
     """Where the clients run: ``native``, ``python`` or ``auto``."""
     threads: int = 0

@@ -40,8 +40,8 @@ class IdempotentTable(TableHandle):
 class IdempotentDb(Db):
     """A ``Db`` that rejects calls which are unsafe to send twice.
 
-    These are statements and commands that fail the table's ``is_idempotent``, and writes that change a value read earlier
-    for the same record, such as a counter.
+    These are statements and commands that fail the table's ``is_idempotent``, and writes that change a value read
+    earlier for the same record, such as a counter.
     """
 
     _table: IdempotentTable

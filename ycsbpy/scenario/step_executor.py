@@ -80,8 +80,8 @@ def bind_parameters(
 ) -> Function:
     """Return a step's function with its parameter values bound.
 
-    ``before_run_results`` has the results of the ``before_run`` hooks, if they have run. Raises ``UsageError`` for an unknown
-    parameter.
+    ``before_run_results`` has the results of the ``before_run`` hooks, if they have run. Raises ``UsageError`` for an
+    unknown parameter.
     """
     values = {}
     for argument in step.arguments:

@@ -231,8 +231,8 @@ class ScenarioWorkload(OperationChooser, Workload):
         return self.config.adapt_scenario(self.script.load_fresh_copy()) if self.script else self.scenario
 
     def _sample(self, max_records: int) -> list[SimulatedOperation]:
-        """Simulate the load for about ``max_records`` random records, divided proportionally among the steps, with at least
-        one each."""
+        """Simulate the load for about ``max_records`` random records, divided proportionally among the steps, with at
+        least one each."""
         dry_run, sample = DryRun(self._sampling_copy, self.config, self.seed), []
         for step, numbered in zip(self._sampling_copy.load_steps, self.config.numbered_steps(), strict=True):
             records = numbered.relative_range(self.records)

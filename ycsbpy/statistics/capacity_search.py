@@ -98,9 +98,9 @@ class SearchResult:
 class CapacitySearch:
     """Chooses the rates to test in a search for the highest rate that meets the SLOs.
 
-    ``allowed_fractions`` has each SLO's allowed fraction of late operations. The search ends when the interval is within
-    ``tolerance`` on each side, or after about ``seconds``. More time also makes the steps longer, which helps with
-    clusters that are slow or stall. No step exceeds ``max_rate``.
+    ``allowed_fractions`` has each SLO's allowed fraction of late operations. The search ends when the interval is
+    within ``tolerance`` on each side, or after about ``seconds``. More time also makes the steps longer, which helps
+    with clusters that are slow or stall. No step exceeds ``max_rate``.
     """
 
     def __init__(

@@ -2,8 +2,8 @@
 
 A run's metric deviates from its build's true value for two reasons, both measured in natural logarithms:
 
-- Sampling *error* within the run. ``estimate_run_metrics`` derives it from blocks of seconds, because slow operations come in
-  bursts.
+- Sampling *error* within the run. ``estimate_run_metrics`` derives it from blocks of seconds, because slow operations
+  come in bursts.
 - The *spread*, or standard deviation between runs, caused by changing conditions. Two or three runs reveal little about
   it, so ``compare`` starts from a prior. The runs update that prior, and so do the other rows of a sweep
   (``PooledNoise``).
@@ -280,7 +280,8 @@ class PooledNoise:
         self._prior = SpreadPrior(likelihoods)
 
     def prior_for(self, sides: Sequence[Sequence[Estimate]]) -> list[float]:
-        """Return the prior probability of each of the ``SPREAD_FACTORS`` for these groups of runs, based on the other rows."""
+        """Return the prior probability of each of the ``SPREAD_FACTORS`` for these groups of runs, based on the other
+        rows."""
         return self._prior.excluding_rows({self._row_of[key] for key in map(_values, sides) if key in self._row_of})
 
 

@@ -4,9 +4,9 @@ Three runs per server reveal little about one row's spread, but many rows do if 
 assumes that they are. This model also allows that they are not, so that one noisy test neither gets the narrow interval
 of the steady ones nor hides a change in them.
 
-A row's spread is its expected spread times one of the ``SPREAD_FACTORS``. A *hypothesis* is a distribution of these factors
-over the rows: a typical factor with one of the ``_DISTRIBUTION_SHAPES``. ``test_error_rates.py`` has the simulations by which the
-numbers were chosen.
+A row's spread is its expected spread times one of the ``SPREAD_FACTORS``. A *hypothesis* is a distribution of these
+factors over the rows: a typical factor with one of the ``_DISTRIBUTION_SHAPES``. ``test_error_rates.py`` has the
+simulations by which the numbers were chosen.
 """
 
 from __future__ import annotations

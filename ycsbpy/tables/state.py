@@ -1,7 +1,7 @@
 """Classifies a table as not loaded, someone else's, lost, incomplete or complete.
 
-The state is derived from the metadata and the database's catalog. ``tables/checks/before_run.py`` checks whether numbered
-records actually exist.
+The state is derived from the metadata and the database's catalog. ``tables/checks/before_run.py`` checks whether
+numbered records actually exist.
 """
 
 from __future__ import annotations

@@ -56,7 +56,8 @@ def top(pd: str | None, interval: float, once: bool, as_json: bool, tls: TlsFile
 def watch_cluster(http: PdHttp, timeline: Timeline, wait_for_quit: Callable[[], bool]) -> None:
     """Refresh the live view until Ctrl-C, or until ``wait_for_quit()`` returns true.
 
-    ``wait_for_quit`` must also wait for the refresh interval. If PD does not respond, the error is shown below the last state.
+    ``wait_for_quit`` must also wait for the refresh interval. If PD does not respond, the error is shown below the last
+    state.
     """
     from rich.live import Live
 

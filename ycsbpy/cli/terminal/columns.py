@@ -19,7 +19,8 @@ def format_columns(
     underlined: bool = True,
     numeric_columns: Collection[str] = (),
 ) -> list[str]:
-    """Format a table with a header line, which can be underlined. The columns in ``numeric_columns`` are right-aligned."""
+    """Format a table with a header line, which can be underlined. The columns in ``numeric_columns`` are
+    right-aligned."""
     lines = [
         list(header),
         *([["-" * len(name) for name in header]] if underlined else []),

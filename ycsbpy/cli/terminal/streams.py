@@ -34,8 +34,8 @@ MAX_QUEUED_WRITES = 10_000
 class GuardedOutput(BufferedWriter):
     """A binary buffer for standard output or standard error that handles write errors.
 
-    After a failed write, further output is discarded and the command ends with a one-line error. If ``on_write_error`` is set,
-    it is called instead, and the command continues.
+    After a failed write, further output is discarded and the command ends with a one-line error. If ``on_write_error``
+    is set, it is called instead, and the command continues.
     """
 
     on_write_error: WriteErrorHandler | None = None

@@ -40,10 +40,10 @@ class Availability:
 class BackendContext:
     """The settings and services that the playground's host process passes to a backend.
 
-    ``data_dir`` is the existing folder for the processes' files. ``previous_topology`` is the topology of the previous run, whose
-    ports are reused; it is ``None`` at the first start. ``owns_data`` is true if this playground created the data, and
-    so may delete a store's folder. ``ports`` reserves ports. ``notify`` shows a message to the user. ``stopping`` is
-    set when shutdown is requested; code that waits must check it.
+    ``data_dir`` is the existing folder for the processes' files. ``previous_topology`` is the topology of the previous
+    run, whose ports are reused; it is ``None`` at the first start. ``owns_data`` is true if this playground created the
+    data, and so may delete a store's folder. ``ports`` reserves ports. ``notify`` shows a message to the user.
+    ``stopping`` is set when shutdown is requested; code that waits must check it.
     """
 
     spec: Spec

@@ -9,8 +9,8 @@ The connection was lost, or the response timed out         ``FAILED``  ``UNKNOWN
 =========================================================  ==========  ====================
 
 Nothing is sent twice. While the server is down, a call keeps trying to connect until its timeout. After an error such
-as "read only", later calls get new connections (``reconnects.py``). A call without a response is cancelled on the server
-(``cancellations.py``).
+as "read only", later calls get new connections (``reconnects.py``). A call without a response is cancelled on the
+server (``cancellations.py``).
 """
 
 from __future__ import annotations
@@ -83,8 +83,8 @@ class CallRunner:
         work: Callable[..., Awaitable[T]],
         *arguments: Any,
     ) -> T | Result:
-        """Return ``await work(connection, *arguments)``, or the ``Result`` of its failure. ``outcome_if_lost`` is ``READS`` or
-        ``WRITES``. ``work`` must not call ``run``."""
+        """Return ``await work(connection, *arguments)``, or the ``Result`` of its failure. ``outcome_if_lost`` is
+        ``READS`` or ``WRITES``. ``work`` must not call ``run``."""
         task = asyncio.current_task()
         assert task is not None
         self._start_times[task] = monotonic()

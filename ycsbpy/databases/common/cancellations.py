@@ -1,9 +1,9 @@
 """Cancels abandoned calls on the server.
 
 A server does not notice when the connection of a running statement is closed. The statement would keep running, hold
-its locks and connection, and distort this run and the next. So each call without a response is tracked as ``AbandonedCall``.
-All three senders report such calls: ``Calls``, the channels of scenarios, and ``EngineConnections``. Each database
-implements only a single cancel attempt.
+its locks and connection, and distort this run and the next. So each call without a response is tracked as
+``AbandonedCall``. All three senders report such calls: ``Calls``, the channels of scenarios, and ``EngineConnections``.
+Each database implements only a single cancel attempt.
 """
 
 from __future__ import annotations

@@ -91,7 +91,8 @@ class Connector(ABC, Generic[C]):
 
 
 class ConnectionSource(ABC, Generic[C]):
-    """A source of connections. Each acquired connection must be passed to ``give_back``, ``cancel_and_discard`` or ``discard``."""
+    """A source of connections. Each acquired connection must be passed to ``give_back``, ``cancel_and_discard`` or
+    ``discard``."""
 
     def __init__(self, connector: Connector[C]) -> None:
         self.connector = connector

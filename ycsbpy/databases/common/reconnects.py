@@ -34,8 +34,8 @@ class ReconnectTracker:
     """Tracks the rounds in which all connections to a server are reopened after a suspected failover.
 
     All of a driver's connections share one instance, so connections for metadata and checks reconnect with the clients.
-    A ``server`` is a label such as ``redis at 127.0.0.1:6379``. ``failover_errors`` are the error names or whole messages that
-    indicate a failover.
+    A ``server`` is a label such as ``redis at 127.0.0.1:6379``. ``failover_errors`` are the error names or whole
+    messages that indicate a failover.
     """
 
     def __init__(self, failover_errors: Iterable[str] = (), clock: Callable[[], float] = monotonic) -> None:

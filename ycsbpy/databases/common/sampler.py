@@ -62,8 +62,8 @@ class SessionGroup(NamedTuple):
 class ActivitySample(NamedTuple):
     """One sample of session activity.
 
-    ``blocker_activity`` is the activity of the session whose lock blocks others, if known. If that session belongs to another
-    application, ``foreign_session`` identifies it.
+    ``blocker_activity`` is the activity of the session whose lock blocks others, if known. If that session belongs to
+    another application, ``foreign_session`` identifies it.
     """
 
     groups: Sequence[SessionGroup]

@@ -20,12 +20,13 @@ Each database supplies a function that returns a ``ServerReading`` with any of t
 ``A_s``, ``A_s:S``                    the time that all calls, or statement S, spent in ``Activity`` A
 ====================================  =====================================================================
 
-On TiDB, S is the statement's ``normalize_statement``, or only its verb, and there are also ``executions:S``, ``read_rows:S`` and
-``skipped_rows:S``. ``commits``, ``written_keys``, ``inserts`` and ``timestamps`` count only the benchmark's statements.
-``plan_misses:S`` counts plan cache misses, including ``uncacheable:S``; a connection may need up to ``plans:S`` plans.
+On TiDB, S is the statement's ``normalize_statement``, or only its verb, and there are also ``executions:S``,
+``read_rows:S`` and ``skipped_rows:S``. ``commits``, ``written_keys``, ``inserts`` and ``timestamps`` count only the
+benchmark's statements. ``plan_misses:S`` counts plan cache misses, including ``uncacheable:S``; a connection may need
+up to ``plans:S`` plans.
 
-A database may add further counters for ``ServerReading.confirm_setup``. It reports server time per activity either as counters such
-as ``running_s``, or through a ``ActivitySampler``.
+A database may add further counters for ``ServerReading.confirm_setup``. It reports server time per activity either as
+counters such as ``running_s``, or through a ``ActivitySampler``.
 """
 
 from __future__ import annotations
@@ -110,12 +111,12 @@ class StatsCollector(Protocol):
 class ServerReading:
     """A snapshot of the counters and settings of a database's servers.
 
-    ``samples`` is keyed by address. ``missing_data_reason`` describes data that could not be read, and why. The other fields match
-    ``ServerCounters``; ``requests_per_record`` need only list operations with more than one request.
+    ``samples`` is keyed by address. ``missing_data_reason`` describes data that could not be read, and why. The other
+    fields match ``ServerCounters``; ``requests_per_record`` need only list operations with more than one request.
 
-    ``confirm_setup`` handles settings that may not apply to the benchmark's writes. It takes a phase's setup and counter
-    deltas, and returns the setup that the deltas prove. The first reading's ``sampler`` and ``collectors`` run during
-    the phase. The keys of ``collectors`` are used in messages about missing data.
+    ``confirm_setup`` handles settings that may not apply to the benchmark's writes. It takes a phase's setup and
+    counter deltas, and returns the setup that the deltas prove. The first reading's ``sampler`` and ``collectors`` run
+    during the phase. The keys of ``collectors`` are used in messages about missing data.
     """
 
     samples: Mapping[str, CounterSample] = field(default_factory=dict)

@@ -137,7 +137,8 @@ def noop_write_command(table: str, copies: object) -> Document:
 
 
 def check_write_concern(copies: object, response: Document) -> None:
-    """Raise ``UsageError`` if the response to ``noop_write_command`` shows that the replica set can never satisfy ``w``."""
+    """Raise ``UsageError`` if the response to ``noop_write_command`` shows that the replica set can never satisfy
+    ``w``."""
     if reason := _UNSATISFIABLE_CONCERN_CODES.get(response.get("writeConcernError", {}).get("code")):
         raise UsageError(f"mongodb.url has w={printable(str(copies))}, but {reason}; write w=majority")
 

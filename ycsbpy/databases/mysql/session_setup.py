@@ -32,7 +32,8 @@ DEFAULT_SESSION_SETUP: tuple[str, ...] = (
 TAG_SESSION_SQL = "DO GET_LOCK(CONCAT('ycsbpy ', CONNECTION_ID()), 0)"
 """Takes a named lock by which ``waits.py`` recognises the sessions of all workers. The lock is never contended."""
 SESSION_STATE_QUERY = "SELECT @@sql_select_limit, @@completion_type, @@sql_mode LIMIT 1"
-"""The query for the session settings that ``session_fix_statements`` takes. The LIMIT overrides ``sql_select_limit``."""
+"""The query for the session settings that ``session_fix_statements`` takes. The LIMIT overrides
+``sql_select_limit``."""
 
 _NO_LIMIT = 2**64 - 1
 MODES_THAT_CHANGE_VALUES = ("PAD_CHAR_TO_FULL_LENGTH", "EMPTY_STRING_IS_NULL")

@@ -89,8 +89,8 @@ def mysql_sampler(calls: CallRunner, admin_pool: Pool[SqlConnection]) -> Activit
 def parse_activity_sample(
     sessions: Sequence[Sequence[Any]], row_locks: Sequence[Sequence[Any]], benchmark_sessions: set[int]
 ) -> ActivitySample:
-    """Build an activity sample from the rows of ``SESSIONS_QUERY`` and ``_ROW_LOCKS_QUERY``. Newly recognised benchmark sessions
-    are added to the given set of ids."""
+    """Build an activity sample from the rows of ``SESSIONS_QUERY`` and ``_ROW_LOCKS_QUERY``. Newly recognised benchmark
+    sessions are added to the given set of ids."""
     waiting = {number for number, waits in row_locks if waits}
     activities: dict[int, Activity] = {}
     found: Counter[tuple[Activity, str]] = Counter()

@@ -43,8 +43,8 @@ _NO_FSYNC_ON_REWRITE = "no-appendfsync-on-rewrite"
 
 
 class _FsyncPolicy(NamedTuple):
-    """Whether writes wait for an fsync, and the settings that decide this. If ``waits_for_sync`` is ``None``, ``unknown_reason`` gives the
-    reason."""
+    """Whether writes wait for an fsync, and the settings that decide this. If ``waits_for_sync`` is ``None``,
+    ``unknown_reason`` gives the reason."""
 
     waits_for_sync: bool | None
     settings: Mapping[str, str]

@@ -175,7 +175,8 @@ class RedisDriver(Driver):
         return [_delete_result(reply) for reply in await self._router.send_all(WRITES, commands)]
 
     async def _empty_row_or_missing(self, key: bytes) -> Result:
-        """Return an empty row if the key exists, otherwise ``NOT_FOUND_RESULT``. Used when a read finds none of its fields."""
+        """Return an empty row if the key exists, otherwise ``NOT_FOUND_RESULT``. Used when a read finds none of its
+        fields."""
         reply = await self._router.send(READS, key, encode_command((b"EXISTS", key)))
         if type(reply) is Result:
             return reply

@@ -145,8 +145,8 @@ class SqlChannelConnector(Connector[SqlChannel]):
     def on_server_error(
         self, server: str, code: str, text: str, is_reversible: bool, autocommit_effect: int | None, /
     ) -> StatementError | None:
-        """Convert a server error to an exception with ``to_statement_error``, and trigger a reconnect if the error indicates a
-        failover."""
+        """Convert a server error to an exception with ``to_statement_error``, and trigger a reconnect if the error
+        indicates a failover."""
         error = self.to_statement_error(code, text, autocommit_effect, is_reversible=is_reversible)
         if error is not None and self.reconnects.is_failover_error(error.result):
             self.reconnects.record_failover_error(server, error.result.detail)

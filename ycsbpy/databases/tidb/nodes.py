@@ -57,7 +57,8 @@ NodeMetrics = Mapping[str, float]
 class NodeMetricDeltas(NamedTuple):
     """The metric deltas of all TiDB nodes over a phase.
 
-    ``requests`` has the keys ``STORE.KIND.sum`` and ``STORE.KIND.count``. ``missing_data_reason`` names the nodes without data.
+    ``requests`` has the keys ``STORE.KIND.sum`` and ``STORE.KIND.count``. ``missing_data_reason`` names the nodes
+    without data.
     """
 
     counters: NodeMetrics

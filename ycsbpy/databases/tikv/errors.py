@@ -3,10 +3,10 @@
 A write that ended with an error is ``FAILED`` only if it certainly did not take effect and never will. Otherwise it is
 ``UNKNOWN``. This depends on two things.
 
-*What the error proves about its own attempt* (``ApplyGuarantee``). A store rejects most requests before proposing them to Raft,
-or while applying the entry, with the same result on every replica. A rejected attempt will not take effect. But
-``stale_command`` (the leader changed) and ``region_not_found`` (the peer was removed) are also returned for requests
-that were already proposed, and the next leader may commit their entries. A broken connection proves nothing.
+*What the error proves about its own attempt* (``ApplyGuarantee``). A store rejects most requests before proposing them
+to Raft, or while applying the entry, with the same result on every replica. A rejected attempt will not take effect.
+But ``stale_command`` (the leader changed) and ``region_not_found`` (the peer was removed) are also returned for
+requests that were already proposed, and the next leader may commit their entries. A broken connection proves nothing.
 
 *What is known about earlier attempts.* Client libraries retry by themselves. The first attempt may have taken effect
 although its response was lost, and the second may then fail because the server is busy. So an error decides the whole

@@ -1,7 +1,7 @@
 """The native TiKV driver, which runs whole phases in ``ext/tikv/worker``, without the GIL.
 
-For scenarios and other workloads that need each result, an engine thread serves single calls (``create_call_engine``). This
-driver extends the pure Python driver, but uses it only to open the cluster and to resolve the occasional lock.
+For scenarios and other workloads that need each result, an engine thread serves single calls (``create_call_engine``).
+This driver extends the pure Python driver, but uses it only to open the cluster and to resolve the occasional lock.
 """
 
 from __future__ import annotations

@@ -176,8 +176,8 @@ class RegionClient:
     ) -> None:
         """Sort keys into groups that each lie in one Region, and run ``call`` on all groups concurrently.
 
-        ``size`` returns the bytes of a key with its value. A group ends when it reaches ``target_bytes`` bytes, or before it
-        would exceed the request limits. A group that turns out to span Regions is split.
+        ``size`` returns the bytes of a key with its value. A group ends when it reaches ``target_bytes`` bytes, or
+        before it would exceed the request limits. A group that turns out to span Regions is split.
         """
 
         async def call_group(group: Sequence[bytes]) -> None:

@@ -39,7 +39,8 @@ def table(
 ) -> str:
     """Render a table from HTML cells.
 
-    The first ``text_columns`` columns are text, and the rest are numbers. Narrow screens hide the columns in ``optional_columns``.
+    The first ``text_columns`` columns are text, and the rest are numbers. Narrow screens hide the columns in
+    ``optional_columns``.
     """
     kinds = ["" if column < text_columns else "number" for column in range(len(head))]
     kinds = [f"{kind} rare" if column in optional_columns else kind for column, kind in enumerate(kinds)]

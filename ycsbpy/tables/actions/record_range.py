@@ -145,8 +145,8 @@ async def adapt_to_remaining_records(
 class ExpectedRecords:
     """The records that a verification must find: one configuration for each record range, minus ``gaps``.
 
-    ``in_doubt_message`` is a message about skipped records that may be lost. ``suggests_data_loss`` means that more records are missing
-    than a killed run can explain.
+    ``in_doubt_message`` is a message about skipped records that may be lost. ``suggests_data_loss`` means that more
+    records are missing than a killed run can explain.
     """
 
     parts: Sequence[Config]

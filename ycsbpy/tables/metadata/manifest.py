@@ -1,7 +1,7 @@
 """The manifest: the properties that determine a table's keys and rows.
 
-A load stores the manifest in the database, outside the loaded table. Later commands read it (``with_table_properties``), so that
-the user need not repeat the properties.
+A load stores the manifest in the database, outside the loaded table. Later commands read it
+(``with_table_properties``), so that the user need not repeat the properties.
 """
 
 from __future__ import annotations
@@ -127,8 +127,8 @@ def _fingerprint(config: Config, name: str) -> str:
 class Manifest:
     """The record count and record format that a load stores in the database.
 
-    ``total_records`` includes records left by earlier, larger loads. ``load_properties`` holds the properties that a resumed load
-    must keep. Manifests of early releases lack ``workload`` and all later fields.
+    ``total_records`` includes records left by earlier, larger loads. ``load_properties`` holds the properties that a
+    resumed load must keep. Manifests of early releases lack ``workload`` and all later fields.
     """
 
     properties: Mapping[str, str]
@@ -309,7 +309,8 @@ def is_explicit(config: Config, name: str) -> bool:
 
 
 def manifest_may_resolve(config: Config, error: UsageError, *extra_names: str) -> bool:
-    """Return whether the error concerns an unset property that the manifest may supply, or that is in ``extra_names``."""
+    """Return whether the error concerns an unset property that the manifest may supply, or that is in
+    ``extra_names``."""
     names = (
         *_RECORD_PROPERTIES,
         *_KEY_LENGTH_DEFAULTS,

@@ -88,8 +88,8 @@ class DeletedRanges:
 class _UnfinishedRun(NamedTuple):
     """The delete progress of a run that was killed or is still running.
 
-    The records before ``next`` are deleted, and probably at most ``max_likely_deletes`` more. Up to ``in_flight`` deletes were
-    pending, and may have completed in any order.
+    The records before ``next`` are deleted, and probably at most ``max_likely_deletes`` more. Up to ``in_flight``
+    deletes were pending, and may have completed in any order.
     """
 
     next: int

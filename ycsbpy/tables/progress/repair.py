@@ -86,7 +86,8 @@ async def plan_repair(
 
 
 def _repair_load_config(config: Config, part: LoadPart, records: range, min_record: int) -> Config:
-    """Return the configuration of a load that writes this shard's part of ``records``, and nothing below ``min_record``."""
+    """Return the configuration of a load that writes this shard's part of ``records``, and nothing below
+    ``min_record``."""
     batches, index = divmod(records.start - part.first, part.batch)
     start, shard = records.start - index, Shard((part.shard - batches) % part.shards, part.shards)
     if part.shards == 1 or start < min_record:

@@ -94,8 +94,8 @@ async def first_existing_record(
 ) -> int | None:
     """Return the number of the first existing record from ``start`` on, or ``None``.
 
-    The next ``size`` numbers are probed densely. With ``search_beyond``, the search continues beyond them, because a killed
-    run may have deleted more.
+    The next ``size`` numbers are probed densely. With ``search_beyond``, the search continues beyond them, because a
+    killed run may have deleted more.
     """
     gaps = known_gaps(workload).only_exact()
 
@@ -140,8 +140,8 @@ async def sample_missing_fraction(
 ) -> float | None:
     """Read an evenly spaced sample of the records, including both ends, and return the fraction that is missing.
 
-    Return ``None`` if the workload has no numbered records. Unacknowledged inserts are skipped unless ``include_gaps`` is
-    set. Raises ``ClusterError`` if a read fails.
+    Return ``None`` if the workload has no numbered records. Unacknowledged inserts are skipped unless ``include_gaps``
+    is set. Raises ``ClusterError`` if a read fails.
     """
     gaps = RecordGaps() if include_gaps or numbers.step != 1 else known_gaps(workload).within(numbers)
     count = gaps.count_outside(numbers)

@@ -98,7 +98,8 @@ def digest_of_work(server, path, sizes):
 
 
 def assert_work_is_as_declared(server, model):
-    """If this fails, give the model a new checksum in ``BUILTIN_IDENTITIES``, and add its work to ``model-work.json``."""
+    """If this fails, give the model a new checksum in ``BUILTIN_IDENTITIES``, and add its work to
+    ``model-work.json``."""
     recorded = WORK[f"{model} {BUILTIN_IDENTITIES[model].checksum}"]
     scenario = Script.read(model).load_fresh_copy()
     defaults = {name: parameter.default for name, parameter in scenario.parameters.items()}

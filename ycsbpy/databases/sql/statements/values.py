@@ -64,15 +64,16 @@ class TextEncodedValue(NamedTuple):
 
 
 def postgres_value(value: object) -> object:
-    """Convert a PostgreSQL parameter to a type that the engine supports, or to a ``TextEncodedValue``. Raises ``TypeError``."""
+    """Convert a PostgreSQL parameter to a type that the engine supports, or to a ``TextEncodedValue``. Raises
+    ``TypeError``."""
     if isinstance(value, list | tuple):
         return TextEncodedValue(_kind_of_list(value), array_text(value))
     return _encode_scalar(value, utc_suffix="+00")
 
 
 def mysql_value(value: object) -> object:
-    """Convert a MySQL parameter to a type that the engine supports, or to a ``TextEncodedValue``. Lists become JSON, because
-    MySQL has no arrays."""
+    """Convert a MySQL parameter to a type that the engine supports, or to a ``TextEncodedValue``. Lists become JSON,
+    because MySQL has no arrays."""
     if isinstance(value, list | tuple):
         return TextEncodedValue(ValueKind.JSON, json_text(value))
     return _encode_scalar(value, utc_suffix="")

@@ -37,7 +37,8 @@ _BACKGROUND_TIMEOUT_S = 20.0
 
 
 class _TxnStatus(NamedTuple):
-    """A transaction's status: locked for another ``ttl_left_ms``, committed at ``commit_ts``, or rolled back if both are 0.
+    """A transaction's status: locked for another ``ttl_left_ms``, committed at ``commit_ts``, or rolled back if both
+    are 0.
 
     ``is_pushed`` is true if it can only commit after the reader's timestamp. ``keys`` lists all keys of an async-commit
     transaction.
@@ -189,8 +190,8 @@ class LockManager:
     ) -> _TxnStatus:
         """Check a transaction's status at its primary key, ending the transaction if its lock has expired at ``now``.
 
-        If the primary key was never locked, ``roll_back_if_missing`` rolls the transaction back. Otherwise it counts as running,
-        because the lock may still arrive.
+        If the primary key was never locked, ``roll_back_if_missing`` rolls the transaction back. Otherwise it counts as
+        running, because the lock may still arrive.
         """
         for is_forced in (False, True):
 
