@@ -142,7 +142,9 @@ cdef class Channel:
                     raise RuntimeError(self.stream.problem().decode("utf-8", "replace"))
                 self.buffer_and_parse(string_view(buffer, arrived))
         except OverflowError:
-            return self.close_with_error("result_too_large", f"a result has more than {self.max_message_bytes >> 20} MiB")
+            return self.close_with_error(
+                "result_too_large", f"a result has more than {self.max_message_bytes >> 20} MiB"
+            )
         except RuntimeError as error:
             return self.close_with_error("connection_lost", str(error))
         if self.output().size() != 0:
@@ -158,7 +160,9 @@ cdef class Channel:
             self.partial_message.append(arrived.data() + used, arrived.size() - used)
         else:
             self.partial_message.append(arrived.data(), arrived.size())
-            self.partial_message.erase(0, <size_t> self.feed_codec(string_view(self.partial_message.data(), self.partial_message.size())))
+            self.partial_message.erase(
+                0, <size_t> self.feed_codec(string_view(self.partial_message.data(), self.partial_message.size()))
+            )
         if self.partial_message.size() > self.max_message_bytes:
             raise OverflowError
         return 0

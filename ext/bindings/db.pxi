@@ -135,7 +135,9 @@ cdef class DbCalls:
         return self.track_key_call("db.get_many", self._calls.get_many(keys, to_write=lock), VALUES, keys, 0)
 
     def put(self, key, value, *, ttl=None):
-        return self.track_key_call("db.put", self._calls.put(key, value, ttl=ttl), WRITE, size_of(key) + size_of(value), 1)
+        return self.track_key_call(
+            "db.put", self._calls.put(key, value, ttl=ttl), WRITE, size_of(key) + size_of(value), 1
+        )
 
     def put_many(self, pairs, *, ttl=None):
         cdef dict plain = pairs if type(pairs) is dict else dict(pairs)

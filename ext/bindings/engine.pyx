@@ -167,9 +167,14 @@ cdef class Engine(PhaseEngine):
             query.deadline_ns,
         )
 
-    def complete_lock_query(self, lock_ticket, state, *, int64_t pause_ns=0, uint64_t commit_ts=0, str problem not None=""):
+    def complete_lock_query(
+        self, lock_ticket, state, *, int64_t pause_ns=0, uint64_t commit_ts=0, str problem not None=""
+    ):
         cdef LockResolution response
-        response.lock_ticket.thread, response.lock_ticket.client, response.lock_ticket.turn, response.lock_ticket.lock_ts = lock_ticket
+        (
+            response.lock_ticket.thread, response.lock_ticket.client, response.lock_ticket.turn,
+            response.lock_ticket.lock_ts,
+        ) = lock_ticket
         response.state = LockState.unresolved if state is None else <LockState> <unsigned char> state
         response.pause_ns = pause_ns
         response.commit_ts = commit_ts

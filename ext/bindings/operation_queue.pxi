@@ -81,7 +81,9 @@ cdef class OperationQueue:
             drawn = draw(phase, number)
             if self._are_statements:
                 self.add_statement(drawn)
-            elif (unsupported_reason := self.add_batch(drawn) if are_batches else self.add_row(drawn, None)) is not None:
+            elif (
+                (unsupported_reason := self.add_batch(drawn) if are_batches else self.add_row(drawn, None)) is not None
+            ):
                 self.unsupported_reason, self.rejected_operation = unsupported_reason, drawn
                 return
             head.number = number

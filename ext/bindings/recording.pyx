@@ -186,7 +186,8 @@ cdef class LatencyCounts:
             if buffer.len != <Py_ssize_t> (kCounts * sizeof(uint64_t)):
                 raise ValueError(f"counts: {buffer.len // buffer.itemsize} numbers, not {kCounts}")
             dereference(self._counts).add_counts(
-                CountsSpan(<const uint64_t*> buffer.buf, kCounts), wide, require_non_negative(min_ns), require_non_negative(max_ns)
+                CountsSpan(<const uint64_t*> buffer.buf, kCounts), wide,
+                require_non_negative(min_ns), require_non_negative(max_ns)
             )
         finally:
             PyBuffer_Release(&buffer)

@@ -110,7 +110,9 @@ cdef class ServerEngine(PhaseEngine):
         cdef CxxOperationSource* drawn = <CxxOperationSource*> PyCapsule_GetPointer(
             source._capsule(), "ycsbpy.OperationSource"
         )
-        self._engine.reset(new CxxServerEngine(plan, dereference(drawn), ask_through(call_python_handler, <void*> reply)))
+        self._engine.reset(
+            new CxxServerEngine(plan, dereference(drawn), ask_through(call_python_handler, <void*> reply))
+        )
 
     cdef CxxServerEngine* require_native(self) except NULL:
         return <CxxServerEngine*> self.require_engine()

@@ -199,7 +199,9 @@ cdef class SqlChannel(Channel):
     cdef send_current(self):
         cdef StatementCodec* codec = self.codec.get()
         cdef SqlStatement statement = self.current.statement
-        self.is_reversible = statement.effect == CONTROLS_TRANSACTION or (self.was_in_transaction and statement.effect < CONTROLS_TRANSACTION)
+        self.is_reversible = statement.effect == CONTROLS_TRANSACTION or (
+            self.was_in_transaction and statement.effect < CONTROLS_TRANSACTION
+        )
         codec.parameters.swap(self.current.parameters)
         codec.only_prepares = self.current.only_prepares
         codec.is_uncached = statement.is_uncached
@@ -305,7 +307,10 @@ cdef class SqlChannel(Channel):
             rows.changed = reply.rows
         rows._is_query = effect == READS and reply.columns != 0
         rows._bytes_written = request.size if rows.changed != 0 else 0
-        if not reply.is_in_transaction and effect != READS and effect != CONTROLS_TRANSACTION and not request.only_prepares:
+        if (
+            not reply.is_in_transaction and effect != READS and effect != CONTROLS_TRANSACTION
+            and not request.only_prepares
+        ):
             self.has_committed = True
         return rows
 

@@ -93,7 +93,8 @@ cdef class SqlStatement:
         """Bind the values, and return an unsent request. Raises TypeError for wrong values."""
         if len(values) != self.placeholder_count:
             raise TypeError(
-                f"the statement has {_counted(self.placeholder_count, 'placeholder')}, but got {_counted(len(values), 'value')}; "
+                f"the statement has {_counted(self.placeholder_count, 'placeholder')}, "
+                f"but got {_counted(len(values), 'value')}; "
                 "write $1, $2 and so on, not ? or %s, and pass each value as an argument of its own"
             )
         cdef SqlRequest request
@@ -222,7 +223,9 @@ cdef class SqlRequest(_Future):
             return self.origin.shapes.fetch_column_types()
         cdef size_t position
         cdef SqlStatement statement = self.statement
-        kinds = [(statement.origins[position], self.parameters[position].kind) for position in range(self.parameters.size())]
+        kinds = [
+            (statement.origins[position], self.parameters[position].kind) for position in range(self.parameters.size())
+        ]
         return statement.types.choose(kinds, is_in_transaction)
 
     cdef object keep_alive(self, value):

@@ -148,7 +148,9 @@ cdef class InsertBuffer:
         return batch
 
 
-def build_multirow_insert(InsertBatch batch not None, Py_ssize_t first, SqlStatement single not None, bytes head, size_t max_bytes):
+def build_multirow_insert(
+    InsertBatch batch not None, Py_ssize_t first, SqlStatement single not None, bytes head, size_t max_bytes
+):
     cdef Output text
     cdef SqlRequest request
     cdef Py_ssize_t row = first, placeholder_count = batch.insert.placeholder_count

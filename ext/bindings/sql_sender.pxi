@@ -31,7 +31,9 @@ cdef class SqlSender:
         if is_expected is not None:
             transaction = self.sessions.recoverable_transaction_class(self, isolation, is_expected)
         else:
-            transaction = (self.sessions.batch_transaction_class if is_block else self._transaction_class)(self, isolation)
+            transaction = (
+                (self.sessions.batch_transaction_class if is_block else self._transaction_class)(self, isolation)
+            )
         transaction.is_pessimistic = pessimistic
         if self.transactions is None:
             self.transactions = [transaction]

@@ -248,7 +248,9 @@ cdef class OperationSource:
         op.scan_length = self._generated.scan_length
         op.key = self._key(self._generated.record)
         if self._generated.reads:
-            op.fields = self._all_fields if self._generated.read_field < 0 else self._one_field[self._generated.read_field]
+            op.fields = (
+                self._all_fields if self._generated.read_field < 0 else self._one_field[self._generated.read_field]
+            )
         if self._generated.values.size() != 0:
             op.values = self._values(op.key)
         return op

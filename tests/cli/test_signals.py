@@ -116,7 +116,7 @@ def test_the_third_ctrl_c_is_the_last_resort_whatever_waits(monkeypatch: pytest.
 def test_the_last_resort_shows_the_cursor_again() -> None:
     """The live line hides it."""
     screen, terminal = pty.openpty()
-    program = [sys.executable, "-c", "from ycsbpy.cli.terminal.signals import end_at_once; end_at_once()"]
+    program = [sys.executable, "-c", "from ycsbpy.cli.terminal.signals import exit_immediately; exit_immediately()"]
     done = subprocess.run(program, stderr=terminal, env=python_environment(), check=False)
     os.close(terminal)
     with os.fdopen(screen, "rb", buffering=0) as shown:

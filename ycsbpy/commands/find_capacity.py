@@ -473,7 +473,10 @@ class RateSearch:
         displayed_slo = _displayed_slo(self._slos)
         reason = step.miss_reason(self._slos, displayed_slo)
         result = "met" if self._meets_slos(step) else "missed" + f": {reason}" * bool(reason)
-        return f"{step.rate:>11,.0f} ops/s   {displayed_slo.figure} {format_latency(step.latency(displayed_slo)):>6}   {result}"
+        return (
+            f"{step.rate:>11,.0f} ops/s   {displayed_slo.figure} "
+            f"{format_latency(step.latency(displayed_slo)):>6}   {result}"
+        )
 
     def _build_result(
         self, estimate: SearchResult, limit: Limit, client_rate: float, clients: int, nearest: _StepMeasurements

@@ -210,7 +210,8 @@ def _recorded_schedule(reader: TraceReader, store: TraceStore, speed: float | No
     times = TraceSchedule(recorded, speed)
     if not _MIN_RATE <= times.rate <= MAX_RATE:
         raise UsageError(
-            f"{reader.name}: its times give {times.rate:.3g} operations per second, not {_MIN_RATE} to {MAX_RATE:,.0f}; "
+            f"{reader.name}: its times give {times.rate:.3g} operations per second, "
+            f"not {_MIN_RATE} to {MAX_RATE:,.0f}; "
             "they count seconds, so for milliseconds write --speed 1000"
         )
     return times

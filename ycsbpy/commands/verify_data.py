@@ -114,7 +114,8 @@ def _merge_results(results: Sequence[Verification], remaining: ExpectedRecords) 
     if error is None and remaining.suggests_data_loss:
         advice = f"-p insertstart={remaining.parts[-1].integer('insertstart')} verifies only the later ones"
         error = RunError(
-            f"{remaining.in_doubt_message}; that is more than the table's metadata explains, so they may be lost ({advice})"
+            f"{remaining.in_doubt_message}; that is more than the table's metadata explains, "
+            f"so they may be lost ({advice})"
         )
     text = "; ".join(filter(None, (remaining.in_doubt_message, *texts)))
     return replace(results[-1], text=text, records=sum(result.records for result in results), error=error)

@@ -85,14 +85,16 @@ def _render_scale_out(metrics: dict[str, Any], timeline: Timeline) -> str:
     """Render the HTML section on throughput, latency and Region movement during scale-out."""
     counts = (
         f"{metrics['ok']:,} operations of workload A succeeded ({metrics['throughput']:,.0f} per second), "
-        f"{metrics['failed']:,} failed, {metrics['unknown']:,} had an unknown outcome, {metrics['not_found']:,} found no "
+        f"{metrics['failed']:,} failed, {metrics['unknown']:,} had an unknown outcome, "
+        f"{metrics['not_found']:,} found no "
         "record."
     )
     parts = [f"<section>\n<h2>While stores joined</h2>\n<p>{counts}</p>"]
     if metrics["p99_us_before"] and metrics["p99_us_after"]:
         before, after = metrics["p99_us_before"], metrics["p99_us_after"]
         parts.append(
-            f"<p>The p99 latency was {format_latency(before * 1e3)} before stores joined and {format_latency(after * 1e3)} "
+            f"<p>The p99 latency was {format_latency(before * 1e3)} before "
+            f"stores joined and {format_latency(after * 1e3)} "
             f"afterwards (medians over all seconds), a factor of {after / before:.1f}.</p>"
         )
     seconds = metrics["seconds"]

@@ -313,7 +313,10 @@ def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:
             continue
         used, size = max((store.rate(f"cpu.{name}"), pool_size(store, name)) for store in full)
         threads = f" with {format_count(size, 'thread')}" if size else ""
-        evidence = f"it uses {used:.1f} cores{threads} on {format_stores(run, stores)}, and takes up to {format_time_fraction(time)}"
+        evidence = (
+            f"it uses {used:.1f} cores{threads} on {format_stores(run, stores)}, "
+            f"and takes up to {format_time_fraction(time)}"
+        )
         advice = f"Raise {pool.setting}" if pool.setting else "An embedded store has only one; measure a real TiKV"
         if used < SATURATION_THRESHOLD * size:
             advice = f"Its threads also wait for cores or the disk: look for other programs, or raise {pool.setting}"
@@ -334,7 +337,8 @@ def detect_saturated_grpc_thread(run: PhaseMetrics) -> Finding | None:
         return None
     worst = max(full, key=lambda store: store.rate("busiest.grpc"))
     evidence = (
-        f"one gRPC thread is {min(1.0, worst.rate('busiest.grpc')):.0%} busy on {format_stores(run, stores)}, while all of "
+        f"one gRPC thread is {min(1.0, worst.rate('busiest.grpc')):.0%} "
+        f"busy on {format_stores(run, stores)}, while all of "
         f"them use {worst.rate('cpu.grpc'):.1f} cores"
     )
     advice = f"One thread serves a whole connection: try -p tikv.conncount={max(16, 4 * pool_size(worst, 'grpc'))}"
@@ -397,7 +401,8 @@ def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
         worst = max(growing, key=lambda store: store.points[-1].debt_bytes)
         first, last = worst.figures.get("first_debt", 0.0) / _MIB, worst.points[-1].debt_bytes / _MIB
         evidence.append(
-            f"data that waits for compaction grew from {first:,.0f} to {last:,.0f} MiB in {format_seconds(worst.seconds)} on "
+            f"data that waits for compaction grew from {first:,.0f} to "
+            f"{last:,.0f} MiB in {format_seconds(worst.seconds)} on "
             f"{format_stores(run, [worst.id])}, so this throughput will not last"
         )
     if not evidence:

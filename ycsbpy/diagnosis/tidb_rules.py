@@ -100,7 +100,10 @@ def report_throttling(server: ServerMetrics, operation: Breakdown) -> Cause:
 
 def report_backoff(server: ServerMetrics, operation: Breakdown) -> Cause:
     """Report the time that TiDB spends backing off before it retries store requests."""
-    evidence = f"{format_time_fraction(_latency_component(server, operation, 'retries'))} is spent in TiDB's backoff between retries"
+    evidence = (
+        f"{format_time_fraction(_latency_component(server, operation, 'retries'))} "
+        "is spent in TiDB's backoff between retries"
+    )
     causes = "a store is down or busy", "Regions split or move", "reads meet the locks of long transactions"
     return Cause(
         Finding(
@@ -224,7 +227,8 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
             and (worst is None or share * run.service_ns > worst.explains_ns)
         ):
             evidence = (
-                f"TiDB waits {format_latency(seen_ns / count)} for a request to {rules.format_stores(run, [store.id])}, and would "
+                f"TiDB waits {format_latency(seen_ns / count)} for a request to "
+                f"{rules.format_stores(run, [store.id])}, and would "
                 f"wait {format_latency(usual_ns / count)} for the others"
             )
             advice = "Check its machine for pauses, CPU limits, its disk and its network"

@@ -230,7 +230,10 @@ def _report_wasteful_reads(server: ServerMetrics, call: CallProfile, reads: _Row
         )
         return Cause(Finding("wide_reads", "Many rows read", evidence, advice), call)
     table = reads.table or _single_table(call)
-    evidence = f"the server scans about {rows} rows{f' of {table}' * bool(table)} for each call{_describe_spills(server, call)}"
+    evidence = (
+        f"the server scans about {rows} rows{f' of {table}' * bool(table)} "
+        f"for each call{_describe_spills(server, call)}"
+    )
     if not call.text or (table and call.text != OTHER_STATEMENTS and not _mentions_table(call, table)):
         evidence += (
             f", although {call.name} does not name that table" if call.text else _describe_triggers(server, call)
@@ -397,7 +400,10 @@ def _describe_stalls(server: ServerMetrics, operation: Breakdown) -> str:
     if series is None:
         return ""
     share = stalled_ns(series.service.coarse(), series.service.value_at_percentile(10)) / series.service.sum_ns
-    text = f"{operation.operation} stalls for up to {format_latency(series.service.max_ns)}, which takes {share:.0%} of its time"
+    text = (
+        f"{operation.operation} stalls for up to {format_latency(series.service.max_ns)}, "
+        f"which takes {share:.0%} of its time"
+    )
     return text if share >= _MIN_STALL_FRACTION else ""
 
 

@@ -93,7 +93,10 @@ class ConnectionLog:
             )
         for server, rounds in self._reconnect_rounds.items():
             times = "once" if rounds == 1 else f"{rounds:,} times"
-            text = f'{times}, in case the address leads to another server now; {server} returned "{self._failover_messages[server]}"'
+            text = (
+                f"{times}, in case the address leads to another server now; "
+                f'{server} returned "{self._failover_messages[server]}"'
+            )
             if self.no_reconnect_reason:
                 text += f"; but {self.no_reconnect_reason}"
             yield make_problem(ProblemKind.CONNECTIONS_RENEWED, text)

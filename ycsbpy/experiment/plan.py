@@ -328,19 +328,31 @@ class SweepPlan:
     def describe(self, remaining: Sequence[SweepRun]) -> Iterator[str]:
         """Yield lines that describe the plan and its remaining runs to the user."""
         total, kind = len(self.runs), " of capacity" * self.options.capacity
-        yield f"{format_count(len(self.cases), 'variant')}, {format_count(self.options.repeat, 'run')}{kind} for each, in turns"
+        yield (
+            f"{format_count(len(self.cases), 'variant')}, "
+            f"{format_count(self.options.repeat, 'run')}{kind} for each, in turns"
+        )
         for name in self.cases[0].masked_values:
             yield f"  {name}: {', '.join(dict.fromkeys(case.masked_values[name] for case in self.cases))}"
         writers = Counter(file for case in self.cases for file in measurement_files(case.job))
         if shared := dict.fromkeys(file.role for file, count in writers.items() if count * self.options.repeat > 1):
             yield f"warning: each run replaces {' and '.join(shared)} of the one before; see each run's JSON report"
         if len(remaining) < total:
-            yield f"{total - len(remaining)} of {format_count(total, 'run')} are in the folder already; another --out starts anew"
+            yield (
+                f"{total - len(remaining)} of {format_count(total, 'run')} are in the folder already; "
+                "another --out starts anew"
+            )
         times = [run.case.seconds for run in remaining]
         if None in times:
-            yield f"{format_count(len(remaining), 'run')} to do, which end after their operations (--duration 1m sets a time)"
+            yield (
+                f"{format_count(len(remaining), 'run')} to do, "
+                "which end after their operations (--duration 1m sets a time)"
+            )
         elif remaining:
-            yield f"{format_count(len(remaining), 'run')} to do: about {format_seconds(sum(filter(None, times)))}, without loads"
+            yield (
+                f"{format_count(len(remaining), 'run')} to do: "
+                f"about {format_seconds(sum(filter(None, times)))}, without loads"
+            )
 
 
 def parse_vary(text: str) -> tuple[str, list[str]]:

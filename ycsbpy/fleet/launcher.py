@@ -148,7 +148,8 @@ class _WorkerLauncher:
         what, max_workers = min(limits.items(), key=lambda limit: limit[1])
         if max_workers < count:
             running.warn(
-                f"--workers {self.workers_spec}: uses {max_workers} of {count}, because of only {format_count(max_workers, what)}"
+                f"--workers {self.workers_spec}: uses {max_workers} of {count}, "
+                f"because of only {format_count(max_workers, what)}"
             )
         return min(max_workers, count)
 

@@ -395,7 +395,8 @@ def _low_space_hints(snapshot: Snapshot, stores: list[StoreFacts]) -> Iterator[s
         if snapshot.schedule.get("region-score-formula-version") != "v1":
             limit, setting = "50 GiB, or low-space-ratio", f"set region-score-formula-version to v1 and {setting}"
         yield (
-            f"PD balances free disk space instead of Regions, because that of {format_count(count, 'store')} is below its "
+            "PD balances free disk space instead of Regions, "
+            f"because that of {format_count(count, 'store')} is below its "
             f"limit ({limit}): free some space, or {setting}"
         )
 

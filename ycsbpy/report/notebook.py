@@ -62,7 +62,10 @@ def _p99_sparkline(glance: Glance) -> str:
         if value is not None:
             height = max(1.0, _BAR_HEIGHT_PX * value / highest)
             title = f"<title>{glance.time(value)}</title>"
-            box = f'x="{index * _BAR_WIDTH_PX}" y="{_BAR_HEIGHT_PX - height:.1f}" width="{_BAR_WIDTH_PX - 1}" height="{height:.1f}"'
+            box = (
+                f'x="{index * _BAR_WIDTH_PX}" y="{_BAR_HEIGHT_PX - height:.1f}" '
+                f'width="{_BAR_WIDTH_PX - 1}" height="{height:.1f}"'
+            )
             parts.append(f"<rect {box}>{title}</rect>")
     size = f'width="{_BAR_WIDTH_PX * len(values)}" height="{_BAR_HEIGHT_PX}"'
     return f'<svg {size} fill="#1f8a9e" role="img" aria-label="p99 over time">{"".join(parts)}</svg>'

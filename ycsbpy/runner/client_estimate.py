@@ -189,7 +189,10 @@ class ClientCountCheck:
             reach = _format_max_rate(plan.clients * shards, service_ns, batch)
             return make_problem(ProblemKind.TOO_FEW_CLIENTS, f"{reach}; {enough}")
         if plan.arrival_seed is not None and plan.clients < clients_needed(rate, service_ns):
-            text = f"at {format_latency(service_ns)} per operation, there will not always be a free client for random arrivals"
+            text = (
+                f"at {format_latency(service_ns)} per operation, "
+                "there will not always be a free client for random arrivals"
+            )
             return make_problem(ProblemKind.FEW_CLIENTS, f"{text}; {enough}")
         return None
 

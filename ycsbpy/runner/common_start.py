@@ -72,4 +72,7 @@ class CommonStart:
 def format_start_time(wall_ns: int) -> str:
     """Format the start time of the first phase for the user, in the local time zone."""
     wall_s = wall_ns / NS_PER_SECOND
-    return f"begins at {datetime.fromtimestamp(wall_s, UTC).astimezone():%F %T %Z}, in {format_seconds(wall_s - time.time())}"
+    return (
+        f"begins at {datetime.fromtimestamp(wall_s, UTC).astimezone():%F %T %Z}, "
+        f"in {format_seconds(wall_s - time.time())}"
+    )

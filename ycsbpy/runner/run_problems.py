@@ -352,10 +352,16 @@ def _stop_problem(plan: PhasePlan, summary: Summary, seen: Sequence[Problem]) ->
         causes = [problem for problem in seen if problem.kind not in symptoms]
         why = f"; {causes[0].text}" if causes else describe_top_error(summary.errors, summary.calls)
         limit_s = give_up_seconds(plan, ended, summary.errors) or plan.give_up_after
-        text = f"nothing succeeded for {limit_s:g} s{why or describe_top_retried_error(summary.attempts)}; see --give-up-after"
+        text = (
+            f"nothing succeeded for {limit_s:g} s{why or describe_top_retried_error(summary.attempts)}; "
+            "see --give-up-after"
+        )
         return make_problem(ProblemKind.GAVE_UP, text, RunError.exit_code)
     if summary.stopped_by == INCOMPLETE_STEP:
-        text = f"a step is not complete, so the later steps were not begun{describe_top_error(summary.errors, summary.calls)}"
+        text = (
+            "a step is not complete, so the later steps were not "
+            f"begun{describe_top_error(summary.errors, summary.calls)}"
+        )
         return make_problem(ProblemKind.LOAD_INCOMPLETE, text, RunError.exit_code)
     if summary.stopped_by and plan.phase == Phase.LOAD:
         records = "records" if plan.batch == 1 else "batches of records"
@@ -518,7 +524,8 @@ def _blame_clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCount
         return ProblemCause.UNKNOWN, reason
     fastest = format_latency(min(counts.min_ns for counts in latencies if counts.total))
     return ProblemCause.UNKNOWN, (
-        f"operations took {mean} on average with {format_count(summary.clients, 'client')}, and the fastest {fastest}, so "
+        f"operations took {mean} on average with {format_count(summary.clients, 'client')}, "
+        f"and the fastest {fastest}, so "
         "they may queue in the cluster; ycsbpy capacity finds its limit"
     )
 

@@ -44,8 +44,10 @@ _UNSUPPORTED_PROPERTIES = {
     "dataintegrity": "a scenario has its own checks, which verify data runs",
     "history": "only operations on single records can be recorded, not those of a scenario",
 }
-_SUPPORTED_PROPERTIES = {"workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
-         "recordcount", "insertstart", "insertcount", "allowmisses", "batch.size"}  # fmt: skip
+_SUPPORTED_PROPERTIES = {
+    "workload", "table", "seed", "profile", "ignoremanifest", "presplit", "force", "operationcount",
+    "recordcount", "insertstart", "insertcount", "allowmisses", "batch.size",
+}  # fmt: skip
 """The record and operation properties that apply to scenarios as well as to the core workload."""
 
 

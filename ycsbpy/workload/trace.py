@@ -97,9 +97,9 @@ class ReplayWorkload(Workload):
         self._store, self._operations, self._count = store, store.operations(), store.count
         self._fields, self._field_length = field_names(config), config.integer("fieldlength")
         self._with_ttls, self._stream = with_ttls, stream
-        self._random_pool = random.Random(0).randbytes(
+        self._random_pool = random.Random(0).randbytes(  # noqa: S311
             _RANDOM_POOL_BYTES + max(store.max_value_bytes, self._field_length)
-        )  # noqa: S311
+        )
         if as_text:
             self._random_pool = self._random_pool.translate(_PRINTABLE)
         self._preload_keys: DiskList | list[tuple[bytes, int | None]] = []

@@ -52,7 +52,8 @@ _FLAG_SYNONYMS = {
     "-p test=select_only with -P tpcb": "--select-only",
     "-p weight.OPERATION=N with -P tpcc": "--weight",
     "-p txn.retries=N": "--max-tries",
-    _SUGGEST_URL: "-H -U -db --host --port --user --username --password --db --dbname --database --db-driver --url --server "
+    _SUGGEST_URL: "-H -U -db --host --port --user --username --password --db "
+    "--dbname --database --db-driver --url --server "
     "--driver",
 }
 """Maps ycsbpy's flags to their equivalents in other tools. A short flag is listed only if the tools agree on it."""

@@ -34,8 +34,20 @@ if TYPE_CHECKING:
     from ycsbpy.config import Config
     from ycsbpy.config.tls import TlsFiles
 
-__all__ = ["CheckStatus", "DoctorCheck", "check_clock", "check_cores", "check_drivers", "check_environment", "check_folders", "check_installation", "check_open_files", "check_pd",
-           "check_programs", "check_user_properties"]  # fmt: skip
+__all__ = [
+    "CheckStatus",
+    "DoctorCheck",
+    "check_clock",
+    "check_cores",
+    "check_drivers",
+    "check_environment",
+    "check_folders",
+    "check_installation",
+    "check_open_files",
+    "check_pd",
+    "check_programs",
+    "check_user_properties",
+]
 
 MIN_OPEN_FILES = 1024
 """The recommended minimum open-file limit, enough for a few hundred connections."""

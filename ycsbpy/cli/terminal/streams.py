@@ -122,7 +122,7 @@ def install_stream_guards() -> None:
         sys.stdin = Path(os.devnull).open(encoding="utf-8")  # noqa: SIM115  it stays open
     sys.stdout, sys.stderr = _wrap_stream(sys.stdout), _wrap_stream(sys.stderr)
     if isinstance(sys.stderr.buffer, GuardedOutput):
-        sys.stderr.buffer.on_loss = _ignore_error
+        sys.stderr.buffer.on_write_error = _ignore_error
     sys.excepthook = _show_traceback
 
 

@@ -99,7 +99,10 @@ class CallCanceller:
         count, example, self._failed, self._last_failed = self._failed, self._last_failed, 0, None
         if example is None:
             return None
-        what = f"{format_count(count, 'call')} that ycsbpy has given up may still run, or hold locks, on {example.server_label}"
+        what = (
+            f"{format_count(count, 'call')} that ycsbpy has given up may still run, "
+            f"or hold locks, on {example.server_label}"
+        )
         return make_problem(ProblemKind.NOT_CANCELLED, f"{what}: {example.why_running}; {example.advice}")
 
     async def _give_up(self) -> None:

@@ -84,5 +84,6 @@ async def check_writable(send: SendRequest, table: str, key: bytes) -> None:
 def _permission_error(permission: str, table: str) -> NotSupportedError:
     prefix = f"{printable(table)}:"
     return NotSupportedError(
-        f"the etcd user lacks a permission on the table: etcdctl role grant-permission ROLE --prefix {permission} {prefix}"
+        "the etcd user lacks a permission on the table: "
+        f"etcdctl role grant-permission ROLE --prefix {permission} {prefix}"
     )

@@ -81,7 +81,8 @@ def check_isolation(isolation: str) -> None:
     """Raise ``NotSupportedError`` if MongoDB lacks this isolation level. An empty string means the default level."""
     if isolation not in ("", _SNAPSHOT_ISOLATION):
         raise NotSupportedError(
-            f'MongoDB has no transaction="{isolation}"; write True, or "{_SNAPSHOT_ISOLATION}" for one snapshot of all shards'
+            f'MongoDB has no transaction="{isolation}"; write True, '
+            f'or "{_SNAPSHOT_ISOLATION}" for one snapshot of all shards'
         )
 
 

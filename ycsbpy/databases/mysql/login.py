@@ -125,7 +125,10 @@ def explain_login_error(error: Exception, dialect: Dialect, server_version: str,
     is_denied = error.args[:1] == (ER.ACCESS_DENIED_ERROR,)
     if is_denied and "-TiDB-" in server_version and dialect.login.password and dialect.tls is None:
         # TiDB has no RSA key. It takes the request for one as a wrong password.
-        return f"{dialect.error_message(error)}; a user with caching_sha2_password needs TLS in TiDB: set mysql.sslmode=require"
+        return (
+            f"{dialect.error_message(error)}; a user with caching_sha2_password needs TLS in TiDB: "
+            "set mysql.sslmode=require"
+        )
     if error.args[:1] == (_SECURE_TRANSPORT_REQUIRED,):
         return f"{dialect.error_message(error).rstrip('.')}; set mysql.sslmode=require"
     if is_denied and offers_tls and dialect.tls is None and not dialect.socket:

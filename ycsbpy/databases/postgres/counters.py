@@ -73,7 +73,8 @@ FROM pg_catalog.pg_class JOIN tree USING (oid) WHERE relkind <> 'p'"""  # noqa: 
 _LOGGED, _UNLOGGED = "rp", "ru"
 """The ``relkind`` and ``relpersistence`` codes of logged and unlogged ordinary tables. Views and foreign tables store
 their writes elsewhere."""
-_FULL_SCANS_QUERY = """SELECT relname::text, sum(pg_stat_get_numscans(oid))::float8, sum(pg_stat_get_tuples_returned(oid))::float8
+_FULL_SCANS_QUERY = """\
+SELECT relname::text, sum(pg_stat_get_numscans(oid))::float8, sum(pg_stat_get_tuples_returned(oid))::float8
 FROM pg_catalog.pg_class WHERE relkind IN ('r', 'm') AND oid >= 16384
 GROUP BY 1 ORDER BY max(relpages) DESC, 1 LIMIT 2000"""
 """The query for the full scan counts of the largest user tables."""

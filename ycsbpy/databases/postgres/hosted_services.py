@@ -19,7 +19,8 @@ _MIRRORING_SERVICE_PREFIXES = ("rds.", "cloudsql.", "azure.", "citus.")
 """The setting prefixes of RDS, Cloud SQL and Azure, which can mirror the disk to another zone, and of Citus, which
 forwards writes to other servers."""
 
-HOSTED_SERVICE_QUERY = f"""SELECT name FROM pg_catalog.pg_settings WHERE name ~ '^({"|".join((*_REMOTE_STORAGE_PREFIXES, *_MIRRORING_SERVICE_PREFIXES))})'
+_ANY_SERVICE_PREFIX = "|".join((*_REMOTE_STORAGE_PREFIXES, *_MIRRORING_SERVICE_PREFIXES))
+HOSTED_SERVICE_QUERY = f"""SELECT name FROM pg_catalog.pg_settings WHERE name ~ '^({_ANY_SERVICE_PREFIX})'
 UNION ALL SELECT proname::text FROM pg_catalog.pg_proc WHERE proname = 'aurora_version'"""  # noqa: S608  constants
 """The query for setting and function names that reveal a hosted service."""
 

@@ -47,7 +47,8 @@ _OTHER_CATALOGS = " ".join(
     f"UNION ALL SELECT tableoid, oid, {name}, '' FROM {catalog} WHERE oid >= 16384"  # noqa: S608  constants
     for catalog, name in _CATALOGS.items()
 )
-_FIND_OBJECTS_QUERY = f"""SELECT it.type, coalesce(it.schema, parent.schema), listed.name, it.identity, listed.oid::text || version,
+_FIND_OBJECTS_QUERY = f"""\
+SELECT it.type, coalesce(it.schema, parent.schema), listed.name, it.identity, listed.oid::text || version,
         parent.name, parent.identity
     FROM (SELECT tableoid, oid, proname::text, '/' || hashtext(prosrc) FROM pg_proc WHERE oid >= 16384
         UNION ALL SELECT tableoid, oid, nspname, '' FROM pg_namespace

@@ -49,7 +49,8 @@ async def check_job_allowed(router: Router, intent: JobIntent, info: Mapping[str
         await _check_records(router, intent)
     if intent.writes and (master := master_of(info)):
         intent.warn(
-            f"{router.masters()[0].connector.server_label} is a replica of {master}: what it accepts reaches no other server, "
+            f"{router.masters()[0].connector.server_label} is a replica of {master}: "
+            "what it accepts reaches no other server, "
             "and is gone when it next copies its master"
         )
     if not config.boolean("ignoremanifest"):

@@ -78,7 +78,10 @@ class RecordStatements:
         """Build an INSERT without an upsert clause, which fails if a record exists."""
         dialect, width = self._dialect, 1 + len(fields)
         rows = ", ".join(f"({dialect.placeholders(width, 1 + row * width)})" for row in range(count))
-        return f"INSERT INTO {self._qualified_name(table)} ({', '.join([KEY_COLUMN, *map(dialect.quoted, fields)])}) VALUES {rows}"
+        return (
+            f"INSERT INTO {self._qualified_name(table)} "
+            f"({', '.join([KEY_COLUMN, *map(dialect.quoted, fields)])}) VALUES {rows}"
+        )
 
     def _insert(self, table: str, fields: FieldNames, count: int) -> str:
         """Build an INSERT for ``count`` rows, as an upsert if possible. Its parameters are each row's key and
@@ -92,7 +95,10 @@ class RecordStatements:
         """Build the UPDATE for one record. Its parameters are the fields, then the key."""
         quoted, placeholder = self._dialect.quoted, self._dialect.placeholder
         changes = ", ".join(f"{quoted(name)} = {placeholder(number)}" for number, name in enumerate(fields, 1))
-        return f"UPDATE {self._qualified_name(table)} SET {changes or f'{KEY_COLUMN} = {KEY_COLUMN}'} WHERE {KEY_COLUMN} = {placeholder(len(fields) + 1)}"
+        return (
+            f"UPDATE {self._qualified_name(table)} SET {changes or f'{KEY_COLUMN} = {KEY_COLUMN}'} "
+            f"WHERE {KEY_COLUMN} = {placeholder(len(fields) + 1)}"
+        )
 
     def _delete(self, table: str, count: int) -> str:
         """Build the DELETE for ``count`` keys, which are its parameters."""

@@ -126,7 +126,10 @@ async def _split(driver: MysqlDriver, splits_by_table: Mapping[str, Sequence[str
             for table in tables[1:]:
                 rows += await driver.execute_then_query([], f"SHOW TABLE {table} REGIONS")
     except TimeoutError:
-        return f"TiDB has not split {what} within {SCATTER_TIMEOUT_S + _QUERY_TIMEOUT_S:g} s, so the load begins without waiting"
+        return (
+            f"TiDB has not split {what} within {SCATTER_TIMEOUT_S + _QUERY_TIMEOUT_S:g} s, "
+            "so the load begins without waiting"
+        )
     except ClusterError as error:
         return f"{what} may not be split: {error}"
     regions = {number: _Region(store, bool(moves)) for number, _, _, _, store, _, moves, *_ in rows}

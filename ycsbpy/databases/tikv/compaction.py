@@ -69,7 +69,8 @@ async def reclaim_space(
         )
     if deleted.keys and deleted.regions > 1:
         line = (
-            f"{format_count(deleted.regions, 'Region')} stay until PD merges them: by default an hour after their split "
+            f"{format_count(deleted.regions, 'Region')} stay until PD merges them: "
+            "by default an hour after their split "
             "(schedule.split-merge-interval), on playgrounds never"
         )
         if settings.type == "raw" and settings.apiversion != "V2":

@@ -93,7 +93,10 @@ class DiskWatch(NullObserver):
             if disk.available - ahead <= self.min_free_bytes(disk):
                 line = f"{_format_free_space(disk)}, and {self.describe_min_free(disk)}"
                 if disk.available > self.min_free_bytes(disk):
-                    line += f"; with its Raft log, the load could write {_format_size(ahead)} there before PD's next statistics"
+                    line += (
+                        "; with its Raft log, "
+                        f"the load could write {_format_size(ahead)} there before PD's next statistics"
+                    )
                 return line
         return ""
 
@@ -176,7 +179,8 @@ def _describe_full_stores(disks: Sequence[Disk], reserves: Mapping[int, DiskRese
         if reserve.size and disk.available <= reserve.write_threshold(is_txn=is_txn):
             refused = "transactions below its" if is_txn else "all writes below half of its"
             lines.append(
-                f"{_format_free_space(disk)}, and TiKV rejects {refused} reserve of {_format_size(reserve.size)} ({reserve.origin})"
+                f"{_format_free_space(disk)}, and TiKV rejects {refused} reserve "
+                f"of {_format_size(reserve.size)} ({reserve.origin})"
             )
     return lines
 

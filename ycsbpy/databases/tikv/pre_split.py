@@ -56,7 +56,10 @@ async def pre_split(workload: Workload, driver: TikvPythonDriver, regions: int) 
         first, *boundaries = (driver.codec.key(record_key(workload.table, key)) for key in (b"", *keys))
         if stores < (replicas := answer_or(lambda: wanted_voters(pd), 0)):
             made = format_count(_split_by_operators(directory, pd, driver.codec, boundaries) + 1, "Region")
-            return f"split the table into {made}; PD moves none, with {format_count(stores, 'store')} for {replicas} replicas"
+            return (
+                f"split the table into {made}; PD moves none, "
+                f"with {format_count(stores, 'store')} for {replicas} replicas"
+            )
         return split_and_scatter(directory, first, boundaries)
 
     try:

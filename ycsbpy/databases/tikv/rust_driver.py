@@ -108,7 +108,8 @@ _ERROR_PATTERNS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failu
         (r"^gRPC error: ", lambda _: Failure("store_unreachable", ApplyGuarantee.NOT_APPLIED)),  # only when connecting
         (r"PD cluster failed to respond|failed to connect to \[", lambda _: UNREACHABLE_PD),
         (r"not bootstrapped", lambda _: Failure("not_bootstrapped", ApplyGuarantee.NOT_APPLIED)),
-        (r"/src/pd/\w+\.rs:\d+\]: (?P<text>.*)", lambda match: Failure("pd_error", ApplyGuarantee.NOT_APPLIED, match["text"])),
+        (r"/src/pd/\w+\.rs:\d+\]: (?P<text>.*)",
+         lambda match: Failure("pd_error", ApplyGuarantee.NOT_APPLIED, match["text"])),
         (r"^Leader of region \d+ is not found", lambda _: Failure("no_leader", ApplyGuarantee.NOT_APPLIED)),
         (r"^Region (is not found for|\d+ is not found)", lambda _: Failure("no_region", ApplyGuarantee.NOT_APPLIED)),
     )

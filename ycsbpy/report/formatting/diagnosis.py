@@ -199,7 +199,8 @@ def _format_call_name(call: DominantCall, *, is_one_word: bool) -> str:
     if call.text == "commit":
         name = "its commit"
     if call.places:
-        name += f" ({', '.join(sorted(call.places, key=lambda location: (len(location), location))[:_MAX_SOURCE_LOCATIONS])})"
+        locations = sorted(call.places, key=lambda location: (len(location), location))
+        name += f" ({', '.join(locations[:_MAX_SOURCE_LOCATIONS])})"
     return f"{name}, sent {call.per_operation:,.0f} times" if call.per_operation >= 2 else name
 
 

@@ -105,7 +105,8 @@ def _breakdown_bar(breakdown: Breakdown) -> str:
             names.append(f'<li><i class="swatch {style}"></i>{name} <b>{format_latency(ns)}</b></li>')
         begin += share
     return (
-        f'<figure class="parts"><figcaption><b>{escape(breakdown.operation)}</b> {format_latency(breakdown.mean_ns)} on '
+        f'<figure class="parts"><figcaption><b>{escape(breakdown.operation)}</b> '
+        f"{format_latency(breakdown.mean_ns)} on "
         f'average</figcaption><svg aria-hidden="true">{"".join(pieces)}</svg><ul>{"".join(names)}</ul></figure>'
     )
 

@@ -237,7 +237,10 @@ def _stores_section(summary: Summary) -> str:
             f"{totals[store].failed:,}",
         ])  # fmt: skip
     head = ["Leader store", "Address", "Requests", "mean", "p50", "p99", "max", "failed"]
-    return f"<h2>Stores</h2>\n{_STORES_CAPTION}\n{table(head, rows, kind='stores', text_columns=2, optional_columns=(1, 4))}"
+    return (
+        f"<h2>Stores</h2>\n{_STORES_CAPTION}\n"
+        f"{table(head, rows, kind='stores', text_columns=2, optional_columns=(1, 4))}"
+    )
 
 
 def _errors_section(summary: Summary) -> str:
@@ -247,7 +250,10 @@ def _errors_section(summary: Summary) -> str:
         [escape(error.kind), escape(error.error), error.outcome.lower(), escape(error.example), f"{error.count:,}"]
         for error in summary.errors
     ]
-    return f"<h2>Errors</h2>\n{table(['', 'Error', 'Outcome', 'First message', 'Count'], rows, text_columns=4, optional_columns=(3,))}"
+    return (
+        "<h2>Errors</h2>\n"
+        f"{table(['', 'Error', 'Outcome', 'First message', 'Count'], rows, text_columns=4, optional_columns=(3,))}"
+    )
 
 
 def _events_list(summary: Summary, events: Sequence[ClusterEvent]) -> str:

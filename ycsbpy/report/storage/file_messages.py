@@ -33,7 +33,10 @@ def extension_warning(file: str, content: str) -> str:
     extension = PurePath(file).suffix.lower()
     if extension == _EXPECTED_EXTENSIONS[content] or extension not in _HINT_BY_EXTENSION:
         return ""
-    return f"{printable(file)}: this file gets {content}, so end its name with {_EXPECTED_EXTENSIONS[content]}; {_HINT_BY_EXTENSION[extension]}"
+    return (
+        f"{printable(file)}: this file gets {content}, so end its name with {_EXPECTED_EXTENSIONS[content]}; "
+        f"{_HINT_BY_EXTENSION[extension]}"
+    )
 
 
 def files_written_message(files: Iterable[str | None]) -> str:

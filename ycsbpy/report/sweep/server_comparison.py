@@ -83,7 +83,10 @@ def change_title(changes: Sequence[ServerChange]) -> str:
     """Return a title that names the compared servers: ``db2 (new) against db1 (old)``."""
     variable = changes[0].variable
     new = ", ".join(dict.fromkeys(row.new.values[variable] for row in changes))
-    return f"{variant_name({variable: new})} (new) against {variant_name({variable: changes[0].old.values[variable]})} (old)"
+    return (
+        f"{variant_name({variable: new})} (new) against "
+        f"{variant_name({variable: changes[0].old.values[variable]})} (old)"
+    )
 
 
 def change_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:

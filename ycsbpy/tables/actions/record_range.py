@@ -131,7 +131,10 @@ async def adapt_to_remaining_records(
         report(make_problem(ProblemKind.RECORDS_IN_DOUBT, doubt))
     lost = sum(map(known_gaps(workload).count_outside, deleted.remaining(range(wanted.start, records.start))))
     if lost and table is not None and table.uses_metadata:
-        text = f"the oldest {format_count(lost, 'record')} of {table} cannot be found, and no run has recorded such deletes"
+        text = (
+            f"the oldest {format_count(lost, 'record')} of {table} cannot be found, "
+            "and no run has recorded such deletes"
+        )
         is_allowed = are_misses_allowed(job, lost, lost + len(records))
         report(make_problem(ProblemKind.RECORDS_NOT_FOUND, text, 0 if is_allowed else RunError.exit_code))
     if records == wanted:

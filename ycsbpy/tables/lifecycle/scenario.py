@@ -146,7 +146,8 @@ class ScenarioLifecycle(DataLifecycle):
             is_new_load = not (job.drops_table or adds_records)
             if is_new_load and found and found.created.is_ready and found.owned_tables and not await table.is_empty():
                 raise UsageError(
-                    f"an earlier load has filled {catalog.inventory.format_names(found.owned_tables)}; -p dropdata=true starts "
+                    f"an earlier load has filled {catalog.inventory.format_names(found.owned_tables)}; "
+                    "-p dropdata=true starts "
                     "over, and --resume continues that load"
                 )
             if _is_first_loader(job) and not job.drops_table and found:

@@ -238,7 +238,10 @@ class ObjectInventory:
         if other := await self._other_owner(state):
             way = f"delete them with ycsbpy drop, the scenario of that load, and --table {other}"
         else:
-            way = f"delete them with: {printable(await self.table_manager.drop_statement(list(state.existing_tables)), 1 << 20)}"
+            way = (
+                "delete them with: "
+                f"{printable(await self.table_manager.drop_statement(list(state.existing_tables)), 1 << 20)}"
+            )
         return UsageError(f"{await self.explain_unowned(state)}, {consequence}; if nobody needs the data, {way}")
 
     async def _other_owner(self, state: Ownership) -> str:

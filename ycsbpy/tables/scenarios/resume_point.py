@@ -158,7 +158,8 @@ class IdempotencyGuard(NullObserver):
         if (rejection := _find_rejected_call(summary.errors)) is not None:
             advice = reload_advice(self._table, has_only_keys=rejection.error == READ_MODIFY_WRITE_ERROR)
             raise UsageError(
-                f"--resume would repeat records that may be there: {rejection.example}; {advice} (--force continues, if "
+                "--resume would repeat records that may be there: "
+                f"{rejection.example}; {advice} (--force continues, if "
                 "you know that a repeated record changes nothing)"
             )
 

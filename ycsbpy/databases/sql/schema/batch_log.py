@@ -96,7 +96,10 @@ class BatchLog(NamedTuple):
         """Replace rows by their union, unless another process has merged one of them, or a failover has lost one."""
         names = [str(entry.start) for entry in entries]
         names += names[-1:] * (_PAGE_ROWS - len(names))  # so that the server prepares each statement only once
-        chosen = f"FROM {self.metadata_table} WHERE about = '{self.key}' AND name IN ({self.dialect.placeholders(_PAGE_ROWS)})"
+        chosen = (
+            f"FROM {self.metadata_table} WHERE about = '{self.key}' AND "
+            f"name IN ({self.dialect.placeholders(_PAGE_ROWS)})"
+        )
         rows = ", ".join(f"('{self.key}', '{entry.start}', '{entry.stop}')" for entry in _merge_ranges(entries))
         async with self._transaction(connection):
             locked = await connection.rows(f"SELECT name, note {chosen} FOR UPDATE", names)

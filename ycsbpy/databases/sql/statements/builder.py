@@ -31,7 +31,8 @@ def validate_sql_call(syntax: Syntax, text: str, values: Sequence[object]) -> li
     placeholders = len(set(parse(text, syntax).order))
     if placeholders != len(values):
         raise TypeError(
-            f"the statement has {format_count(placeholders, 'placeholder')}, but got {format_count(len(values), 'value')}; "
+            f"the statement has {format_count(placeholders, 'placeholder')}, "
+            f"but got {format_count(len(values), 'value')}; "
             "write $1, $2 and so on, not ? or %s, and pass each value as an argument of its own"
         )
     for value in values:
