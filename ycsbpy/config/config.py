@@ -27,6 +27,7 @@ from ycsbpy.config.builtin_workloads import (
 from ycsbpy.config.input_files import file_name
 from ycsbpy.config.masking import MASK, is_secret, mask_unless_property_name, masked, register_secrets, safe_text
 from ycsbpy.config.no_effect_warnings import no_effect_warning
+from ycsbpy.config.origins import FileOrigin, Origin, builtin_workload_of, is_origin
 from ycsbpy.config.properties import MAX_COUNT, PROPERTY_TABLE, find_property
 from ycsbpy.config.properties_file import read_properties
 from ycsbpy.config.property_class import Property
@@ -48,13 +49,6 @@ _ADVICE_BY_FILE_EXTENSION = {
     ".jsonl": "ycsbpy replay runs a trace",
 }
 """Advice for files that users mistakenly pass to ``-P``, by file extension."""
-_BUILTIN_ORIGIN_PREFIX = "shipped "
-"""The prefix that marks a value's origin as a built-in workload."""
-_ARGUMENT_ORIGIN = "argument"
-URL_ORIGIN = "the URL"
-"""The origin label of values set by a database URL."""
-URL_SCHEME_ORIGIN = "the URL's scheme"
-"""The origin label of defaults implied by a URL's scheme. Any user setting overrides them."""
 _MAX_WARNINGS = 20
 
 
@@ -190,7 +184,7 @@ class Config:
 
     def is_example(self, name: str) -> bool:
         """Return whether the value comes from a built-in workload, whose sizes (1,000 records) are only examples."""
-        return self.rank(name) is Rank.FILE and self.origin(name).startswith(_BUILTIN_ORIGIN_PREFIX)
+        return self.rank(name) is Rank.FILE and bool(builtin_workload_of(self.origin(name)))
 
     def _total_load_count(self) -> int:
         """Return the number of records in a full load. ``insertstart`` and ``insertcount`` select a range of them."""
@@ -285,13 +279,13 @@ def load_config(
     """
     warnings: list[str] = []
     hosts = {entry.name: entry for entry in extra if isinstance(entry, ServerHostProperty)}
-    in_url = {name for name, text in (flags or {}).items() if _origin_of(text, "") == URL_ORIGIN}
+    in_url = {name for name, text in (flags or {}).items() if _origin_of(text, "") is Origin.URL}
     set_flags = {name: text for name, text in (flags or {}).items() if text or name not in in_url & hosts.keys()}
     by_scheme = {
-        name: set_flags.pop(name) for name, text in (flags or {}).items() if _origin_of(text, "") == URL_SCHEME_ORIGIN
+        name: set_flags.pop(name) for name, text in (flags or {}).items() if _origin_of(text, "") is Origin.URL_SCHEME
     }
     raw = [
-        *(_RawSetting(name, text, URL_SCHEME_ORIGIN, Rank.USER) for name, text in by_scheme.items()),
+        *(_RawSetting(name, text, Origin.URL_SCHEME, Rank.USER) for name, text in by_scheme.items()),
         *_settings_from_user_file(user_file, warnings),
         *_settings_from_program_name(as_go_ycsb=as_go_ycsb),
         *_settings_from_files(files, warnings, as_go_ycsb=as_go_ycsb),
@@ -350,7 +344,7 @@ def _settings_from_files(
 ) -> Iterator[_RawSetting]:
     for path, display_name in _resolve_files(files):
         yield from _settings_from_file(path, display_name, Rank.FILE, warnings)
-        if as_go_ycsb and display_name.startswith(_BUILTIN_ORIGIN_PREFIX):
+        if as_go_ycsb and builtin_workload_of(display_name):
             for known, text in go_ycsb.WORKLOAD_OVERRIDES.get(path.name, {}).items():
                 yield _RawSetting(known, text, f"go-ycsb's {path.name}", Rank.FILE)
 
@@ -375,7 +369,7 @@ def _settings_from_user_file(path: Path | None, warnings: list[str]) -> Iterator
 def _settings_from_file(path: Path, display_name: str, rank: Rank, warnings: list[str]) -> Iterator[_RawSetting]:
     lines: dict[str, int] = {}
     for entry in read_properties(path, display_name):
-        where = f"{display_name}:{entry.line}"
+        where = FileOrigin(f"{display_name}:{entry.line}", str(path), builtin_workload_of(display_name))
         if (name := entry.name.lower()) in lines:
             warnings.append(
                 f"{where}: {printable(entry.name)}: already set in line {lines[name]}; the last value is used"
@@ -409,7 +403,7 @@ def _find_file(name: str) -> tuple[Path, str]:
         )
     base = path.name if str(path.parent) == "workloads" else name
     if base == Path(base).name and (builtin := find_builtin_workload(base)) is not None:
-        return builtin, f"{_BUILTIN_ORIGIN_PREFIX}{base}"
+        return builtin, FileOrigin(f"shipped {base}", str(builtin), base)
     known = [*builtin_workload_names(), *builtin_scenario_paths()]
     hint = did_you_mean(base, [*known, *SYSBENCH_TESTS]) or (
         f"; the built-in ones are {', '.join(known)}" if known else ""
@@ -431,7 +425,7 @@ def _settings_from_overrides(overrides: Sequence[str]) -> Iterator[_RawSetting]:
     for override in overrides:
         name, equals, text = override.removeprefix("=").partition("=")  # -p=name=value
         name = name.strip()
-        origin = _origin_of(override, "-p")
+        origin = _origin_of(override, Origin.PROPERTY_FLAG)
         if not equals and _is_workload_name(name):  # do not echo it: -ptpcc could also be a MySQL password
             raise UsageError(f"{origin}: write name=value; for a workload, a scenario or a property file, write -P")
         if not equals or not name:
@@ -451,11 +445,11 @@ def _settings_from_kwargs(arguments: Mapping[str, object], extra: Sequence[Prope
         if value is None:
             continue
         if name in taken or name not in by_flag:
-            properties.append(_RawSetting(name, _to_property_text(value), _ARGUMENT_ORIGIN, Rank.OPTION))
+            properties.append(_RawSetting(name, _to_property_text(value), Origin.PYTHON_ARGUMENT, Rank.OPTION))
         elif name.startswith("no_"):
-            flags.append(_RawSetting(by_flag[name], _to_property_text(not value), _ARGUMENT_ORIGIN, Rank.FLAG))
+            flags.append(_RawSetting(by_flag[name], _to_property_text(not value), Origin.PYTHON_ARGUMENT, Rank.FLAG))
         else:
-            flags.append(_RawSetting(by_flag[name], _to_property_text(value), _ARGUMENT_ORIGIN, Rank.FLAG))
+            flags.append(_RawSetting(by_flag[name], _to_property_text(value), Origin.PYTHON_ARGUMENT, Rank.FLAG))
     return [*properties, *flags]
 
 
@@ -488,7 +482,7 @@ class _ExpandedSetting(NamedTuple):
 
 
 def _expand_variables(item: _RawSetting, last_by_name: Mapping[str, _RawSetting]) -> _ExpandedSetting:
-    if item.origin in (_ARGUMENT_ORIGIN, URL_ORIGIN) or not find_references(item.text):
+    if is_origin(item.origin, Origin.PYTHON_ARGUMENT, Origin.URL) or not find_references(item.text):
         return _ExpandedSetting(item, {})
     try:
         text, used = expand_references(
@@ -581,9 +575,9 @@ def _report_unknown_property(
     """Raise ``PropertyError`` for an unknown property. If ``lenient``, return the message as a warning instead."""
     name = printable(item.name)
     hint = hint_for_property(name, table, extra) if with_hint or not lenient else ""
-    if item.origin == _ARGUMENT_ORIGIN:
+    if item.origin is Origin.PYTHON_ARGUMENT:
         hint = hint_for_argument(name) or hint
-    if not hint and not lenient and (item.rank is Rank.FILE or item.origin == URL_ORIGIN):  # other tools may use it
+    if not hint and not lenient and (item.rank is Rank.FILE or item.origin is Origin.URL):  # other tools may use it
         hint = "; --lenient ignores it"
     error = PropertyError(name, f"unknown property{hint}", item.origin)
     if not lenient:
@@ -616,7 +610,7 @@ def _with_go_ycsb_workload_warning(config: Config) -> Config:
     if "go-ycsb" not in (config.value("profile"), config.value("outputprofile")):
         return config
     for workload, values in go_ycsb.WORKLOAD_OVERRIDES.items():
-        if names := [name for name in values if config.origin(name).startswith(f"{_BUILTIN_ORIGIN_PREFIX}{workload}:")]:
+        if names := [name for name in values if builtin_workload_of(config.origin(name)) == workload]:
             ours = " and ".join(f"{name}={config.value(name)}" for name in names)
             theirs = " ".join(f"-p {name}={values[name]}" for name in names)
             config = config.with_warning(f"the built-in {workload} has {ours}; for go-ycsb's {workload}, add {theirs}")

@@ -12,7 +12,7 @@ from __future__ import annotations
 import re
 from urllib.parse import unquote
 
-from ycsbpy.config.config import URL_ORIGIN
+from ycsbpy.config.origins import Origin
 from ycsbpy.errors import UsageError
 
 __all__ = ["DatabaseUrl", "is_url", "scheme_of", "without_empty"]
@@ -72,7 +72,7 @@ class DatabaseUrl:
     def _match(self, pattern: re.Pattern[str], text: str) -> re.Match[str]:
         if (parts := pattern.fullmatch(text)) is None:
             whole = f"{self.scheme}://USER:PASSWORD@HOST:PORT/DATABASE?NAME=VALUE"
-            raise UsageError(f"{URL_ORIGIN}: write {whole}; {_ESCAPING_HINT}")
+            raise UsageError(f"{Origin.URL}: write {whole}; {_ESCAPING_HINT}")
         return parts
 
 
@@ -80,4 +80,4 @@ def _decode(text: str | None) -> str:
     try:
         return unquote(text or "", errors="strict")
     except UnicodeDecodeError:
-        raise UsageError(f"{URL_ORIGIN}: its escapes are not UTF-8; {_ESCAPING_HINT}") from None
+        raise UsageError(f"{Origin.URL}: its escapes are not UTF-8; {_ESCAPING_HINT}") from None

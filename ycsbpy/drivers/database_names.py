@@ -6,9 +6,10 @@
 
 from __future__ import annotations
 
-from ycsbpy.config.config import URL_ORIGIN, URL_SCHEME_ORIGIN, Placed
+from ycsbpy.config.config import Placed
 from ycsbpy.config.database_url import DatabaseUrl, is_url, scheme_of
 from ycsbpy.config.masking import register_secrets
+from ycsbpy.config.origins import Origin
 from ycsbpy.drivers.server_names import SERVERS
 from ycsbpy.errors import UsageError
 
@@ -27,9 +28,9 @@ def split_database(text: str) -> tuple[str, dict[str, str]]:
     for server in SERVERS:
         if server.url is not None and scheme in server.url.schemes:
             values = {
-                name: Placed(value, URL_SCHEME_ORIGIN) for name, value in server.url.defaults.get(scheme, {}).items()
+                name: Placed(value, Origin.URL_SCHEME) for name, value in server.url.defaults.get(scheme, {}).items()
             }
-            values |= {name: Placed(value, URL_ORIGIN) for name, value in server.url.read(DatabaseUrl(text)).items()}
+            values |= {name: Placed(value, Origin.URL) for name, value in server.url.read(DatabaseUrl(text)).items()}
             return server.name, {f"{server.name}.{name}": value for name, value in values.items()}
     raise UsageError(f"{scheme}:// is not the URL of a database{_scheme_hint(scheme)}")
 

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from ycsbpy.drivers.access import CONFLICT_ERRORS
 
-__all__ = ["ALWAYS_RETRIED_ERRORS", "TRANSIENT_ERRORS"]
+__all__ = ["ALWAYS_RETRIED_ERRORS", "NOT_IDEMPOTENT_ERROR", "READ_MODIFY_WRITE_ERROR", "TRANSIENT_ERRORS"]
 
+NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR = "not_repeatable", "changes_what_it_read"
+"""The error names with which a resumed load rejects a non-idempotent statement and a read-modify-write of a key."""
 ALWAYS_RETRIED_ERRORS = CONFLICT_ERRORS | {
     "connection_lost", "timeout",
     # MySQL and TiDB

@@ -11,6 +11,7 @@ from collections import Counter, defaultdict
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.properties import PROPERTY_TABLE
 from ycsbpy.config.property_class import Section
 from ycsbpy.errors import ClusterError, UsageError, YcsbpyError
@@ -33,10 +34,8 @@ if TYPE_CHECKING:
     from ycsbpy.experiment.plan import SweepCase, SweepPlan, SweepRun
     from ycsbpy.report.sweep.state import SweepState
 
-__all__ = ["USER_TABLES_ORIGIN", "DataPlan", "config_for_load", "without_read_only"]
+__all__ = ["DataPlan", "config_for_load", "without_read_only"]
 
-USER_TABLES_ORIGIN = "your tables"
-"""The origin shown for properties that are derived from the user's existing tables."""
 _TIKV_LOCATION_PROPERTIES = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
 _LOAD_PROPERTY_PREFIXES = ("presplit", "giveupafter", "core_workload_insertion")
 _LOAD_THREAD_COUNT = "64"
@@ -94,7 +93,7 @@ class DataPlan:
         """Fill in unset properties from the user's existing tables, on this variant's server or else on another one."""
         values = self._existing_data(case).properties
         for name, text in (self._sizes.get(self.group[case], {}) if values is None else values).items():
-            config = config.with_value(name, text, USER_TABLES_ORIGIN)
+            config = config.with_value(name, text, Origin.USER_TABLES)
         return config
 
     def uses_existing_tables(self, case: SweepCase) -> bool:

@@ -18,6 +18,7 @@ from ycsbpy.commands.find_capacity import build_search_job, capacity_search
 from ycsbpy.config import Config, Placed
 from ycsbpy.config.builtin_workloads import find_builtin_workload
 from ycsbpy.config.masking import MASK, masked, register_secrets, secret_fingerprint
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.drivers.database_names import split_database
 from ycsbpy.drivers.registry import driver_properties
@@ -403,7 +404,7 @@ def _build_case(
     """Build and validate one variant. ``driver_property_names`` names the driver properties of all varied databases."""
     texts = {name: _format_value(value) for name, value in values.items()}
     flags: dict[str, str] = {
-        name: Placed(text, "--vary")
+        name: Placed(text, Origin.VARY_FLAG)
         for name, text in texts.items()
         if name not in (_DATABASE_VARIABLE, _FILE_VARIABLE) and not name.startswith(_ENV_PREFIX)
     }
@@ -462,7 +463,7 @@ def _build_validated_job(database: str, config: Config, options: SweepOptions) -
     for name in ("shard", "startat", *(("target", "stages") if options.capacity else ())):
         if not config.is_default(name):
             raise config.error(name, f"cannot be set for a sweep{' with --capacity' * options.capacity}")
-    if options.workers is not None and workers_setting(config) and config.origin(WORKERS_PROPERTY) == "--vary":
+    if options.workers is not None and workers_setting(config) and config.origin(WORKERS_PROPERTY) is Origin.VARY_FLAG:
         raise config.error(WORKERS_PROPERTY, "--workers would replace each of its values; leave that flag out")
     if not config.integer("recordcount"):  # the table's manifest may supply it
         config = config.with_value("recordcount", "1000", "the sweep")

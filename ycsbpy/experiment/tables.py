@@ -7,9 +7,10 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ycsbpy.commands.drop import drop
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
-from ycsbpy.experiment.data_plan import USER_TABLES_ORIGIN, DataPlan, config_for_load, without_read_only
+from ycsbpy.experiment.data_plan import DataPlan, config_for_load, without_read_only
 from ycsbpy.experiment.existing_data import check_table_names_unused, has_table
 from ycsbpy.jobs.build import LoadComplete, build_resume_job
 from ycsbpy.jobs.execute import exit_error
@@ -103,7 +104,7 @@ class SweepTables:
         names = sorted(lifecycle_for(config).tables)
         line = f"using your {printable(', '.join(names), 400) or _tables_text(case, config.text('table'))}"
         if size := {
-            name: text for name, text in config.everything().items() if config.origin(name) == USER_TABLES_ORIGIN
+            name: text for name, text in config.everything().items() if config.origin(name) is Origin.USER_TABLES
         }:
             line += f" with {printable(variant_name(size), 400)}"
         self._notify(

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.property_class import Section
 from ycsbpy.config.shard import MAX_SHARDS
 from ycsbpy.errors import ClusterError, UsageError
@@ -183,16 +184,16 @@ def _adjust_job_for_workers(job: Job, count: int, workers_spec: str) -> Job:
     """Return the job with at least one client per process, and with its ``workers`` property matching the flag."""
     config, clients = job.config, max(count, job.settings.threadcount)
     if clients > job.settings.threadcount:
-        config = config.with_value("threadcount", str(clients), "--workers")
+        config = config.with_value("threadcount", str(clients), Origin.WORKERS_FLAG)
     if workers_setting(config) not in (None, workers_spec):
-        config = config.with_value(WORKERS_PROPERTY, AUTO if workers_spec == AUTO else str(count), "--workers")
+        config = config.with_value(WORKERS_PROPERTY, AUTO if workers_spec == AUTO else str(count), Origin.WORKERS_FLAG)
     return replace(job, config=config, settings=replace(job.settings, threadcount=clients))
 
 
 def _config_for_workers(job: Job) -> Config:
     """Return the configuration to send to workers. It omits the parent's tasks: dropping the table, output files and
     SLOs."""
-    config = job.config.with_value("seed", str(job.seed), "--workers")
+    config = job.config.with_value("seed", str(job.seed), Origin.WORKERS_FLAG)
     outputs = [name for name, entry in config.properties.items() if entry.section is Section.MEASUREMENT]
     config = config.without(*outputs, "startat", "slo", "slo.abort")
     return config.without("dropdata") if job.drops_table else config

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from ycsbpy import errors
 from ycsbpy.config.masking import register_secrets
+from ycsbpy.config.origins import Origin
 from ycsbpy.errors import RunError, UsageError, YcsbpyError
 from ycsbpy.fleet import messages
 from ycsbpy.fleet.packed_histograms import pack_series
@@ -110,7 +111,7 @@ class Worker:
         WORKERS.set(assignment.shard.count)
         WORKERS_ON_HOST.set(assignment.workers_on_host)
         spec = _unpack_job(assignment)
-        config = spec.config.with_value("shard", str(assignment.shard), "--workers")
+        config = spec.config.with_value("shard", str(assignment.shard), Origin.WORKERS_FLAG)
         job = Job.from_config(spec.command, spec.database, config, workload=spec.workload, paced=spec.is_search)
         job = replace(job, settings=replace(job.settings, interval_seconds=0.0), phase_runner=self._reporter.run_phase)
         job = replace(job, needs_existing_data=spec.existing_data, skipped_records=spec.skipped_records)

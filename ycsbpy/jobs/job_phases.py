@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import SystemClock
-from ycsbpy.config.resume_origin import RESUME_ORIGIN
+from ycsbpy.config.origins import Origin
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.errors import (
     ClusterError,
@@ -184,7 +184,7 @@ async def _rewrite_lost_records(
     running.warn(f"--resume: {repair.lost}; the load writes {'it' if repair.lost.missing == 1 else 'them'} again first")
     for config in repair.loads:
         if not running.stop.reason:
-            load = Job.from_config("load", job.database, config.with_value("seed", str(job.seed), RESUME_ORIGIN))
+            load = Job.from_config("load", job.database, config.with_value("seed", str(job.seed), Origin.RESUME))
             seed_values(load, load.workload)
             plan = replace(phase_plans(load, load_first=False)[-1], seconds=None, interval=0.0, slos=())
             await _run_unmeasured(running, plan, load.workload, driver, clock)

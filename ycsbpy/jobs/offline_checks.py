@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
 from ycsbpy.config.no_effect_warnings import no_effect_warning
-from ycsbpy.config.resume_origin import set_by_resume
+from ycsbpy.config.origins import is_resume_origin
 from ycsbpy.drivers.capabilities import JobIntent, capabilities_of
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.history.recorder import check_recordable
@@ -104,7 +104,7 @@ def job_intent(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
         max_record_bytes=settings.largest_record if settings else 0,
         warn=warn,
         max_key_bytes=_max_key_length(settings) if settings else 0,
-        resumes=set_by_resume(job.config, "insertstart"),
+        resumes=is_resume_origin(job.config.origin("insertstart")),
         verifies=job.needs_existing_data,
         database=job.database,
     )

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config import Rank
 from ycsbpy.config.builtin_workloads import builtin_scenario_paths
-from ycsbpy.config.config import URL_SCHEME_ORIGIN
 from ycsbpy.config.masking import MASK
+from ycsbpy.config.origins import FileOrigin, Origin
 from ycsbpy.config.property_class import Section
 from ycsbpy.drivers.capabilities import capabilities_of
 from ycsbpy.drivers.leader_reads import force_leader_reads
@@ -101,15 +101,16 @@ def _verify_command(job: Job, document: Document) -> str:
         return ""
     models = {str(path): name for name, path in builtin_scenario_paths().items()}
     args = ["ycsbpy", "verify", "data", job.database]
-    user_origins = " ".join(config.origin(name) for name in config.settings if config.rank(name) == Rank.USER)
+    user_origins = [config.origin(name) for name in config.settings if config.rank(name) == Rank.USER]
+    user_files = {origin.path for origin in user_origins if isinstance(origin, FileOrigin)}
     for file in config.files:
-        if file not in user_origins:  # every command reads the user's settings file anyway
+        if file not in user_files:  # every command reads the user's settings file anyway
             args += ["-P", models.get(file, file.removeprefix(f"{Path.cwd()}/"))]
     secrets = []
     for name, text in config.non_default().items():
         is_for_runs = config.properties[name].section in _RUN_ONLY_SECTIONS or name.startswith("weight.")
         is_derived = config.settings[name]._is_derived  # noqa: SLF001  the command finds such a value again
-        is_in_command = config.rank(name) >= Rank.OPTION or config.origin(name) == URL_SCHEME_ORIGIN
+        is_in_command = config.rank(name) >= Rank.OPTION or config.origin(name) is Origin.URL_SCHEME
         if not is_in_command or is_for_runs or is_derived:
             continue
         if text == MASK:

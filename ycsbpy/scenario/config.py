@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from ycsbpy.config.builtin_workloads import SYSBENCH_TESTS, is_script
 from ycsbpy.config.config import Config, Rank, Setting, load_config, make_config
 from ycsbpy.config.no_effect_warnings import no_effect_warning
+from ycsbpy.config.origins import Origin, is_origin
 from ycsbpy.config.property_class import Property, Section
 from ycsbpy.config.values import Kind, format_value, printable
 from ycsbpy.errors import PropertyError, UsageError
@@ -21,7 +22,7 @@ from ycsbpy.scenario.builtin_identity import (
     find_builtin_identity,
 )
 from ycsbpy.scenario.definition import DEFAULT_TXN_RETRIES, Step, validate_transaction_mode, validate_weight
-from ycsbpy.scenario.load_config import DEFAULT_BATCH_SIZE_ORIGIN, LoadConfig
+from ycsbpy.scenario.load_config import LoadConfig
 from ycsbpy.scenario.script import Script, check_no_script_is_loading, load_scenario
 from ycsbpy.scenario.signatures import check_signature
 from ycsbpy.scenario.step_executor import bind_parameters, call_sync_step
@@ -36,8 +37,6 @@ if TYPE_CHECKING:
 
 __all__ = ["ScenarioConfig", "load_config_with_scenario", "upgrade_stored_settings"]
 
-_SCENARIO_ORIGIN = "the scenario"
-"""The origin label of settings whose value comes from the scenario."""
 _UNSUPPORTED_PROPERTIES = {
     "workload": "the scenario is the workload",
     "batch.size": "a scenario makes its own batches, with get_many and put_many",
@@ -71,7 +70,7 @@ class ScenarioConfig(LoadConfig):
         return _with_computed_transactions(traits.without_unused_steps(scenario, self), self)
 
     def is_example(self, name: str) -> bool:
-        return self.origin(name) in (_SCENARIO_ORIGIN, DEFAULT_BATCH_SIZE_ORIGIN)
+        return is_origin(self.origin(name), Origin.SCENARIO, Origin.DEFAULT_BATCH_SIZE)
 
     def table_properties(self) -> Sequence[str]:
         scenario = self.scenario
@@ -144,7 +143,7 @@ class ScenarioConfig(LoadConfig):
                 no_effect_warning("batch.size", "it is for the scenario's load")
             )
         if command == "load" and not self.was_set("batch.size"):
-            return config.with_value("batch.size", str(self.default_batch_size()), DEFAULT_BATCH_SIZE_ORIGIN)
+            return config.with_value("batch.size", str(self.default_batch_size()), Origin.DEFAULT_BATCH_SIZE)
         return config
 
     def make_workload(self, seed: int) -> ScenarioWorkload:
@@ -257,7 +256,7 @@ def _with_defaults(config: Config, scenario: Scenario, extra: Sequence[Property]
     except PropertyError as error:
         raise PropertyError(error.name, error.reason, f"scenario {scenario.name}") from None
     settings = {
-        name: Setting(defaults.value(name), _SCENARIO_ORIGIN, Rank.FILE)
+        name: Setting(defaults.value(name), Origin.SCENARIO, Rank.FILE)
         for name in config.settings.keys() & defaults.settings.keys()
         if defaults.was_set(name) and config.rank(name) < Rank.FILE
     }
@@ -271,7 +270,7 @@ def _with_computed_weights(config: Config, scenario: Scenario) -> Config:
         if step.weight_function is not None and not config.was_set(f"weight.{name}"):
             weight = validate_weight(call_sync_step(step.weight_function, scenario, config), name)
             if weight != step.weight:
-                weights[f"weight.{name}"] = Setting(weight, _SCENARIO_ORIGIN, Rank.FILE)
+                weights[f"weight.{name}"] = Setting(weight, Origin.SCENARIO, Rank.FILE)
     return replace(config, settings={**config.settings, **weights})
 
 
@@ -309,7 +308,7 @@ def _config_warnings(config: Config, scenario: Scenario) -> list[str]:
     arguments = set(scenario._argument_names([*scenario.steps, *_count_and_table_functions(scenario)]))  # noqa: SLF001  ours
     used = _SUPPORTED_PROPERTIES | arguments
     has_custom_counts = scenario.load_steps and all(step.count is not None for step in scenario.load_steps)
-    if has_custom_counts and "recordcount" not in arguments and config.origin("recordcount") != _SCENARIO_ORIGIN:
+    if has_custom_counts and "recordcount" not in arguments and config.origin("recordcount") is not Origin.SCENARIO:
         used -= {"recordcount"}
     unused = [
         name

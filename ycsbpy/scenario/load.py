@@ -10,9 +10,10 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.resume_origin import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR, RESUME_REWRITE_ORIGIN
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.drivers.capabilities import capabilities_of
+from ycsbpy.drivers.transient_errors import NOT_IDEMPOTENT_ERROR, READ_MODIFY_WRITE_ERROR
 from ycsbpy.errors import ClusterError
 from ycsbpy.measure.load_steps import LoadStepSize, operations_to_records
 from ycsbpy.ops import Operation, Outcome, Phase
@@ -216,7 +217,7 @@ class ScenarioLoad(ScenarioWorkload):
         scenario_tables = capabilities_of(driver).scenario_tables
         if self.scenario.loads_in_blocks and scenario_tables is not None:
             await self._prepare_batches(scenario_tables(driver))
-        if self.config.origin("insertcount") == RESUME_REWRITE_ORIGIN:
+        if self.config.origin("insertcount") is Origin.RESUME_REWRITE:
             self._is_idempotent = (
                 await scenario_tables(driver).idempotency_predicate() if scenario_tables else lambda _: False
             )

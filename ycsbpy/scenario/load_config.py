@@ -6,7 +6,7 @@ from abc import abstractmethod
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.resume_origin import set_by_resume
+from ycsbpy.config.origins import Origin, is_resume_origin
 from ycsbpy.errors import UsageError
 from ycsbpy.workload.registry import ConfigWithWorkload
 
@@ -17,12 +17,8 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.load_steps import NumberedStep
     from ycsbpy.scenario.script import Script
 
-__all__ = ["DEFAULT_BATCH_SIZE_ORIGIN", "DETECTED_SIZE_ORIGIN", "LoadConfig"]
+__all__ = ["LoadConfig"]
 
-DEFAULT_BATCH_SIZE_ORIGIN = "the size of the load"
-"""The origin label of a ``batch.size`` that was chosen automatically."""
-DETECTED_SIZE_ORIGIN = "the contents of the tables"
-"""The origin label of settings that the scenario's ``find_size`` function read from existing tables."""
 _CLIENTS_WITH_FULL_BATCHES = 16
 """Above this many clients, batches shrink to as little as a tenth of their declared size. Otherwise the rows in flight
 would take gigabytes, and the batches would time out."""
@@ -66,7 +62,9 @@ class LoadConfig(ConfigWithWorkload):
 
     def has_explicit_batch_size(self) -> bool:
         """Whether the user or the scenario's properties have set ``batch.size``."""
-        return self.origin("batch.size") != DEFAULT_BATCH_SIZE_ORIGIN and not set_by_resume(self, "batch.size")
+        return self.origin("batch.size") is not Origin.DEFAULT_BATCH_SIZE and not is_resume_origin(
+            self.origin("batch.size")
+        )
 
     def default_batch_size(self) -> int:
         """Return the default ``batch.size``, which is the largest batch size among the load steps."""
@@ -104,10 +102,10 @@ class LoadConfig(ConfigWithWorkload):
         return self.scenario._traits.find_size is not None  # noqa: SLF001  ours
 
     def has_detected_size(self) -> bool:
-        return any(self.origin(name) == DETECTED_SIZE_ORIGIN for name in self.settings)
+        return any(self.origin(name) is Origin.DETECTED_SIZE for name in self.settings)
 
     def is_resumed_load(self) -> bool:
-        return set_by_resume(self, "insertstart")
+        return is_resume_origin(self.origin("insertstart"))
 
     def _format_load_position(self, number: int) -> str:
         if not self.has_sequential_steps:
@@ -138,7 +136,9 @@ class LoadConfig(ConfigWithWorkload):
     def partial_load_property(self) -> str:
         """Return the property that makes this a partial load (``shard``, ``insertstart`` or ``insertcount``), or an
         empty string."""
-        if self.value("shard") not in (None, "0/1") and self.origin("shard") != "--workers":
+        if self.value("shard") not in (None, "0/1") and self.origin("shard") is not Origin.WORKERS_FLAG:
             return "shard"
         names = ("insertstart", "insertcount")
-        return next((name for name in names if not self.is_default(name) and not set_by_resume(self, name)), "")
+        return next(
+            (name for name in names if not self.is_default(name) and not is_resume_origin(self.origin(name))), ""
+        )

@@ -5,10 +5,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import format_value
 from ycsbpy.errors import RunError
 from ycsbpy.scenario.hooks import call_hook_with_db, unmeasured_db
-from ycsbpy.scenario.load_config import DETECTED_SIZE_ORIGIN
 from ycsbpy.scenario.traits import external_tables_parameter
 
 if TYPE_CHECKING:
@@ -39,6 +39,6 @@ async def with_detected_size(config: LoadConfig, driver: DriverBase) -> Config:
     values = {name: format_value(value) for name, value in found.items() if name not in given}
     completed: Config = config
     for name, text in values.items():
-        completed = completed.with_value(name, text, DETECTED_SIZE_ORIGIN)
+        completed = completed.with_value(name, text, Origin.DETECTED_SIZE)
     used = ", ".join(f"{name}={text}" for name, text in values.items())
     return completed.with_warning(f"using {used}, as found in the tables") if values else config

@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, cast
 
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import format_value, printable
 from ycsbpy.errors import UsageError
 from ycsbpy.scenario.step_executor import call_sync_step, table_names
@@ -29,8 +30,6 @@ __all__ = [
     "validation_warnings",
     "without_unused_steps",
 ]
-
-_PARTIAL_LOAD_ORIGIN = "a load in parts"
 
 
 def external_tables_parameter(scenario: Scenario, config: Config) -> str:
@@ -88,7 +87,7 @@ def for_partial_load(config: LoadConfig) -> Config:
     values = {name: format_value(value) for name, value in declared.items() if not config.was_set(name)}
     adapted: Config = config
     for name, text in values.items():
-        adapted = adapted.with_value(name, text, _PARTIAL_LOAD_ORIGIN)
+        adapted = adapted.with_value(name, text, Origin.PARTIAL_LOAD)
     used = ", ".join(f"{name}={text}" for name, text in values.items())
     return adapted.with_warning(f"a load in parts uses {used}; to keep the defaults, load with --workers")
 
@@ -96,7 +95,7 @@ def for_partial_load(config: LoadConfig) -> Config:
 def partial_load_parameters(config: Config) -> list[str]:
     """Return the parameters that ``for_partial_load`` has set. They need not match those of an existing table, because
     their values work with every completely loaded table."""
-    return [name for name in config.settings if config.origin(name) == _PARTIAL_LOAD_ORIGIN]
+    return [name for name in config.settings if config.origin(name) is Origin.PARTIAL_LOAD]
 
 
 def validation_warnings(config: LoadConfig, command: Command) -> list[str]:

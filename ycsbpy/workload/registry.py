@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.config import Config
+from ycsbpy.config.origins import Origin, is_origin
 from ycsbpy.errors import UsageError, did_you_mean
 from ycsbpy.garbage import restore_gc_for_user_code
 from ycsbpy.workload.base import Workload
@@ -28,8 +29,6 @@ __all__ = ["CLOSED_ECONOMY", "CORE_NAMES", "ConfigWithWorkload", "make_workload"
 CORE_NAMES = ("core", "site.ycsb.workloads.CoreWorkload", "com.yahoo.ycsb.workloads.CoreWorkload")
 CLOSED_ECONOMY = "closedeconomy"
 ENTRY_POINT_GROUP = "ycsbpy.workloads"
-COMMAND_LINE_ORIGINS = ("-p", "--vary")
-"""The origins of properties that were set on the command line."""
 
 
 class ConfigWithWorkload(Config, ABC):
@@ -120,7 +119,7 @@ def _import_workload_class(name: str, origin: str) -> type[Workload]:
     try:
         if ":" in name:
             module, _, attribute = name.partition(":")
-            with _cwd_on_import_path() if origin in COMMAND_LINE_ORIGINS else nullcontext():
+            with _cwd_on_import_path() if is_origin(origin, Origin.PROPERTY_FLAG, Origin.VARY_FLAG) else nullcontext():
                 workload = getattr(import_module(module), attribute)
         else:
             points = [point for point in entry_points(group=ENTRY_POINT_GROUP) if point.name == name]

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from pymongo import ReadPreference
 from pymongo.errors import InvalidName, OperationFailure
 
-from ycsbpy.config.config import URL_ORIGIN
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.connections import one_line_message
 from ycsbpy.databases.mongodb.connector import LOCAL_READ_CONCERN
@@ -66,7 +66,7 @@ class DatabaseLocator:
         self._url_database = client.get_default_database(self.default.name).name
         self._db_was_set = config.was_set("mongodb.db")
         self.must_search_admin = (
-            self._url_database == ADMIN_DB != self.default.name and config.origin("mongodb.url") == URL_ORIGIN
+            self._url_database == ADMIN_DB != self.default.name and config.origin("mongodb.url") is Origin.URL
         )
         self._tables_in_admin: set[str] = set()
         self._privileges: list[Document] = []

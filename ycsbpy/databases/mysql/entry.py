@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.config import URL_ORIGIN
+from ycsbpy.config.origins import Origin
 from ycsbpy.databases.sql.urls import read_url
 from ycsbpy.drivers.server_entry import ServerEntry, UrlSyntax
 from ycsbpy.errors import UsageError
@@ -22,7 +22,7 @@ def _read_mysql_url(url: DatabaseUrl) -> dict[str, str]:
     addresses = url.address.split(",")
     values = read_url(url, addresses)
     if len(addresses) > 1:
-        raise UsageError(f"{URL_ORIGIN}: takes only one host; for several, add -p tidb.instances=HOST:PORT,HOST:PORT")
+        raise UsageError(f"{Origin.URL}: takes only one host; for several, add -p tidb.instances=HOST:PORT,HOST:PORT")
     return {
         f"session.{name}" if name.startswith(_SESSION_VARIABLE_PREFIXES) else name: value
         for name, value in values.items()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.config import URL_ORIGIN
+from ycsbpy.config.origins import Origin
 from ycsbpy.databases.postgres import libpq
 from ycsbpy.databases.sql.urls import read_url
 from ycsbpy.drivers.server_entry import ServerEntry, UrlSyntax
@@ -26,7 +26,7 @@ def _read_postgresql_url(url: DatabaseUrl) -> dict[str, str]:
     if "requiressl" in values:
         values.setdefault("sslmode", "require" if values["requiressl"].startswith("1") else "prefer")
         del values["requiressl"]
-    return {"host": ""} | libpq.merge_ports_into_hosts(values, URL_ORIGIN)
+    return {"host": ""} | libpq.merge_ports_into_hosts(values, Origin.URL)
 
 
 POSTGRESQL = ServerEntry(

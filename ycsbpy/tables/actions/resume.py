@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.resume_origin import RESUME_ORIGIN, RESUME_REWRITE_ORIGIN
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.settings import RunSettings
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
@@ -85,7 +85,7 @@ def _config_from_resume_point(
     if resume_point.may_rewrite and not config.boolean("force"):
         if table.manifest is not None and table.manifest.seed not in (None, config.value("seed")):
             raise _resume_error(config, f"was loaded with the seed {table.manifest.seed}; {_OMIT_SETTING_ADVICE}")
-        continued = continued.with_value("insertcount", str(this_part.end - first), RESUME_REWRITE_ORIGIN)
+        continued = continued.with_value("insertcount", str(this_part.end - first), Origin.RESUME_REWRITE)
     return continued.with_warning(_RESTART_WARNING) if this_part.first == first < start else continued
 
 
@@ -104,7 +104,7 @@ def _with_manifest(config: Config, manifest: Manifest) -> Config:
     if is_explicit(config, "recordcount"):
         del values["recordcount"]
     if config.value("seed") is None and manifest.seed is not None:
-        config = config.with_value("seed", str(manifest.seed), RESUME_ORIGIN)
+        config = config.with_value("seed", str(manifest.seed), Origin.RESUME)
     return manifest.apply_values(config, values, _OMIT_SETTING_ADVICE)
 
 
@@ -121,7 +121,7 @@ def _with_checkpoint_range(config: Config, matching_parts: list[LoadPart], parts
     end = LoadPart.from_config(config).end
     latest = max((part for part in matching_parts if part.end == end), key=lambda part: part.next, default=None)
     if latest is not None and not is_explicit(config, "batch.size"):
-        config = config.with_value("batch.size", str(latest.batch), RESUME_ORIGIN)
+        config = config.with_value("batch.size", str(latest.batch), Origin.RESUME)
     return config
 
 
@@ -185,8 +185,8 @@ def _round_start(part: LoadPart, record: int) -> int:
 
 
 def _with_record_range(config: Config, first: int, end: int) -> Config:
-    config = config.with_value("insertstart", str(first), RESUME_ORIGIN)
-    return config.with_value("insertcount", str(end - first), RESUME_ORIGIN)
+    config = config.with_value("insertstart", str(first), Origin.RESUME)
+    return config.with_value("insertcount", str(end - first), Origin.RESUME)
 
 
 def _resume_error(config: Config, reason: str) -> UsageError:

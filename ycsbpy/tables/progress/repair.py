@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.resume_origin import RESUME_ORIGIN
+from ycsbpy.config.origins import Origin
 from ycsbpy.config.settings import is_cache
 from ycsbpy.config.shard import UNSHARDED, Shard
 from ycsbpy.ops import Phase
@@ -93,5 +93,5 @@ def _repair_load_config(config: Config, part: LoadPart, records: range, min_reco
     if part.shards == 1 or start < min_record:
         start, shard = records.start, UNSHARDED
     for name, value in {"insertstart": start, "insertcount": records.stop - start, "shard": shard}.items():
-        config = config.with_value(name, str(value), RESUME_ORIGIN)
+        config = config.with_value(name, str(value), Origin.RESUME)
     return config

@@ -1,0 +1,67 @@
+"""The origins of settings that affect the program's logic.
+
+``Config.origin`` returns a label for messages, such as ``workloada:12``. A label that code must recognise is a member
+of ``Origin`` or a ``FileOrigin``. Compare members with ``is`` and read fields, so that any label can be reworded.
+"""
+
+from __future__ import annotations
+
+from enum import StrEnum, unique
+from typing import Self
+
+__all__ = ["FileOrigin", "Origin", "builtin_workload_of", "is_origin", "is_resume_origin"]
+
+
+@unique
+class Origin(StrEnum):
+    """Where a setting came from. The value is the label that messages show."""
+
+    PROPERTY_FLAG = "-p"
+    VARY_FLAG = "--vary"
+    WORKERS_FLAG = "--workers"
+    PYTHON_ARGUMENT = "argument"
+    URL = "the URL"
+    URL_SCHEME = "the URL's scheme"
+    """A default that the scheme of a database URL implies. Any user setting overrides it."""
+    SCENARIO = "the scenario"
+    DEFAULT_BATCH_SIZE = "the size of the load"
+    """A ``batch.size`` that was chosen automatically."""
+    DETECTED_SIZE = "the contents of the tables"
+    """A value that the scenario's ``find_size`` function read from existing tables."""
+    PARTIAL_LOAD = "a load in parts"
+    """A default that applies because the load is split among several commands."""
+    USER_TABLES = "your tables"
+    """A value that a sweep took from tables which the user had already loaded."""
+    RESUME = "--resume"
+    """A value that a resumed load restored from its checkpoint."""
+    RESUME_REWRITE = "--resume, which repeats records"
+    """The ``insertcount`` of a resumed scenario load that rewrites records which may already exist."""
+
+
+class FileOrigin(str):
+    """The label of a property file or of one of its lines, together with the identity of that file."""
+
+    __slots__ = ("builtin_workload", "path")
+    path: str
+    builtin_workload: str
+    """The name of the built-in workload; empty for a user's file."""
+
+    def __new__(cls, label: str, path: str = "", builtin_workload: str = "") -> Self:
+        origin = super().__new__(cls, label)
+        origin.path, origin.builtin_workload = path, builtin_workload
+        return origin
+
+
+def is_origin(origin: str, *members: Origin) -> bool:
+    """Return whether ``origin`` is one of the members. A string that only has the same text does not count."""
+    return isinstance(origin, Origin) and origin in members
+
+
+def is_resume_origin(origin: str) -> bool:
+    """Return whether a resumed load has set the value."""
+    return is_origin(origin, Origin.RESUME, Origin.RESUME_REWRITE)
+
+
+def builtin_workload_of(origin: str) -> str:
+    """Return the name of the built-in workload that set a value, or an empty string."""
+    return origin.builtin_workload if isinstance(origin, FileOrigin) else ""
