@@ -77,6 +77,19 @@ class Result(NamedTuple):
     keys: Sequence[bytes] | None = None
 
 
+_RAISED_PREFIX = "raised_"
+
+
+def raised_error_name(class_name: str) -> str:
+    """Return the ``Result.error`` for a Python exception of this class, such as ``raised_KeyError``."""
+    return _RAISED_PREFIX + class_name
+
+
+def is_raised_error(name: str) -> bool:
+    """Whether a ``Result.error`` stands for a Python exception."""
+    return name.startswith(_RAISED_PREFIX)
+
+
 class Phase(enum.IntEnum):
     """A phase of a job: the load inserts the records, the run is measured, and the warm-up is an unmeasured run.
 

@@ -17,7 +17,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.problems import Problem, ProblemCause, ProblemKind, make_problem
-from ycsbpy.ops import Result
+from ycsbpy.ops import Result, is_raised_error
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -127,7 +127,7 @@ def _auto_increment_hint(errors: Iterable[ErrorCount], *, is_load: bool) -> str:
 
 def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> list[str]:
     """Return the statements that failed at an error's source line, most frequent first; none for a Python exception."""
-    if error.kind not in calls or error.error.startswith("raised_"):
+    if error.kind not in calls or is_raised_error(error.error):
         return []
     statements, location = calls[error.kind].statements, error.example.partition(": ")[0]
     failed = {text: counts for text, counts in statements.items() if counts.failed and text != OTHER_STATEMENTS}

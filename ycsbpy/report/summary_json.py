@@ -21,6 +21,7 @@ from ycsbpy.measure.script_errors import filter_script_errors
 from ycsbpy.measure.summary import TOTAL, LatencyStats, Series, Summary
 from ycsbpy.measure.window_stats import WindowStats
 from ycsbpy.measure.windows import Window, WindowLog
+from ycsbpy.ops import is_raised_error
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -80,7 +81,7 @@ def _infer_legacy_script_errors(summary: Summary) -> Summary:
     errors = []
     for error in summary.errors:
         is_quoted = bool(error.example) and any(text.startswith(error.example) for text in quotes)
-        is_exception = error.kind in summary.calls and error.error.startswith("raised_")
+        is_exception = error.kind in summary.calls and is_raised_error(error.error)
         errors.append(replace(error, is_mistake=is_quoted or is_exception))
     return replace(summary, errors=tuple(errors))
 

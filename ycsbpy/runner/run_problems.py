@@ -34,7 +34,7 @@ from ycsbpy.measure.script_errors import (
 )
 from ycsbpy.measure.stalls import stall_warning, total_stall_ns
 from ycsbpy.measure.summary import TOTAL, Accounting
-from ycsbpy.ops import OpKind, Phase
+from ycsbpy.ops import OpKind, Phase, is_raised_error
 from ycsbpy.processes.cpus import usable_cores
 from ycsbpy.runner.client_estimate import has_slow_writes, is_unsteady, records_per_call, too_few_clients
 from ycsbpy.runner.contention import describe_contention
@@ -316,7 +316,7 @@ def _advice_on_conflict(name: str, calls: CallCounts | None) -> str:
 
 
 def _is_scenario_exception(error: ErrorCount) -> bool:
-    return error.is_mistake and error.error.startswith("raised_")
+    return error.is_mistake and is_raised_error(error.error)
 
 
 def _server_event_problems(summary: Summary) -> list[Problem]:

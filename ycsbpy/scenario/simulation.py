@@ -18,7 +18,7 @@ from ycsbpy.drivers.access import unsupported_call_error
 from ycsbpy.drivers.memory import MemoryDriver
 from ycsbpy.drivers.sessions import NO_KEY_VALUE_API_MESSAGE
 from ycsbpy.errors import NotSupportedError
-from ycsbpy.ops import Operation, Outcome, Phase, Result
+from ycsbpy.ops import Operation, Outcome, Phase, Result, raised_error_name
 from ycsbpy.scenario.missing_awaits import detect_missing_awaits
 from ycsbpy.scenario.step_executor import StepExecutor, bind_parameters, make_table_handle
 from ycsbpy.scenario.traits import for_each_arguments
@@ -38,10 +38,10 @@ _MAX_WRITTEN_BYTES = 1 << 26
 _SERVER_ONLY_APIS = ("sql", "command")
 ALL_APIS = frozenset({"keys", *_SERVER_ONLY_APIS})
 _DEFINITE_SCRIPT_ERRORS = (
-    "raised_NameError",
-    "raised_MissingAwaitError",
-    "raised_NotSupportedError",
-    "raised_UsageError",
+    raised_error_name("NameError"),
+    raised_error_name("MissingAwaitError"),
+    raised_error_name("NotSupportedError"),
+    raised_error_name("UsageError"),
 )
 """Script errors that would occur regardless of the server's responses."""
 
