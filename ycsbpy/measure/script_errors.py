@@ -11,8 +11,9 @@ import linecache
 import re
 from collections import Counter
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
+from ycsbpy.config.masking import safe_text
 from ycsbpy.config.values import printable
 from ycsbpy.errors import RunError
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
@@ -53,15 +54,38 @@ class ScriptErrorResult(Result):
     __slots__ = ()
 
 
+class _Bug(NamedTuple):
+    """A script error's message, and the statement that failed, if any."""
+
+    message: str
+    statement: str
+
+    @classmethod
+    def from_summary(cls, summary: Summary, error: ErrorCount) -> _Bug:
+        message = error.example + _auto_increment_hint([error], is_load=summary.phase == "load")
+        return cls(message, next(iter(_failed_statements(summary.calls, error)), ""))
+
+    @classmethod
+    def from_stored_text(cls, text: str) -> _Bug:
+        """Reverse ``text`` for a problem without a summary. A sweep stores only the problem of a failed run."""
+        message, _, statement = text.partition(_STATEMENT_SEPARATOR)
+        return cls(message, statement)
+
+    @property
+    def text(self) -> str:
+        """The bug in one line, for ``Problem.text``."""
+        return self.message + _STATEMENT_SEPARATOR + self.statement if self.statement else self.message
+
+
 class ScriptError(RunError):
     """An error that shows a scenario's bugs as a compiler does: location and message, with the statement below.
 
-    Source lines are looked up in ``files``, the job's input files.
+    Source lines are looked up in ``files``, the job's input files. ``phases`` supply the messages and statements.
     """
 
-    def __init__(self, problems: Iterable[Problem], files: Sequence[str] = ()) -> None:
+    def __init__(self, problems: Iterable[Problem], files: Sequence[str] = (), phases: Iterable[Summary] = ()) -> None:
         self.problems = tuple(problems)
-        super().__init__("\n".join(_format_with_source_line(problem.text, files) for problem in self.problems))
+        super().__init__("\n".join(_format_with_source_line(bug, files) for bug in _bugs_of(self.problems, phases)))
 
 
 def always_failing_operations(
@@ -86,10 +110,7 @@ def script_error_problems(summary: Summary, names: Iterable[str]) -> list[Proble
     for name in names:
         error = next((one for one in summary.errors if one.kind == name and one.is_mistake), None)
         if error is not None and error.example not in problems:
-            statement = next(iter(_failed_statements(summary.calls, error)), "")
-            text = error.example + _auto_increment_hint([error], is_load=summary.phase == "load")
-            if statement:
-                text += _STATEMENT_SEPARATOR + statement
+            text = _Bug.from_summary(summary, error).text
             kind = ProblemKind.OPERATIONS_FAILED if summary.accounting.failed else ProblemKind.OUTCOME_UNKNOWN
             problems[error.example] = make_problem(kind, text, RunError.exit_code, cause=ProblemCause.MISTAKE)
     return list(problems.values())
@@ -129,16 +150,32 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
     """Return the statements that failed at an error's source line, most frequent first; none for a Python exception."""
     if error.kind not in calls or is_raised_error(error.error):
         return []
-    statements, location = calls[error.kind].statements, error.example.partition(": ")[0]
+    statements, location = calls[error.kind].statements, _source_location(error.example)
     failed = {text: counts for text, counts in statements.items() if counts.failed and text != OTHER_STATEMENTS}
     at_location = [text for text, counts in failed.items() if location in counts.places]
     return sorted(at_location or failed, key=lambda text: -failed[text].failed)
 
 
-def _format_with_source_line(text: str, files: Sequence[str]) -> str:
+def _bugs_of(problems: Iterable[Problem], phases: Iterable[Summary]) -> list[_Bug]:
+    """Return the bug that each problem reports, with secrets masked."""
+    bugs = (_Bug.from_summary(phase, error) for phase in phases for error in phase.errors if error.is_mistake)
+    masked = (_Bug(safe_text(bug.message), safe_text(bug.statement)) for bug in bugs)
+    by_text = {bug.text: bug for bug in masked}
+    return [by_text.get(problem.text) or _Bug.from_stored_text(problem.text) for problem in problems]
+
+
+def _source_location(message: str) -> str:
+    """Return the ``file:line`` with which a script error's message begins; other text if it has no location.
+
+    Reports store the location only as part of ``ErrorCount.example``. Read it only through this function.
+    """
+    return message.partition(": ")[0]
+
+
+def _format_with_source_line(bug: _Bug, files: Sequence[str]) -> str:
     """Format a script error with its source line, or with the failed statement if that line does not contain it."""
-    message, _, statement = text.partition(_STATEMENT_SEPARATOR)
-    file, _, line = message.partition(": ")[0].rpartition(":")
+    message, statement = bug
+    file, _, line = _source_location(message).rpartition(":")
     source = ""
     if line.isdecimal():
         paths = (path for path in files if Path(path).name == file)
