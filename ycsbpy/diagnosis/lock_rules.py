@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from enum import Enum
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -56,27 +57,41 @@ _UNKNOWN_HOLDER_ADVICE = {
 }
 
 
+class _Conflict(Enum):
+    """The kinds of conflict. Each value is the title of the finding."""
+
+    LOCKS = "Locks"
+    CONTENTION = "Contention"
+    DEADLOCKS = "Deadlocks"
+    WRITE_CONFLICTS = "Write conflicts"
+    SERIALIZATION_FAILURES = "Serialization failures"
+
+
 def detect_conflicts(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect operations that wait for locks or are retried after conflicts."""
-    title, facts, advice = _describe_aborts(server)
+    kind, facts, advice = _describe_aborts(server)
     if operation.of("lock_waits") >= NOTABLE_FRACTION * operation.of("lock_waits", "locks") > 0:
         fact, for_locks = _describe_lock_waits(server, operation)
-        title, facts, advice = title or "Locks", [*facts, fact], advice or for_locks
-    if not facts:
+        kind, facts, advice = kind or _Conflict.LOCKS, [*facts, fact], advice or for_locks
+    if kind is None:
         return None
-    if (deadlocks := round(server.counters.of("deadlocks"))) and title in ("Locks", "Contention"):
+    if (deadlocks := round(server.counters.of("deadlocks"))) and kind in (_Conflict.LOCKS, _Conflict.CONTENTION):
         facts.append(f"the server also ended {format_count(deadlocks, 'deadlock')}")
     if holding := _describe_idle_in_transaction(server, operation):
         facts.append(holding)
-        advice = advice if title == "Deadlocks" else "Move that out of the transaction, or before its first lock"
-    return Cause(Finding("conflicts", title, "; ".join(facts), advice or CONTENTION_ADVICE))
+        advice = advice if kind is _Conflict.DEADLOCKS else "Move that out of the transaction, or before its first lock"
+    return Cause(Finding("conflicts", kind.value, "; ".join(facts), advice or CONTENTION_ADVICE))
 
 
 def detect_frequent_aborts(server: ServerMetrics) -> Cause | None:
     """Detect frequent conflicts even when they do not dominate the latency."""
-    title, facts, advice = _describe_aborts(server)
-    finding = Finding("conflicts", title, "; ".join(facts), advice or CONTENTION_ADVICE, server.run.time_in("locks").ns)
-    return Cause(finding) if facts else None
+    kind, facts, advice = _describe_aborts(server)
+    if kind is None:
+        return None
+    finding = Finding(
+        "conflicts", kind.value, "; ".join(facts), advice or CONTENTION_ADVICE, server.run.time_in("locks").ns
+    )
+    return Cause(finding)
 
 
 def may_be_caused_by_slow_calls(server: ServerMetrics, operation: Breakdown) -> bool:
@@ -92,8 +107,8 @@ def _is_held_by_others(server: ServerMetrics, operation: Breakdown) -> bool:
     return server.lock_holder_activity == Activity.FOREIGN or (not server.lock_holder_activity and is_foreign_kind)
 
 
-def _describe_aborts(server: ServerMetrics) -> tuple[str, list[str], str]:
-    """Return a title, evidence and any specific advice if conflicts or deadlocks aborted many attempts."""
+def _describe_aborts(server: ServerMetrics) -> tuple[_Conflict | None, list[str], str]:
+    """Return the kind, evidence and any specific advice if conflicts or deadlocks aborted many attempts."""
     run, counters = server.run, server.counters
     lost = [
         each
@@ -112,7 +127,7 @@ def _describe_aborts(server: ServerMetrics) -> tuple[str, list[str], str]:
         is_frequent or _max_deadlock_wait_ns(server, deadlocks) >= NOTABLE_FRACTION * run.total_service_ns
     ):
         advice = "Let all transactions lock their rows in the same order"
-        return "Deadlocks", [f"the server ended {format_count(deadlocks, 'deadlock')}", *facts], advice
+        return _Conflict.DEADLOCKS, [f"the server ended {format_count(deadlocks, 'deadlock')}", *facts], advice
     if is_frequent and others:
         evidence = format_count(others, "serialization failure") + f" and {format_count(deadlocks, 'deadlock')}" * bool(
             deadlocks
@@ -120,8 +135,8 @@ def _describe_aborts(server: ServerMetrics) -> tuple[str, list[str], str]:
         advice = "Let transactions share fewer rows, use fewer clients, or a lower isolation level if that is safe"
         if counters.is_tidb:
             advice = "Let transactions share fewer rows, use fewer clients, or tidb_txn_mode=pessimistic"
-            return "Write conflicts", [f"TiDB rejected {format_count(others, 'commit')}", *facts], advice
-        return "Serialization failures", [f"the server reported {evidence}", *facts], advice
+            return _Conflict.WRITE_CONFLICTS, [f"TiDB rejected {format_count(others, 'commit')}", *facts], advice
+        return _Conflict.SERIALIZATION_FAILURES, [f"the server reported {evidence}", *facts], advice
     if is_frequent and not lost:
         facts.append(f"{failed:,} of {format_count(run.operations, 'operation')} failed with a conflict")
     repeated = counters.of("conflicts") * server.benchmark_fraction
@@ -129,7 +144,7 @@ def _describe_aborts(server: ServerMetrics) -> tuple[str, list[str], str]:
         MIN_EVENTS, NOTABLE_FRACTION * server.writes * server.records / run.operations
     ):
         facts.append(f"{format_count(server.writes, 'write')} met {repeated:,.0f} write conflicts")
-    return "Contention" if facts else "", facts, ""
+    return _Conflict.CONTENTION if facts else None, facts, ""
 
 
 def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:

@@ -102,6 +102,7 @@ class Timeline:
         self._joining: set[int] = set()
         self._idle_since: float | None = None
         self._last_split_s = float("-inf")
+        self._regions_before_splits = 0
 
     @property
     def samples(self) -> tuple[Sample, ...]:
@@ -170,10 +171,11 @@ class Timeline:
         Regions."""
         last = next((event for event in reversed(self._events) if event.kind == "split"), None)
         if last is not None and after.at_s - self._last_split_s <= SPLIT_GAP_S:
-            words = last.text.rpartition(" ")[0]
-            self._events[self._events.index(last)] = replace(last, text=f"{words} {after.regions}")
+            text = _split_text(self._regions_before_splits, after.regions)
+            self._events[self._events.index(last)] = replace(last, text=text)
         else:
-            self._add_event(Event(after.at_s, "split", f"{format_count(before, 'Region')} split into {after.regions}"))
+            self._regions_before_splits = before
+            self._add_event(Event(after.at_s, "split", _split_text(before, after.regions)))
         self._last_split_s = after.at_s
 
     def _detect_balance_end(self, before: Sample, after: Sample) -> None:
@@ -236,3 +238,7 @@ class PdSampler:
             with suppress(ClusterError):
                 self._timeline.add(fetch_sample(self._pd))
             self._ended.wait(self._interval_s)
+
+
+def _split_text(before: int, after: int) -> str:
+    return f"{format_count(before, 'Region')} split into {after}"

@@ -19,13 +19,21 @@ name."""
 _WORKERS_HELP = "How many worker processes run the scenario if --workers is not given: a number or auto."
 
 
+class _WorkersProperty(Property):
+    """Distinguishes this property from a parameter or a driver's property of the same name."""
+
+    __slots__ = ()
+
+
 def workers_property(*, is_stateless: bool) -> Property:
     """Create the ``workers`` property. It defaults to ``auto`` only for a stateless scenario, because processes do not
     share globals."""
-    return Property(WORKERS_PROPERTY, Kind.TEXT, AUTO if is_stateless else "1", _WORKERS_HELP, affects_result=False)
+    return _WorkersProperty(
+        WORKERS_PROPERTY, Kind.TEXT, AUTO if is_stateless else "1", _WORKERS_HELP, affects_result=False
+    )
 
 
 def workers_setting(config: Config) -> str | None:
     """Return the scenario's ``workers`` setting, a number or ``auto``; ``None`` if there is no such property."""
     entry = config.properties.get(WORKERS_PROPERTY)
-    return config.text(WORKERS_PROPERTY) if entry is not None and entry.meaning == _WORKERS_HELP else None
+    return config.text(WORKERS_PROPERTY) if isinstance(entry, _WorkersProperty) else None

@@ -30,6 +30,7 @@ def one_line_message(error: BaseException) -> str:
 class Connector(ABC, Generic[C]):
     """Opens and closes connections to one database through its client library."""
 
+    address: str
     server_label: str
     """The server's label in messages, such as ``mysql at 127.0.0.1:3306``."""
     seconds: float = 10.0

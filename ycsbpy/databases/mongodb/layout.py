@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.mongodb.databases import first_batch
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 
 __all__ = ["CollectionLayout", "read_layout"]
 
-_NOT_SHARDED = "not sharded, so one shard gets all operations"
 _OPTION_LABELS = {
     "validator": "a validator",
     "clusteredIndex": "clustered",
@@ -42,11 +41,12 @@ class CollectionLayout:
     options: Document = field(default_factory=dict)
     indexes: tuple[str, ...] = ()
     placement: str = ""
+    has_default_placement: bool = True
 
     @property
     def is_default(self) -> bool:
         """Whether the collection has the default layout, so that dropping and reloading it loses nothing."""
-        return not self.options and not self.indexes and self.placement in ("", _NOT_SHARDED)
+        return not self.options and not self.indexes and self.has_default_placement
 
     @property
     def cap_text(self) -> str:
@@ -65,6 +65,14 @@ class CollectionLayout:
         return printable("; ".join(filter(None, parts)), 300)
 
 
+class _Placement(NamedTuple):
+    """How a collection is distributed over shards."""
+
+    text: str = ""
+    is_default: bool = True
+    is_sharded: bool = False
+
+
 async def read_layout(run_command: RunCommand, database: str, table: str) -> CollectionLayout:
     """Read a collection's layout, as far as the user's privileges allow. A missing collection has the default
     layout."""
@@ -72,21 +80,20 @@ async def read_layout(run_command: RunCommand, database: str, table: str) -> Col
     collections = first_batch(listed)
     if listed and not collections:
         return CollectionLayout()
-    placement = (
-        await _describe_sharding(run_command, database, table)
-        if is_router(await run_command("admin", {"isMaster": 1}))
-        else ""
-    )
+    placement = _Placement()
+    if is_router(await run_command("admin", {"isMaster": 1})):
+        placement = await _describe_sharding(run_command, database, table)
     indexes = first_batch(await run_command(database, {"listIndexes": table}))
-    id_indexes = [{"_id": 1}, {"_id": "hashed"}] if placement.startswith("sharded") else [{"_id": 1}]
+    id_indexes = [{"_id": 1}, {"_id": "hashed"}] if placement.is_sharded else [{"_id": 1}]
     return CollectionLayout(
         options=collections[0].get("options", {}) if collections else {},
         indexes=tuple(index["name"] for index in indexes if dict(index["key"]) not in id_indexes),
-        placement=placement,
+        placement=placement.text,
+        has_default_placement=placement.is_default,
     )
 
 
-async def _describe_sharding(run_command: RunCommand, database: str, table: str) -> str:
+async def _describe_sharding(run_command: RunCommand, database: str, table: str) -> _Placement:
     """Describe how a collection is sharded. The role ``readWrite`` can see whether it is, but not the shard key."""
     statistics = await run_command(database, {"collStats": table})
     entries = first_batch(
@@ -94,11 +101,13 @@ async def _describe_sharding(run_command: RunCommand, database: str, table: str)
     )
     entry = entries[0] if entries else {}
     if entry.get("unsplittable"):
-        return "not sharded, but placed on one shard, which gets all operations"
+        return _Placement("not sharded, but placed on one shard, which gets all operations", is_default=False)
     if "sharded" not in statistics and not entry:
-        return "behind a router that does not say whether it is sharded"
+        return _Placement("behind a router that does not say whether it is sharded", is_default=False)
     if not statistics.get("sharded", True):
-        return _NOT_SHARDED
+        return _Placement("not sharded, so one shard gets all operations")
     key = [f"a hashed {name}" if kind == "hashed" else name for name, kind in entry.get("key", {}).items()]
     text = f"sharded by {' and '.join(key)}" if key else "sharded"
-    return f"{text}, on {format_count(len(statistics['shards']), 'shard')}" if "shards" in statistics else text
+    if "shards" in statistics:
+        text += f", on {format_count(len(statistics['shards']), 'shard')}"
+    return _Placement(text, is_default=False, is_sharded=True)

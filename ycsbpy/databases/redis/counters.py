@@ -75,7 +75,7 @@ async def read_redis_stats(
     replies = await asyncio.gather(*(_read_with_timeout(router, master) for master in masters))
     samples, silent = {}, ""
     for master, (info, _) in zip(masters, replies, strict=True):
-        address = master.connector.server_label.removeprefix("redis at ")
+        address = master.connector.address
         if info:
             samples[address] = CounterSample(_parse_counters(info), identity=info.get("run_id", ""))
         else:

@@ -183,7 +183,7 @@ class RedisDriver(Driver):
         return Result(Outcome.OK, {}) if reply else NOT_FOUND_RESULT
 
     def _address(self) -> str:
-        return ",".join(master.connector.server_label.removeprefix("redis at ") for master in self._router.masters())
+        return ",".join(master.connector.address for master in self._router.masters())
 
     def _check_job(self, intent: JobIntent) -> None:
         self._runs_scenario = intent.is_scenario
