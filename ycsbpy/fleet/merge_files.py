@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import reduce
 from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -11,30 +10,27 @@ from ycsbpy.config import PROPERTY_TABLE, make_config
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
+from ycsbpy.fleet.legacy import merge_legacy_reports
 from ycsbpy.fleet.merge import merge_documents
 from ycsbpy.measure.objectives import Objective
-from ycsbpy.measure.problems import ProblemKind, has_problem, make_problem, worst_first
-from ycsbpy.measure.summary import Summary
+from ycsbpy.measure.problems import ProblemKind, has_problem
 from ycsbpy.report.document import read_document
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable
 
     from ycsbpy.report.document import Document
 
 __all__ = ["merge_files"]
 
 _DAY_NS = 86_400 * NS_PER_SECOND
-_NO_TIMELINE_PROBLEM = make_problem(
-    ProblemKind.NO_TIME_LINE, "the seconds of schema 1 have no histograms, so they cannot be merged"
-)
 
 
 def merge_files(paths: Iterable[str]) -> Document:
     """Merge the reports of all load generators of a run. Raises ``UsageError``."""
     documents = {path: read_document(path) for path in paths}
     if all(has_problem(document.problems, ProblemKind.OLD_REPORT) for document in documents.values()):
-        merged = _merge_legacy_reports(documents)
+        merged = merge_legacy_reports(documents)
     else:
         begun = [phase.started_wall_ns for document in documents.values() for phase in document.phases]
         if begun and max(begun) - min(begun) > _DAY_NS:
@@ -55,37 +51,3 @@ def _validate_settings(path: str, document: Document) -> Document:
     except ValueError as error:
         raise UsageError(f"{path}: a setting in it is damaged: {printable(str(error))}") from None
     return replace(document, everything=everything)
-
-
-def _merge_legacy_reports(documents: Mapping[str, Document]) -> Document:
-    """Merge legacy reports (schema 1), which have no shards because each load generator ran a separate command."""
-    (first_path, first), *others = documents.items()
-    if not others:
-        return first
-    phases: dict[str, Summary] = {}
-    for path, document in documents.items():
-        if [phase.phase for phase in document.phases] != [first.command]:
-            raise UsageError(f"{path}: has not measured a {first.command}, the command of {first_path}")
-        summary = document.phases[0]
-        for other, other_summary in phases.items():
-            if summary.started_wall_ns == other_summary.started_wall_ns:
-                raise UsageError(f"{path}: is the same run as {other}")
-            if (
-                not -summary.elapsed_ns
-                < summary.started_wall_ns - other_summary.started_wall_ns
-                < other_summary.elapsed_ns
-            ):
-                raise UsageError(f"{path}: did not run at the same time as {other}")
-            if summary.batch != other_summary.batch:
-                raise UsageError(f"{path}: has another batch.size than {other}")
-        phases[path] = summary
-    merged = reduce(Summary.merged, phases.values())
-    ended_ns = max(phase.started_wall_ns + phase.elapsed_ns for phase in phases.values())
-    return replace(
-        first,
-        phases=(replace(merged, elapsed_ns=ended_ns - merged.started_wall_ns),),
-        problems=worst_first(
-            (*(one for document in documents.values() for one in document.problems), _NO_TIMELINE_PROBLEM)
-        ),
-        warnings=tuple(dict.fromkeys(line for document in documents.values() for line in document.warnings)),
-    )

@@ -33,6 +33,7 @@ from ycsbpy.report.formatting.durability import (
     has_writes,
     setup_of,
 )
+from ycsbpy.report.legacy import legacy_redis_warnings
 from ycsbpy.report.named_document import NamedDocument, differing_settings, with_unset_variables
 from ycsbpy.statistics.comparison import EQUIVALENCE_MARGIN, THROUGHPUT_SIGNIFICANCE, Speed, compare, significance_level
 from ycsbpy.wording import format_rate, format_seconds
@@ -127,7 +128,7 @@ def compare_documents(
     warnings += _client_warnings(runs)
     warnings += _server_differences(runs)
     warnings += _embedded_warnings(runs)
-    warnings += _legacy_redis_warnings(runs)
+    warnings += legacy_redis_warnings({each.name: each.document.driver for each in runs})
     old_label, new_label = _common_label(old), _common_label(new)
     repetitions = min(len(old), len(new))
     notes = [_statement_note(old, new, rows)]
@@ -326,18 +327,6 @@ def _embedded_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
         yield "the stores were embedded ones: this is not a benchmark"
     elif names:
         yield f"the stores of {', '.join(names)} were embedded ones: this is not a benchmark"
-
-
-def _legacy_redis_warnings(runs: Sequence[NamedDocument]) -> Iterator[str]:
-    """Yield a warning if only some of the runs wrote to Redis with the Lua scripts of an earlier release."""
-    drivers = {each.name: each.document.driver for each in runs}
-    on_hiredis = [name for name, driver in drivers.items() if driver.get("client", "").startswith("hiredis ")]
-    older = [name for name in on_hiredis if "writes" not in drivers[name]]
-    if older and len(older) < len(drivers):
-        yield (
-            f"{', '.join(older)}: an earlier ycsbpy wrote to Redis with Lua scripts, and by default on one shared "
-            "connection; that changes the results, so repeat the old runs"
-        )
 
 
 def _setting_differences(runs: Sequence[NamedDocument]) -> Iterator[str]:

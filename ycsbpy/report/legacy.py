@@ -1,4 +1,4 @@
-"""Reconstructs the problems of a schema 1 report, which did not store them. Otherwise a failed run would look good."""
+"""Reconstructs what the reports of earlier releases did not store, such as the problems of a failed run."""
 
 from __future__ import annotations
 
@@ -15,6 +15,8 @@ from ycsbpy.measure.problems import (
     make_problem,
     worst_first,
 )
+from ycsbpy.measure.script_errors import filter_script_errors
+from ycsbpy.ops import is_raised_error
 from ycsbpy.wording import format_rate
 
 if TYPE_CHECKING:
@@ -22,7 +24,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["reconstruct_problems"]
+__all__ = ["infer_legacy_script_errors", "legacy_redis_warnings", "legacy_unused_settings", "reconstruct_problems"]
 
 _OLD_REPORT_WARNING = make_problem(
     ProblemKind.OLD_REPORT,
@@ -72,3 +74,38 @@ def _phase_problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]
                 ProblemKind.TARGET_MISSED,
                 f"{format_rate(records / phase.seconds)} of {format_rate(phase.target)} per second",
             )
+
+
+def infer_legacy_script_errors(summary: Summary) -> Summary:
+    """Infer ``is_mistake`` for the errors in a report from before 0.7.0.
+
+    An error is a script error if a problem with that cause quotes it, or if a scenario's operation raised it.
+    """
+    quotes = [problem.text for problem in filter_script_errors(summary.problems)]
+    errors = []
+    for error in summary.errors:
+        is_quoted = bool(error.example) and any(text.startswith(error.example) for text in quotes)
+        is_exception = error.kind in summary.calls and is_raised_error(error.error)
+        errors.append(replace(error, is_mistake=is_quoted or is_exception))
+    return replace(summary, errors=tuple(errors))
+
+
+def legacy_redis_warnings(drivers: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
+    """Yield a warning if only some of the runs wrote to Redis with the Lua scripts of an earlier release.
+
+    ``drivers`` maps the name of each run to its ``Document.driver``.
+    """
+    on_hiredis = [name for name, driver in drivers.items() if driver.get("client", "").startswith("hiredis ")]
+    older = [name for name in on_hiredis if "writes" not in drivers[name]]
+    if older and len(older) < len(drivers):
+        yield (
+            f"{', '.join(older)}: an earlier ycsbpy wrote to Redis with Lua scripts, and by default on one shared "
+            "connection; that changes the results, so repeat the old runs"
+        )
+
+
+def legacy_unused_settings(warnings: Sequence[str]) -> dict[str, str]:
+    """Return a scenario's unused properties, which reports from before 0.7.0 name only in a warning."""
+    prefix = "the scenario does not use "
+    lists = (warning.removeprefix(prefix) for warning in warnings if warning.startswith(prefix))
+    return {name: "the scenario does not use it" for names in lists for name in names.split(", ")}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import astuple, replace
+from dataclasses import astuple
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.clock import NS_PER_SECOND
@@ -17,11 +17,10 @@ from ycsbpy.measure.dataclass_json import (
 from ycsbpy.measure.histogram import decode, encode
 from ycsbpy.measure.objectives import Objective, Verdict
 from ycsbpy.measure.recovery import Recovery
-from ycsbpy.measure.script_errors import filter_script_errors
 from ycsbpy.measure.summary import TOTAL, LatencyStats, Series, Summary
 from ycsbpy.measure.window_stats import WindowStats
 from ycsbpy.measure.windows import Window, WindowLog
-from ycsbpy.ops import is_raised_error
+from ycsbpy.report.legacy import infer_legacy_script_errors
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -68,22 +67,8 @@ def summary_from_json(data: Mapping[str, Any]) -> Summary:
         windows=from_json_value(_read_windows, data.get("windows", []), "windows"),
     )
     if any("is_mistake" not in error for error in data.get("errors", ())):
-        return _infer_legacy_script_errors(summary)
+        return infer_legacy_script_errors(summary)
     return summary
-
-
-def _infer_legacy_script_errors(summary: Summary) -> Summary:
-    """Infer ``is_mistake`` for the errors in a report from before 0.7.0.
-
-    An error is a script error if a problem with that cause quotes it, or if a scenario's operation raised it.
-    """
-    quotes = [problem.text for problem in filter_script_errors(summary.problems)]
-    errors = []
-    for error in summary.errors:
-        is_quoted = bool(error.example) and any(text.startswith(error.example) for text in quotes)
-        is_exception = error.kind in summary.calls and is_raised_error(error.error)
-        errors.append(replace(error, is_mistake=is_quoted or is_exception))
-    return replace(summary, errors=tuple(errors))
 
 
 def validate_summary(summary: Summary) -> None:

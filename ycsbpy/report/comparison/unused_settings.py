@@ -5,6 +5,7 @@ from __future__ import annotations
 from fnmatch import filter as matching
 from typing import TYPE_CHECKING
 
+from ycsbpy.report.legacy import legacy_unused_settings
 from ycsbpy.workload.registry import CORE_NAMES
 
 if TYPE_CHECKING:
@@ -14,9 +15,6 @@ if TYPE_CHECKING:
 
 __all__ = ["unused_settings"]
 
-_LEGACY_UNUSED_WARNING_PREFIX = "the scenario does not use "
-"""Reports of releases before 0.7.0 name a scenario's unused properties only in this warning."""
-
 
 def unused_settings(document: Document) -> dict[str, str]:
     """Return the settings that had no effect on a run, each with the reason."""
@@ -24,11 +22,7 @@ def unused_settings(document: Document) -> dict[str, str]:
     for patterns, reason in _inapplicable_properties(document):
         for pattern in patterns.split():
             unused |= dict.fromkeys(matching(document.everything, pattern), reason)
-    for warning in document.warnings:
-        if warning.startswith(_LEGACY_UNUSED_WARNING_PREFIX):
-            unused |= dict.fromkeys(
-                warning.removeprefix(_LEGACY_UNUSED_WARNING_PREFIX).split(", "), "the scenario does not use it"
-            )
+    unused |= legacy_unused_settings(document.warnings)
     unused |= document.environment.get("unused_settings", {})
     parameters = document.environment.get("unused_parameters", ())
     return unused | dict.fromkeys(parameters, "no operation of this run uses it")
