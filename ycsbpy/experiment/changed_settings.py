@@ -14,7 +14,7 @@ from ycsbpy.config.values import printable
 from ycsbpy.errors import UsageError
 from ycsbpy.report.document import read_document
 from ycsbpy.scenario.builtin_identity import CHECKSUM_PROPERTY
-from ycsbpy.scenario.config import upgrade_stored_settings
+from ycsbpy.scenario.config import upgrade_legacy_settings
 from ycsbpy.tables.metadata.manifest import Manifest, is_explicit
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ def describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan
         document = read_document(str(report))
     except UsageError:
         return ""
-    before, now = upgrade_stored_settings(document.everything), case.config.everything()
+    before, now = upgrade_legacy_settings(document.everything), case.config.everything()
     if document.database != case.database:
         return _format_change("the database", document.database, case.database)
     if plan.options.capacity != (document.command == "capacity"):
@@ -52,7 +52,7 @@ def describe_changed_settings(report: Path, checksum: str, case: SweepCase, plan
 
 
 def _describe_changed_properties(document: Document, checksum: str, case: SweepCase, plan: SweepPlan) -> str:
-    before, now = upgrade_stored_settings(document.everything), case.config.everything()
+    before, now = upgrade_legacy_settings(document.everything), case.config.everything()
     names = dict.fromkeys([*case.settings, *document.config, "operationcount"])
     differing = [name for name in names if before.get(name, "") != now.get(name, "")]
     if before.get("label") == case.name and not now["label"]:

@@ -163,7 +163,7 @@ class DataPlan:
         taken = {name for each in pair for name in found[each].properties or ()}
         taken -= PROPERTY_TABLE.keys() - DATA_SIZE_PROPERTIES
         if isinstance(case.config, ScenarioConfig):  # for loads by earlier releases, the result has a warning instead
-            taken -= case.config.added_table_properties().keys()
+            taken -= case.config.legacy_table_properties().keys()
         if names := [name for name in differing_settings(settings) if name in taken]:
             sizes = [variant_name({name: values[name] for name in names}) for values in settings]
             first, second = _distinguishing_names(*pair)

@@ -43,9 +43,9 @@ def _checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
 
     Such a sweep is resumed, and its result has a warning.
     """
-    if case.scenario_identity is None or not case.scenario_identity.checksum_in_0_6:
+    if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_6:
         return plan.checksum(case)
-    return plan.checksum_with(case, case.settings, case.scenario_identity.checksum_in_0_6)
+    return plan.checksum_with(case, case.settings, case.scenario_identity.legacy_checksum_0_6)
 
 
 def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
@@ -59,9 +59,9 @@ def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
 
 def _checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     """Return the checksum of version 0.4, where some built-in scenarios had different files."""
-    if case.scenario_identity is None or not case.scenario_identity.checksum_in_0_4:
+    if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_4:
         return plan.checksum(case)
-    return plan.checksum_with(case, case.settings, case.scenario_identity.checksum_in_0_4)
+    return plan.checksum_with(case, case.settings, case.scenario_identity.legacy_checksum_0_4)
 
 
 def _checksum_release_b6362a7(plan: SweepPlan, case: SweepCase) -> str:

@@ -17,7 +17,7 @@ from ycsbpy.measure.series_names import is_successful
 from ycsbpy.measure.summary import sql_throughputs
 from ycsbpy.measure.windows import Window
 from ycsbpy.ops import TOTAL
-from ycsbpy.scenario.config import upgrade_stored_settings
+from ycsbpy.scenario.config import upgrade_legacy_settings
 from ycsbpy.statistics.comparison import (
     MAX_RUN_STDDEV,
     RATE,
@@ -72,7 +72,7 @@ class NamedDocument:
     def settings(self) -> dict[str, str]:
         """The properties that change what is measured."""
         excluded = _RESULT_NEUTRAL_PROPERTIES | set(str(self.document.environment.get("not_affecting", "")).split())
-        everything = upgrade_stored_settings(self.document.everything)
+        everything = upgrade_legacy_settings(self.document.everything)
         settings = {name: text for name, text in everything.items() if name not in excluded}
         if "cluster" in settings:  # a scenario's parameter; comparisons use this key for the kind of cluster
             settings["the parameter cluster"] = settings.pop("cluster")

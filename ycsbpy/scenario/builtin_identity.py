@@ -41,11 +41,11 @@ class BuiltinIdentity(NamedTuple):
     Never add one: a table that was loaded before a parameter existed counts as loaded with its default, or with its
     value in ``legacy_values``.
     """
-    checksum_in_0_4: str = ""
+    legacy_checksum_0_4: str = ""
     """The checksum in version 0.4.0, if that file differed but generated the same requests."""
     legacy_values: tuple[tuple[str, str], ...] = ()
     """Parameters added later whose defaults change the load, each with the value that reproduces earlier releases."""
-    checksum_in_0_6: str = ""
+    legacy_checksum_0_6: str = ""
     """The checksum in version 0.6.0, if that version sent different statements. Its sweeps can be resumed, with a
     warning."""
 
@@ -58,7 +58,7 @@ BUILTIN_IDENTITIES = {
     "oltp": BuiltinIdentity(
         "e0d34c9f",
         ("tables",),
-        checksum_in_0_4="8fcf0ee2",
+        legacy_checksum_0_4="8fcf0ee2",
         legacy_values=(
             ("auto_inc", "false"),
             ("index_first", "true"),
@@ -67,8 +67,8 @@ BUILTIN_IDENTITIES = {
         ),
     ),
     "sessions": BuiltinIdentity("afee23d9", ("lifetime", "size")),
-    "tpcb": BuiltinIdentity("8f6f8ff2", checksum_in_0_4="c1bbaeab", legacy_values=(("index_first", "true"),)),
-    "tpcc": BuiltinIdentity("c3a9e517", ("customers", "items", "warehouses"), checksum_in_0_6="7451d53a"),
+    "tpcb": BuiltinIdentity("8f6f8ff2", legacy_checksum_0_4="c1bbaeab", legacy_values=(("index_first", "true"),)),
+    "tpcc": BuiltinIdentity("c3a9e517", ("customers", "items", "warehouses"), legacy_checksum_0_6="7451d53a"),
 }
 
 
@@ -83,5 +83,5 @@ def find_builtin_identity(source: Script | Scenario) -> BuiltinIdentity | None:
 
 def find_builtin_by_checksum(checksum: str) -> str | None:
     """Return the name of the built-in scenario that matches a stored result's checksum, if any."""
-    names = (name for name, each in BUILTIN_IDENTITIES.items() if checksum in (each.checksum, each.checksum_in_0_4))
+    names = (name for name, each in BUILTIN_IDENTITIES.items() if checksum in (each.checksum, each.legacy_checksum_0_4))
     return next(names, None) if checksum else None

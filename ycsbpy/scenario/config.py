@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ycsbpy.scenario.definition import Scenario
     from ycsbpy.scenario.workload import ScenarioWorkload
 
-__all__ = ["ScenarioConfig", "load_config_with_scenario", "upgrade_stored_settings"]
+__all__ = ["ScenarioConfig", "load_config_with_scenario", "upgrade_legacy_settings"]
 
 _UNSUPPORTED_PROPERTIES = {
     "workload": "the scenario is the workload",
@@ -83,7 +83,7 @@ class ScenarioConfig(LoadConfig):
         load_arguments = {argument.name for step in self.scenario.load_steps for argument in step.arguments}
         return [name for name in self.table_properties() if name not in load_arguments]
 
-    def added_table_properties(self) -> Mapping[str, str]:
+    def legacy_table_properties(self) -> Mapping[str, str]:
         if (identity := find_builtin_identity(self.source)) is None:
             return {}
         added = (name for name in self.table_properties() if name not in identity.table_parameters)
@@ -195,7 +195,7 @@ def load_config_with_scenario(
     return ScenarioConfig(**{each.name: getattr(config, each.name) for each in fields(Config)}, source=source)
 
 
-def upgrade_stored_settings(settings: Mapping[str, str]) -> dict[str, str]:
+def upgrade_legacy_settings(settings: Mapping[str, str]) -> dict[str, str]:
     """Update a stored result's settings so that they are comparable with this version's.
 
     If a built-in scenario still does the same work, the settings get its current checksum. Parameters and weights that

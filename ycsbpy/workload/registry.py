@@ -46,7 +46,7 @@ class ConfigWithWorkload(Config, ABC):
         """Return the workload's parameters that affect only the schema, and not the records."""
 
     @abstractmethod
-    def added_table_properties(self) -> Mapping[str, str]:
+    def legacy_table_properties(self) -> Mapping[str, str]:
         """Return the load parameters that earlier releases lacked, with the values that reproduce those releases'
         data."""
 

@@ -37,7 +37,7 @@ def changed_statement_warnings(settings: Sequence[Mapping[str, str]]) -> list[st
     return [
         f"{scenario} sent other statements before ycsbpy 0.7.0, which changes the results; repeat the earlier runs"
         for scenario, identity in BUILTIN_IDENTITIES.items()
-        if identity.checksum_in_0_6 and {identity.checksum, identity.checksum_in_0_6} <= checksums
+        if identity.legacy_checksum_0_6 and {identity.checksum, identity.legacy_checksum_0_6} <= checksums
     ]
 
 

@@ -85,7 +85,7 @@ def _implied_values(config: Config) -> dict[str, str]:
     """Return the value implied for each property that a manifest may omit, because earlier releases lacked it."""
     return {
         **_KEY_LENGTH_DEFAULTS,
-        **(config.added_table_properties() if isinstance(config, ConfigWithWorkload) else {}),
+        **(config.legacy_table_properties() if isinstance(config, ConfigWithWorkload) else {}),
     }
 
 

@@ -87,13 +87,13 @@ class JsonLinesFormat(LineFormat):
         version = members.get(_FORMAT.key, 1)
         if type(version) is not int or not 1 <= version <= _FORMAT.version:
             version = _FORMAT.check_version(members, f"{self._file}:{number}")
-        as_bytes = version == 1 and "number" in members and line.isascii()
+        is_legacy_latin1 = version == 1 and "number" in members and line.isascii()
         kind = choice_field(members, "kind", _KIND_BY_NAME)
-        key = validate_key(_encode_text(typed_field(members, "key", (str,), "a string"), as_bytes))
+        key = validate_key(_encode_text(typed_field(members, "key", (str,), "a string"), is_legacy_latin1))
         size = _parse_int(members, "size", MAX_ROW_BYTES) if "size" in members else None
         ttl = _parse_int(members, "ttl", MAX_TTL) if "ttl" in members else None
         fields = _parse_fields(members) if "fields" in members else None
-        values = _parse_values(members, as_bytes) if "values" in members else None
+        values = _parse_values(members, is_legacy_latin1) if "values" in members else None
         if kind in _WRITE_KINDS and values is None and size is None:
             raise ValueError(f'{_kind_with_article(kind)} needs "values", {_VALUES_HINT}, or a "size" in bytes')
         if kind not in _WRITE_KINDS and values is not None:
@@ -117,8 +117,8 @@ def _kind_with_article(kind: int) -> str:
     return f"{'an' if kind in (OpKind.INSERT, OpKind.UPDATE) else 'a'} {OpKind(kind).name.lower()}"
 
 
-def _encode_text(text: str, as_bytes: bool) -> bytes:
-    if text.isascii() or (as_bytes and max(text) <= "\xff"):
+def _encode_text(text: str, is_legacy_latin1: bool) -> bytes:
+    if text.isascii() or (is_legacy_latin1 and max(text) <= "\xff"):
         return text.encode("latin-1")
     try:
         return text.encode(errors="surrogateescape")
@@ -155,7 +155,7 @@ def _parse_fields(members: dict[str, Any]) -> list[str] | None:
     raise field_error(members, "fields", 'a list of names, such as ["field0"]')
 
 
-def _parse_values(members: dict[str, Any], as_bytes: bool) -> dict[str, bytes] | None:
+def _parse_values(members: dict[str, Any], is_legacy_latin1: bool) -> dict[str, bytes] | None:
     if (values := members["values"]) is None:
         return None
     try:
@@ -166,4 +166,4 @@ def _parse_values(members: dict[str, Any], as_bytes: bool) -> dict[str, bytes] |
         raise field_error(members, "values", _VALUES_HINT)
     if texts.isascii():
         return {name: text.encode() for name, text in values.items()}
-    return {name: _encode_text(text, as_bytes) for name, text in values.items()}
+    return {name: _encode_text(text, is_legacy_latin1) for name, text in values.items()}
