@@ -7,10 +7,10 @@ cdef extern from *:
     """
     #include <stdexcept>
     /// `reply` returns false if Python has raised; its words are then the message.
-    static ycsbpy::servers::Ask ask_through(
-        bool (*answer)(void*, const ycsbpy::servers::Words&, ycsbpy::servers::Words&), void* function) {
-        return [=](const ycsbpy::servers::Words& question) {
-            ycsbpy::servers::Words words;
+    static ycsbpy::servers::QueryCallback make_query_callback(
+        bool (*answer)(void*, const ycsbpy::servers::CodecArgs&, ycsbpy::servers::CodecArgs&), void* function) {
+        return [=](const ycsbpy::servers::CodecArgs& question) {
+            ycsbpy::servers::CodecArgs words;
             if (!answer(function, question, words)) {
                 throw std::runtime_error(words.at(0));
             }
@@ -18,7 +18,7 @@ cdef extern from *:
         };
     }
     """
-    QueryCallback ask_through(cbool (*)(void*, const vector[string]&, vector[string]&) noexcept nogil, void*) except +
+    QueryCallback make_query_callback(cbool (*)(void*, const vector[string]&, vector[string]&) noexcept nogil, void*) except +
 
 
 cdef list encode_arguments(args):
@@ -111,7 +111,7 @@ cdef class ServerEngine(PhaseEngine):
             source._capsule(), "ycsbpy.OperationSource"
         )
         self._engine.reset(
-            new CxxServerEngine(plan, dereference(drawn), ask_through(call_python_handler, <void*> reply))
+            new CxxServerEngine(plan, dereference(drawn), make_query_callback(call_python_handler, <void*> reply))
         )
 
     cdef CxxServerEngine* require_native(self) except NULL:
