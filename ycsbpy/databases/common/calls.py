@@ -83,8 +83,11 @@ class CallRunner:
         work: Callable[..., Awaitable[T]],
         *arguments: Any,
     ) -> T | Result:
-        """Return ``await work(connection, *arguments)``, or the ``Result`` of its failure. ``outcome_if_lost`` is
-        ``READS`` or ``WRITES``. ``work`` must not call ``run``."""
+        """Run one database call, ``work(connection, *arguments)``, with the timeout.
+
+        Return the call's value, or a ``Result`` if the call fails. ``outcome_if_lost`` is ``READS`` or ``WRITES``.
+        ``work`` must not call ``run``.
+        """
         task = asyncio.current_task()
         assert task is not None
         self._start_times[task] = monotonic()

@@ -1,9 +1,9 @@
-"""Cancels abandoned calls on the server.
+"""Cancels statements on the server after the client has stopped waiting for them.
 
 A server does not notice when the connection of a running statement is closed. The statement would keep running, hold
-its locks and connection, and distort this run and the next. So each call without a response is tracked as
-``AbandonedCall``. All three senders report such calls: ``Calls``, the channels of scenarios, and ``EngineConnections``.
-Each database implements only a single cancel attempt.
+its locks and connection, and distort this run and the next. So each call without a response is tracked as an
+``AbandonedCall``, whether it came from ``CallRunner``, a scenario or the native engine. Each database implements only a
+single cancel attempt; this module does the retries.
 """
 
 from __future__ import annotations
@@ -26,8 +26,9 @@ __all__ = ["AbandonedCall", "CallCanceller", "CannotCancelError", "duplicate_soc
 _MAX_CONCURRENT_CANCELS = 8
 """The maximum number of concurrent cancel attempts per server."""
 _MAX_ATTEMPTS = 20
-"""The maximum number of consecutive cancel attempts that reach a server while no abandoned call ends. Behind a load
-balancer, some attempts reach the wrong server."""
+"""The number of cancel attempts after which a call is given up. Several are needed, because a load balancer sends some
+to the wrong server. Only attempts that reach a server count, and the count restarts whenever another abandoned call
+ends."""
 _ATTEMPT_TIMEOUT_S = 5.0
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.05, 0.5
 _SHORTENED_BACKOFF_S = 0.005
@@ -137,8 +138,11 @@ class CallCanceller:
             self._record_failure(call)
 
     def _retry_oldest_soon(self) -> None:
-        """Shorten the backoff of the oldest calls. A statement queued in a pooler can be cancelled only once it runs,
-        which may be now."""
+        """Bring forward the next cancel attempt for the oldest calls, after another call has ended.
+
+        A statement queued in a connection pooler can be cancelled only once it runs, and the pooler may just have
+        started the next one.
+        """
         soon = asyncio.get_running_loop().time() + _SHORTENED_BACKOFF_S
         for call in itertools.islice(self._pending, _MAX_CONCURRENT_CANCELS):
             pause = self._backoff_timers.pop(call, None)

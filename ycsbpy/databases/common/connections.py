@@ -121,8 +121,8 @@ class ConnectionSource(ABC, Generic[C]):
         self.discard(connection, is_lost=is_lost)
 
     def retire(self, connection: C) -> None:
-        """Close a connection that leads to the wrong server, after its call has completed. Other calls in flight on it
-        still get their responses."""
+        """Close a connection to a former primary after a failover. Other calls in flight on the connection still get
+        their responses."""
         self.discard(connection, is_lost=False)
 
     @abstractmethod
@@ -146,7 +146,8 @@ class Pool(ConnectionSource[C]):
         self._idle: deque[C] = deque()
         self._all: dict[int, C] = {}
         self._round_at_connect: dict[int, int] = {}
-        """The value of ``ReconnectTracker.rounds`` when each connection was opened, by connection id."""
+        """The number of failover reconnect rounds that had started when each connection was opened, by connection
+        id."""
         self._unreplaced_losses: list[str] = []
         """The server label of each lost connection that has not been replaced yet."""
         self._connecting = 0

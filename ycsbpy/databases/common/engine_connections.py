@@ -56,7 +56,7 @@ class _ConnectionSlot:
     server: str = ""
     """The server of the slot's latest connection."""
     rounds_before: int = 0
-    """The value of ``ReconnectTracker.rounds`` when the latest connection was opened."""
+    """The number of failover reconnect rounds that had started when the latest connection was opened."""
     is_outdated: bool = False
     """Whether the connection is being replaced on purpose, and so must not be reported as lost."""
     cancel_call: Callable[[socket.socket | None], None] | None = None
@@ -104,7 +104,8 @@ class EngineConnections(NativeEngine):
         asyncio.run_coroutine_threadsafe(self._close(), self._loop).result()
 
     def outdated_slot_ids(self, slot_id: int, message: str) -> list[int]:
-        """Return the IDs of a thread's connections to replace after an error such as "read only"."""
+        """Return the ids of the connections that an engine thread must reopen after a failover error, such as "read
+        only", on connection ``slot_id``."""
         failed_slot, renewals = self._slots[slot_id], self._server.renewals
         if renewals.begin_round(failed_slot.server):
             self._loop.call_soon_threadsafe(self._log.record_reconnect_round, failed_slot.server, message)

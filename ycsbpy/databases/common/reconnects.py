@@ -50,14 +50,14 @@ class ReconnectTracker:
         return rejection.error in self._failover_errors or rejection.detail in self._failover_errors
 
     def record_failover_error(self, server: str, message: str) -> None:
-        """Start a reconnect round, if one is due, after an error such as "read only". Call this on the event loop,
-        because it writes to the connection log."""
+        """Handle an error such as "read only" by having all connections to the server reopened, unless that was done
+        just before. Call this on the event loop, because it writes to the connection log."""
         if self.begin_round(server):
             connection_log().record_reconnect_round(server, message)
 
     def begin_round(self, server: str) -> bool:
-        """Start a reconnect round for a server, unless its last round is too recent. Return whether a round started.
-        Thread-safe."""
+        """Mark all current connections to a server for reopening, and return true. Return false instead if the previous
+        such round is too recent. Thread-safe."""
         with self._lock:
             now_s, last, pause_s = self._clock(), self._last_rounds.get(server), _FIRST_PAUSE_S
             if last is not None and now_s < last.began_s + last.pause_s:
@@ -69,7 +69,7 @@ class ReconnectTracker:
         return True
 
     def is_outdated(self, server: str, round_at_connect: int) -> bool:
-        """Return whether a connection predates its server's last reconnect round. ``round_at_connect`` is the value of
-        ``rounds`` when it began to connect."""
+        """Return whether a connection must be reopened, because it predates the last suspected failover of its server.
+        ``round_at_connect`` is the value of ``rounds`` when the connection was opened."""
         last = self._last_rounds.get(server)
         return last is not None and last.number > round_at_connect

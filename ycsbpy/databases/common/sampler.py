@@ -42,7 +42,8 @@ _SHOWN_CHARACTERS = 300
 _MAX_PERIODS = 240
 _LITERAL_PATTERN = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
 _MIN_MATCHING_FRACTION = 0.6
-"""The fraction of a statement's text that must match as a prefix. A driver may rewrite the end of a statement."""
+"""The fraction of a scenario's statement that must match the start of a sampled SQL text for the two to count as the
+same. The ends may differ, because a driver may rewrite them."""
 
 
 def session_application_name(config: Config) -> str:

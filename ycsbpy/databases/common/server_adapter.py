@@ -38,9 +38,10 @@ _KEEP, _CLOSE, _RENEW = range(3)
 
 
 class ServerAdapter(EngineAdapter):
-    """Logs in for the native engine, and handles its codec's queries. Each phase has its own instance.
+    """The Python side of the native engine for one database: logs in its connections, classifies errors, and supplies
+    settings and SQL texts to the C++ protocol codec.
 
-    Engine threads call ``classify_error`` and ``handle_query`` synchronously.
+    Each phase has its own instance. Engine threads call ``classify_error`` and ``handle_query`` synchronously.
     """
 
     codec: str
@@ -61,7 +62,8 @@ class ServerAdapter(EngineAdapter):
     renewals = ReconnectTracker()
     """The failover state, shared with the Python driver's connections."""
     dedicated_threads_per_core = 0
-    """The number of clients per core up to which a thread for each client is faster on this server."""
+    """The maximum number of clients per CPU core for which each client gets its own engine thread. Beyond that, shared
+    threads are faster."""
 
     # -- set before the engine's first query
     table: str
@@ -88,7 +90,8 @@ class ServerAdapter(EngineAdapter):
         return self.shared_thread_count(clients)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
-        """Return the number of connections in each pool. Every thread gets a consecutive range of at least one."""
+        """Return the number of connections to open, by pool id. Each pool is divided among the engine threads, and each
+        thread gets at least one connection."""
         return {0: clients}
 
     async def prepare(self) -> None:
@@ -110,7 +113,8 @@ class ServerAdapter(EngineAdapter):
 
     @abstractmethod
     def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:
-        """Handle a query from the codec, for example for its settings or an SQL text."""
+        """Return data that the native engine's protocol codec requests from Python, such as its settings or an SQL
+        text."""
 
     def server_label_of(self, wire: Wire) -> str:
         """Return the name of the server that ``wire`` is connected to, for messages."""

@@ -114,9 +114,9 @@ class ServerReading:
     ``samples`` is keyed by address. ``missing_data_reason`` describes data that could not be read, and why. The other
     fields match ``ServerCounters``; ``requests_per_record`` need only list operations with more than one request.
 
-    ``confirm_setup`` handles settings that may not apply to the benchmark's writes. It takes a phase's setup and
-    counter deltas, and returns the setup that the deltas prove. The first reading's ``sampler`` and ``collectors`` run
-    during the phase. The keys of ``collectors`` are used in messages about missing data.
+    ``confirm_setup`` takes the configured durability and a phase's counter deltas, and removes the guarantees that the
+    counters do not confirm. The first reading's ``sampler`` and ``collectors`` run during the phase. The keys of
+    ``collectors`` are used in messages about missing data.
     """
 
     samples: Mapping[str, CounterSample] = field(default_factory=dict)
@@ -130,7 +130,8 @@ class ServerReading:
     collectors: Mapping[str, StatsCollector] = field(default_factory=dict)
     is_tidb: bool = False
     unresponsive_server: str = ""
-    """The address of a server that did not respond, if ``missing_data_reason`` already reports it."""
+    """The address of an unresponsive server that ``missing_data_reason`` mentions, so that the server is not reported
+    twice."""
 
 
 def translate_counters(table: CounterMapping, values: Mapping[str, object]) -> dict[str, float]:
@@ -292,7 +293,8 @@ def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> 
 
 
 def _merge_setups(first: Setup | None, last: Setup | None) -> Setup | None:
-    """Merge the server setups from before and after a phase. Values that differ become unknown."""
+    """Merge the server's durability settings from before and after a phase. A guarantee that changed during the phase
+    becomes unknown."""
     if first is None or last is None:
         return last or first
     common = last

@@ -195,7 +195,8 @@ class _MysqlDialect(Dialect):
         return connection
 
     async def identify_session(self, connection: SqlConnection) -> None:
-        """Identify the connection's server session. If that succeeds, all later connections do the same at login."""
+        """Fetch the session id and server identity that are needed to ``KILL`` this connection. If the server supports
+        the query, all later connections run it at login."""
         assert isinstance(connection, MysqlConnection)
         for identity_query in (
             (SESSION_IDENTITY_QUERY, CLUSTER_SESSION_IDENTITY_QUERY) if self.is_tidb else (SESSION_IDENTITY_QUERY,)

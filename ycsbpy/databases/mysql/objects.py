@@ -61,14 +61,15 @@ _OBJECT_LIST_QUERIES = {
     "placement": """SELECT 'placement policy', policy_name, '', policy_id, ''
         FROM information_schema.placement_policies WHERE ? <> ''""",  # TiDB only; policies belong to no database
 }
-"""The query that lists each object family except tables. Columns: kind, name, parent table and two identity parts."""
+"""The catalog query for each type of schema object except tables. The columns are the kind, name and parent table, and
+two values that distinguish the object from a later one of the same name."""
 _FOREIGN_KEYS_QUERY = """SELECT DISTINCT table_schema, table_name, constraint_name, referenced_table_schema,
     referenced_table_name FROM information_schema.key_column_usage WHERE referenced_table_name IS NOT NULL"""
 
 
 class _TableIdentity(NamedTuple):
-    """The parts of a table's identity; unknown parts are empty. A view has a hash of its query in place of the table
-    id."""
+    """The values that distinguish a table from a later table of the same name. Unknown values are empty. A view has a
+    hash of its query in place of the table id."""
 
     marker: str
     table_id: str = ""
@@ -181,10 +182,10 @@ class MysqlObjects(SchemaObjects):
         return first.lower() == second.lower()
 
     async def table_ids(self) -> set[str]:
-        """Return the ids of all tables.
+        """Return the storage engine's ids of all tables, which are used to tell a renamed table from a new one.
 
-        On TiDB the result is empty, because its query accepts no pattern. That is harmless: TiDB has no stored routines
-        that could hide a rename.
+        On TiDB the result is empty, because the id query accepts no schema wildcard. That is harmless: TiDB has no
+        stored routines, which could rename a table unnoticed.
         """
         return set((await self._fetch_table_ids("%")).values())
 
@@ -193,8 +194,8 @@ class MysqlObjects(SchemaObjects):
         return "" if identity_parts.marker == _VIEW_MARKER else identity_parts.table_id
 
     def stable_identity(self, identity: str) -> str:
-        """Return the table's comment marker, which survives an ``ALTER``, or the whole identity if there is no
-        marker."""
+        """Return the part of a table's identity that survives ``ALTER TABLE``: the random marker that ycsbpy put into
+        the table's comment. Without a marker, return the whole identity."""
         marker = _TableIdentity.parse(identity).marker
         return marker if _OWNERSHIP_MARKER.fullmatch(marker) else identity
 
@@ -217,7 +218,11 @@ class MysqlObjects(SchemaObjects):
         return [key for key in present if key in same or (key in doubtful and doubtful[key] not in copies)]
 
     async def _possible_copies(self, tables: Iterable[_TableIdentity]) -> set[_TableIdentity]:
-        """Return the tables that may be copies, because another table has the same marker and is at least as old."""
+        """Return the tables that may have been copied with ``CREATE TABLE … LIKE``.
+
+        A copy inherits the ownership marker in the table's comment. So a table may be a copy if another table has the
+        same marker and is at least as old.
+        """
         if not (
             marked := [
                 identity_parts for identity_parts in tables if _OWNERSHIP_MARKER.fullmatch(identity_parts.marker)

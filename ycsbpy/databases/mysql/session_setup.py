@@ -30,7 +30,8 @@ DEFAULT_SESSION_SETUP: tuple[str, ...] = (
     "SET autocommit = 1",
 )
 TAG_SESSION_SQL = "DO GET_LOCK(CONCAT('ycsbpy ', CONNECTION_ID()), 0)"
-"""Takes a named lock by which ``waits.py`` recognises the sessions of all workers. The lock is never contended."""
+"""The statement that tags a session as the benchmark's, by taking a named lock that is never contended. The activity
+sampler in ``waits.py`` looks for this lock."""
 SESSION_STATE_QUERY = "SELECT @@sql_select_limit, @@completion_type, @@sql_mode LIMIT 1"
 """The query for the session settings that ``session_fix_statements`` takes. The LIMIT overrides
 ``sql_select_limit``."""

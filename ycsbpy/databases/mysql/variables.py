@@ -49,8 +49,8 @@ _RUN_ONLY_VARIABLES = re.compile(
     "tidb_(read_staleness|read_consistency|low_resolution_tso|enable_external_ts_read|isolation_read_engines)"
     "|max_(execution|statement)_time|max_join_size|sql_big_selects|sql_safe_updates"
 )
-"""Variables that make a session read old data, or reject valid statements. A read-only session is not among them,
-because a user may rely on it to prevent a load or a drop."""
+"""Matches the session variables that are set only for a run's clients, because they cause stale reads or reject valid
+statements. Read-only mode is not included, because a user may rely on it to prevent a load or a drop."""
 _MAX_STALENESS_WAIT_S = 30
 """The maximum wait for stale reads to see loaded data. TiDB reads the newest data that all replicas are known to have,
 and TiKV advances that timestamp every 20 s."""
@@ -77,7 +77,7 @@ class SessionVariable(NamedTuple):
 
     @property
     def staleness_s(self) -> int:
-        """How long a session with this variable may miss new tables and rows."""
+        """The seconds by which this variable makes reads lag behind writes; 0 except for ``tidb_read_staleness``."""
         seconds = int_or_zero(self.literal.strip("'-")) if self.name == "tidb_read_staleness" else 0
         return min(seconds, _MAX_STALENESS_WAIT_S)
 
@@ -140,8 +140,8 @@ async def set_and_verify_variable(connection: SqlConnection, variable: SessionVa
 
 
 async def _check_on_tidb(connection: SqlConnection, variable: SessionVariable) -> list[str]:
-    """Raise an error for a TiDB variable that would affect the whole node, and return a remark for a no-op variable.
-    TiDB itself accepts both in a session."""
+    """Check a session variable for two mistakes that TiDB itself accepts. Raise ``PropertyError`` if the variable would
+    affect the whole node, and return a warning if it has no effect."""
     with suppress(MySQLError):  # old versions lack the table
         for scope, is_noop in await query_text_rows(connection, _TIDB_VARIABLE_INFO_QUERY.format(variable.name)):
             if "INSTANCE" in scope:

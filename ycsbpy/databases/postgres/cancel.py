@@ -84,7 +84,8 @@ def _read_to_the_end(call_socket: socket.socket, has_ended: asyncio.Event) -> No
     """Drain the socket, and set ``has_ended`` when the server closes it.
 
     Incoming bytes may be encrypted or only a notice, so they do not prove that the statement has ended. After the first
-    bytes, the write side is shut down. The server sees that once the statement ends, and closes its side.
+    bytes, the write side is shut down. The server notices the shutdown when the statement ends, and closes the
+    connection.
     """
     try:
         if call_socket.recv(1 << 16):

@@ -422,8 +422,8 @@ class PostgresDriver(SqlDriver):
         return cls(PostgresDialect(config), config)
 
     async def open(self) -> None:
-        """Connect to the server. Behind a pooler, checks use only one connection, because in session mode surplus
-        connections wait forever."""
+        """Connect to the server. Behind a connection pooler, shrink the pool to one connection for the initial checks,
+        because a pooler in session mode makes surplus connections wait forever."""
         await super().open()
         if self.dialect.has_pooler:
             self._pool.size = 1

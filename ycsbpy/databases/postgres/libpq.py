@@ -109,8 +109,8 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
 
 
 def _unmet_condition(variable: str, *, is_url: bool, has_host: bool) -> str:
-    """Return the condition under which an ignored environment variable would apply, or an empty string if it does
-    apply."""
+    """Explain why a libpq environment variable is ignored: return what it requires, such as ``a URL without a host``.
+    Return an empty string if the variable applies."""
     if variable in _TARGET_ENV_VARIABLES and (has_host or not is_url):
         return "a URL without a host"
     return "a URL" if variable == "PGUSER" and not is_url else ""
@@ -148,7 +148,7 @@ def _settings_without_effect(config: Config) -> Iterator[str]:
 def merge_ports_into_hosts(options: Mapping[str, str], origin: str) -> dict[str, str]:
     """Merge libpq's separate host and port lists into the single ``HOST:PORT`` list of ``pg.host``.
 
-    >>> with_ports_in_hosts({"host": "a,::1,c", "port": "1,2,"}, "PGPORT")
+    >>> merge_ports_into_hosts({"host": "a,::1,c", "port": "1,2,"}, "PGPORT")
     {'host': 'a:1,[::1]:2,c'}
     """
     result = dict(options)
@@ -182,7 +182,7 @@ def _service_files() -> list[Path]:
 
 
 def login_files() -> Iterator[tuple[str, Path | str]]:
-    """Yield a label and path for each file that libpq reads without a property naming it."""
+    """Yield a label and path for each file that libpq reads implicitly, such as ``~/.pgpass``."""
     for path in (Path(os.path.expanduser("~/.pgpass")), *_service_files()):  # noqa: PTH111
         yield "a file of PostgreSQL's clients", path
     for variable in _FILE_ENV_VARIABLES:

@@ -127,7 +127,8 @@ class LoginStream(asyncio.Protocol):
         self._readable.set()
 
     def hand_over(self, protocol: asyncio.Protocol, replayed_message: bytes) -> Any:
-        """Transfer the connection to ``protocol``, as if that had sent the startup message. Return its transport."""
+        """Transfer the connection to asyncpg's ``protocol`` in the middle of the login, and return the transport. The
+        protocol receives ``replayed_message`` as the response to its startup message."""
         transport: Any = _TransportAfterStartup(self._transport)
         self.handed_over = transport
         protocol.connection_made(transport)

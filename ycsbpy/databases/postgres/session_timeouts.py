@@ -12,7 +12,8 @@ _TIMEOUT_OPTION = re.compile(
 
 
 def disable_timeouts(options: str) -> str:
-    """Set each timeout to 0, for loads and metadata. Omitting a timeout would restore the role's default."""
+    """Return the libpq ``options`` string with each timeout set to 0, for loads and metadata queries. Omitting a
+    timeout would restore the role's default instead."""
     return _TIMEOUT_OPTION.sub(r"-c \g<timeout>=0", options)
 
 

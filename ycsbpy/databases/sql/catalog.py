@@ -158,10 +158,11 @@ class SqlCatalog(Catalog):
     # -- for the driver and its checks
 
     def plan_reload(self, table: str, max_key_bytes: int) -> bool:
-        """Return whether ``dropdata`` will truncate the table rather than recreate it, based on its cached layout.
+        """Decide whether a load with ``dropdata`` truncates the table (true) or recreates it (false).
 
-        The table is kept if a new one would have the same columns, because it may have settings that the user cannot
-        see. With different columns, it is kept if it has customisations and can hold the records.
+        The table is truncated if a new one would have the same columns, because it may have settings that the user
+        cannot see. A table with different columns is truncated only if it has customisations, such as indexes, and can
+        hold the records. The decision uses the cached layout.
         """
         layout = self._statements.layout(table)
         reason = self._table_incompatibility(layout, writes=True) or self.insert_incompatibility(layout, max_key_bytes)
@@ -221,8 +222,8 @@ class SqlCatalog(Catalog):
             statements.set_layout(table, replace(statements.layout(table), can_upsert=False))
 
     async def may_create(self, table: str) -> bool:
-        """Return whether the user may create the table. Raises ``NotSupportedError`` if only narrower tables are
-        allowed."""
+        """Return whether the user has the privilege to create the table. Raises ``NotSupportedError`` if the rows are
+        so wide that a further privilege is needed, which the user lacks."""
         width = partial(self._dialect.check_width, count=len(self._statements.fields), length=self._value_length)
         await self.optional_queries.try_query("the width of a row", width)
         query = partial(self._dialect.may_create, table=await self._resolve_name_cached(table))
