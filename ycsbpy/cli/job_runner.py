@@ -38,9 +38,9 @@ __all__ = ["execute_load", "execute_run", "run_and_report"]
 
 _CLOSED_OUTPUT_ERRNOS = (errno.EPIPE, errno.EIO)
 _LONG_RUN_WINDOWS = 10_000
-"""The number of measurement windows above which the summary is printed before the reports are saved.
+"""The run length, in time-series windows, above which the summary is printed before the reports are saved.
 
-Saving such a long run takes seconds. Meanwhile, the journal file protects the result.
+Saving a longer run takes seconds. If the process dies meanwhile, the result can be recovered from the journal file.
 """
 
 
@@ -83,7 +83,7 @@ def _print_warnings_on_failure(warnings: Sequence[str], notify: Callable[[str], 
 
 
 def _script_errors_if_sole_cause(document: Document) -> list[Problem]:
-    """Return the scenario's script errors, or an empty list if the command also failed for an unrelated reason."""
+    """Return the errors in the user's scenario script if they alone made the command fail, else an empty list."""
     script_errors = filter_script_errors(document.headlines)
     consequences = (
         ProblemKind.LOAD_INCOMPLETE,
@@ -96,7 +96,7 @@ def _script_errors_if_sole_cause(document: Document) -> list[Problem]:
 
 
 def _announce_written_files(job: Job, document: Document, notify: Callable[[str], None]) -> None:
-    """Print the names of the written reports, unless a reported problem says that they were saved elsewhere."""
+    """Print the paths of the report files, unless a report could not be saved under its requested name."""
     are_elsewhere = any(
         problem.kind in (ProblemKind.FILE_NOT_WRITTEN, ProblemKind.BASELINE_KEPT) for problem in document.headlines
     )

@@ -23,8 +23,8 @@ namespace ycsbpy::etcd {
 
 class Session final : public servers::Session {
   public:
-    /// `login` holds the member's address, a TLS flag, the auth token (may be empty), the timeout for the server's
-    /// SETTINGS in milliseconds, and the error messages that indicate an expired token.
+    /// Create the session of a new connection. `login` holds the member's address, a TLS flag, the auth token (may be
+    /// empty), the timeout for the server's SETTINGS in milliseconds, and the error messages for an expired token.
     Session(Table& table, const servers::CodecArgs& login)
         : _table(table),
           _settings_timeout_ns(static_cast<std::int64_t>(servers::number(login.at(3))) * 1'000'000),
@@ -73,7 +73,8 @@ class Session final : public servers::Session {
         }
     }
 
-    /// Copy whole frames to the output, so that no reference to the request of a reset stream remains.
+    /// Copy pending HTTP/2 frames to the output buffer. After the copy, a stream's request can be reused safely, even
+    /// if the stream is reset.
     void before_sending() override {
         std::array<iovec, 64> places;
         while (const std::size_t count = _http.gather(places)) {
@@ -108,7 +109,7 @@ class Session final : public servers::Session {
     void on_pong(std::uint64_t) {}
 
   private:
-    /// One call, with the stream of its current message.
+    /// A driver call in progress, and the HTTP/2 stream of its current gRPC request.
     struct Stream {
         explicit Stream(Table& table) : exchange(table) {}
 
@@ -122,7 +123,7 @@ class Session final : public servers::Session {
     static constexpr std::uint32_t kMaxRestarts = 8;  ///< per call; each member may reject the same expired token
     static constexpr std::size_t kMaxRetainedBytes = 1 << 20;
 
-    /// Send the next message of a call, or end it.
+    /// Send a call's next gRPC request, or finish the call if no request is left.
     void send_next(std::size_t index) {
         Stream& stream = _streams[index];
         if (!stream.exchange.advance()) {

@@ -70,7 +70,7 @@ class CallExchange {
         }
     }
 
-    /// Select the requests of the next message. Returns false when all rows are finished.
+    /// Select the next requests to send together, within etcd's transaction limits. Returns false if none are left.
     [[nodiscard]] bool advance() {
         _first = _end;
         if (_first == _requests.size()) {
@@ -90,7 +90,7 @@ class CallExchange {
 
     [[nodiscard]] Method method() const noexcept { return _requests.size() == 1 ? _requests.method : Method::txn; }
 
-    /// Append the current message, which is about to be sent.
+    /// Encode the selected requests as one gRPC message. Rows that are written count as unknown until the response.
     void write(std::string& out) {
         if (_requests.method != Method::range) {
             each_row([](Row& row) { Call::mark_write_sent({&row, 1}); });
@@ -132,7 +132,7 @@ class CallExchange {
     }
 
   private:
-    /// Encoded requests of one method.
+    /// A list of encoded etcd requests of the same kind, such as puts.
     struct Requests {
         struct Item {
             std::uint32_t row_index;  ///< index of the request's first row
@@ -164,8 +164,8 @@ class CallExchange {
         return _call->verb == Verb::remove ? Method::delete_range : Method::range;
     }
 
-    /// Return the indexes of the rows that share one request, because a transaction may put a key only once. The span
-    /// may point to the argument.
+    /// Return the indexes of all rows that are sent in the same request as this row. Writes to one key are merged,
+    /// because an etcd transaction may put a key only once. The span may point to the argument.
     [[nodiscard]] std::span<const std::uint32_t> rows_sharing_request(const std::uint32_t& row_index) const {
         if (_call->rows.size() > 1 && (_call->verb == Verb::insert || _call->verb == Verb::update)) {
             return _call->rows_with_key(_call->rows[row_index].key);
@@ -271,7 +271,7 @@ class CallExchange {
         }
     }
 
-    /// Queue a put of the parsed record, with the changes of all rows that have its key.
+    /// Queue the put that writes back an updated record, with the changes of all batch rows that have this key.
     void add_write(std::uint32_t row_index, std::string_view key) {
         std::string_view value;
         each_row_with(row_index, [&](const Row& row) {

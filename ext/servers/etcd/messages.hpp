@@ -52,7 +52,8 @@ inline void append_delete(std::string& out, std::string_view key) {
     append_bytes(out, 1, key);
 }
 
-/// Append a transaction that puts the value only if the key exists. It reports "succeeded" if the key is missing.
+/// Append a transaction that puts the value only if the key exists. The put is in the failure branch, so "succeeded" in
+/// the response means that the key is missing.
 inline void append_put_unless_missing(std::string& out, std::string_view key, std::string_view value) {
     const std::size_t put = kvproto::bytes_field_size(1, key.size()) + kvproto::bytes_field_size(2, value.size());
     append_head(out, 1, kvproto::bytes_field_size(3, key.size()));
@@ -71,7 +72,7 @@ inline void append_to_txn(std::string& out, Method method, std::string_view requ
 
 // ---- responses; all functions throw `BadReply`
 
-/// Calls `use` for each field with this number.
+/// Call `use` for each occurrence of a field in a protobuf message.
 template <class Use>
 void each_field(std::string_view message, std::uint32_t number, kvproto::WireType type, Use&& use) {
     kvproto::Reader reader(message);

@@ -76,7 +76,7 @@ class Session final : public servers::Session {
         _call = nullptr;
     }
 
-    /// Call `work` for all rows with the keys of these records.
+    /// Call `work` for each unfinished row that has the same key as one of `records`.
     template <class Work>
     void each_row(RowIndexes records, Work work) {
         for (const std::uint32_t record : records) {
@@ -165,7 +165,7 @@ class Session final : public servers::Session {
 
     // ---- writes
 
-    /// Send the next part of the call, or end it.
+    /// Send a write command for the records not yet sent, or finish the call if none are left.
     void write_next() {
         if (_written == _records.size()) {
             return finish();
@@ -214,7 +214,8 @@ class Session final : public servers::Session {
         write_next();
     }
 
-    /// Fail the statements that have an error, and sort the others into `_accepted_clients` and `_existing_tables`.
+    /// Process a write command's per-record errors. Inserts that hit a duplicate key go to `_existing`, to be replaced.
+    /// Other errors fail their rows, and records without an error go to `_accepted`.
     void take_write_errors() {
         _errors.assign(_sent.size(), nullptr);
         for (const Error& error : _reply.write_errors) {

@@ -18,7 +18,7 @@ namespace ycsbpy::mongodb {
 using servers::Call;
 using servers::Row;
 
-/// Indexes of a call's rows with distinct keys. The first row with a key represents its duplicates.
+/// Indexes into a call's rows, one per distinct key. If a key repeats, only its first row is listed.
 using RowIndexes = std::span<const std::uint32_t>;
 
 enum class Write : std::uint8_t { insert, replace, update, remove };

@@ -27,8 +27,9 @@ inline void write_quoted(servers::Output& out, std::string_view text) {
     out.byte('\'');
 }
 
-/// A string with backslashes is joined from the parts between them. LEFT('\\',1) is one backslash with and without
-/// escapes, and SPACE(0) is empty even with EMPTY_STRING_IS_NULL. A hexadecimal string would have another collation.
+/// Write a string literal that means the same in every SQL mode. Text with backslashes is split at them, and rejoined
+/// by CONCAT_WS. LEFT('\\',1) is one backslash with and without escapes, and SPACE(0) is empty even with
+/// EMPTY_STRING_IS_NULL. A hexadecimal string would have another collation.
 inline void write_string(servers::Output& out, std::string_view text) {
     if (text.find('\\') == text.npos) {
         return write_quoted(out, text);

@@ -129,7 +129,7 @@ class ScenarioStatementCodec final : public sql::StatementCodec {
     }
 
     void write_parameters() {
-        // In the order of `sql::CommandType`.
+        // In the order of `sql::Type`.
         static constexpr std::uint8_t kTypes[] = {type::kNull,    type::kLongLong,  type::kLongLong, type::kDouble,
                                                   type::kDecimal, type::kVarString, type::kBlob};
         const std::size_t null_bytes = (parameters.size() + 7) / 8;

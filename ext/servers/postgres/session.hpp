@@ -17,7 +17,8 @@ namespace ycsbpy::postgres {
 
 class Session final : public sql::SqlSession {
   public:
-    /// `login` holds the prefix of statement names. It is unique to this connection, in case of a pooler.
+    /// `login` holds the name prefix for prepared statements. Each session has its own prefix, so that names do not
+    /// collide behind a connection pooler.
     Session(sql::Statements& statements, const servers::CodecArgs& login)
         : SqlSession(statements), _prefix(login.at(0)) {}
 

@@ -16,7 +16,7 @@
 
 namespace ycsbpy::redis {
 
-/// Hints about the table's contents, derived from one thread's recent writes.
+/// Observations from one thread's recent writes, used to decide whether a write needs an extra HKEYS or HLEN check.
 struct HashTableHints {
     bool expects_existing = true;
     bool has_partial_records = false;
@@ -202,7 +202,7 @@ class HashSession final : public Session {
         }
     }
 
-    /// Whether a later row of the batch has the same key, and so determines which fields remain.
+    /// Whether a later row of the batch inserts the same key, and so overwrites this row.
     [[nodiscard]] static bool is_inserted_again(Call& call, const Row& row) {
         return &row != &call.rows[call.rows_with_key(row.key).back()];
     }
@@ -225,7 +225,8 @@ class HashSession final : public Session {
         next(sent, RowStep::undo);
     }
 
-    /// Whether the row has only found its fields because an earlier row of the batch has added them.
+    /// Whether an earlier, unfinished row of the batch updates the same key and field. That row's HSET may have created
+    /// the field, so finding the field does not prove that the record exists.
     [[nodiscard]] static bool follows_an_undo(Call& call, const Row& row) {
         if (call.rows.data() + call.settled() >= &row) {
             return false;

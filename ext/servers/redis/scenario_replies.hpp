@@ -32,7 +32,7 @@ class ScenarioReplyParser {
 
     void begin_result() noexcept { _bytes = 0; }
 
-    /// Whether the last value has ended a reply.
+    /// Whether the current reply is complete, including all its nested arrays.
     [[nodiscard]] bool has_ended() const noexcept { return _missing.empty(); }
 
     /// Consume one value from the front of `bytes`. Returns false and consumes nothing if the value is incomplete.

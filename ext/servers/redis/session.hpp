@@ -107,13 +107,13 @@ class Session : public servers::Session {
     }
 
   protected:
-    /// Return a row's first step, or `none` if it is handled with another row that has the same key.
+    /// Choose the first command for a row. Returns `none` if another row with the same key sends the command for both.
     [[nodiscard]] virtual RowStep first_step(Call& call, const Row& row) = 0;
-    /// Send the command of a step.
+    /// Send the Redis command for a row's current step.
     virtual void send(PendingCommand sent) = 0;
     /// Handle a successful reply: finish the row, or send its next step.
     virtual void on_reply(PendingCommand sent, const Reply& reply, std::int64_t now_ns) = 0;
-    /// Returns the step with which the row begins again on another node.
+    /// Choose the command with which a row resumes on another node after a MOVED or ASK redirection.
     [[nodiscard]] virtual RowStep step_after_redirect(const PendingCommand& sent) = 0;
     virtual void on_error_reply(const PendingCommand& sent, std::string_view code, std::string_view message) = 0;
 
@@ -187,7 +187,7 @@ class Session : public servers::Session {
         end_if_settled(call);
     }
 
-    /// Ignore the reply to the next pending command of a row.
+    /// Discard the next expected reply that belongs to a row, such as that of an HKEYS pipelined after a failed HSET.
     void ignore_next_reply() noexcept {
         for (PendingCommand& sent : _sent) {
             if (sent.call != nullptr) {

@@ -17,7 +17,7 @@ template <class Number>
 }
 
 #if defined(__APPLE__) || defined(YCSBPY_PORTABLE)
-/// Before macOS 13.3, `std::to_chars` takes only integers.
+/// Format a floating-point number with `snprintf`, because `std::to_chars` takes only integers before macOS 13.3.
 template <std::floating_point Number>
 [[nodiscard]] std::string_view number_text(Number number, char (&buffer)[32]) {
     using Limits = std::numeric_limits<Number>;

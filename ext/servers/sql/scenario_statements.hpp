@@ -135,7 +135,7 @@ class PreparedStatements {
         std::uint32_t handle;
         std::size_t parameters;
         std::size_t text_bytes;
-        std::string types{};  ///< for MySQL, the `CommandType` that each parameter has had
+        std::string types{};  ///< for MySQL, the `sql::Type` that each parameter has had
     };
 
     explicit PreparedStatements(std::size_t maximum) : _capacity(maximum) {}
@@ -213,7 +213,7 @@ class StatementCodec {
     virtual void describe(std::string_view /*text*/) { throw std::logic_error("this server describes no types"); }
 
     /// Parse the complete messages in `bytes`, and return the bytes consumed. May write further requests. Throws
-    /// `BadReply`, `ConflictCost` and `TooLarge`.
+    /// `BadReply`, `ConnectionLost` and `TooLarge`.
     [[nodiscard]] virtual std::size_t receive(std::string_view bytes) = 0;
 
     /// Write the quit message, so that the server does not log an aborted connection.

@@ -118,7 +118,8 @@ class SingleStatements final : public servers::Codec {
 
         [[nodiscard]] bool is_preparing() const noexcept override { return _statement != nullptr && _call == nullptr; }
 
-        /// Send a call's statement. As in Python, even a query has an unknown outcome if no response arrives.
+        /// Send a call's statement. If no response arrives, the outcome is unknown even for a SELECT, as it is for
+        /// clients that run in Python.
         void begin(servers::Call& call) override {
             _call = &call;
             _statement = &_codec.find(call.rows.front().key);

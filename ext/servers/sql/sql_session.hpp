@@ -24,8 +24,8 @@ using servers::Row;
 /// A value of a row, or NULL.
 using Column = std::optional<std::string_view>;
 
-/// Fail the call and close the connection after a reply inside an open transaction. A write there would never be
-/// committed, and a read may be stale.
+/// Fail the call and close the connection, because the server left a transaction open instead of autocommitting. A
+/// write would never be committed, and a read may be stale.
 [[noreturn]] inline void fail_uncommitted(Call* call) {
     static constexpr char kReason[] = "the server responded inside an open transaction, so nothing is committed";
     if (call != nullptr) {
@@ -87,8 +87,8 @@ class SqlSession : public servers::Session {
         return oldest;
     }
 
-    /// Write the parameters: `length(n)` before each text of n bytes, `null()` for a field that an insert lacks, and
-    /// `limit(n)` for the last one of a scan.
+    /// Encode the current statement's parameters through protocol-specific callbacks. `length(n)` writes the length
+    /// prefix of a value, `null()` writes NULL for a field that an insert lacks, and `limit(n)` writes a scan's LIMIT.
     template <class Length, class Null, class Limit>
     void write_parameters(Length&& length, Null&& null, Limit&& limit) {
         const auto key = [&](const Row& row) {

@@ -68,7 +68,7 @@ class Call {
         return _context->source().write_value(*row.op, plan, row.key, out);
     }
 
-    /// Mark rows as unknown, because the request that writes them is about to be sent.
+    /// Set the rows' outcome to unknown just before their write is sent, in case no response arrives.
     static void mark_write_sent(Rows some) noexcept {
         for (Row& row : some) {
             row.outcome = Outcome::unknown;
@@ -84,11 +84,11 @@ class Call {
 
     // ---- responses
 
-    /// Whether `found` verifies values. If not, a codec need not decode them.
+    /// Whether this call is a read whose values are verified (`dataintegrity`). If not, a codec need not decode them.
     [[nodiscard]] bool checks_values() const noexcept { return verb == Verb::read && _context->spec().dataintegrity; }
 
-    /// Finish a read that found its record. If `checks_values`, this calls `hash_row(field_index)`, which returns a
-    /// `std::optional<std::string_view>` that is valid until its next call.
+    /// Finish a read that found its record, and verify the values if `dataintegrity` is on. `value_of(field_index)`
+    /// must return a `std::optional<std::string_view>` that is valid until its next call.
     template <class ValueOf>
     void found(Row& row, ValueOf&& value_of) {
         if (checks_values()) [[unlikely]] {
@@ -179,7 +179,7 @@ class Call {
     /// The number of rows with a final outcome.
     [[nodiscard]] std::size_t settled() const noexcept { return _settled; }
     [[nodiscard]] ConnectionAction after() const noexcept { return _after; }
-    /// The error of the worst row since `clear_error`, if one is failed or unknown.
+    /// The error name of the row with the most severe outcome (unknown, then failed) since `clear_error`.
     [[nodiscard]] const std::string& error() const noexcept { return _error; }
     [[nodiscard]] const std::string& detail() const noexcept { return _detail; }
 

@@ -22,7 +22,7 @@ namespace ycsbpy::servers {
 
 inline constexpr std::uint32_t kNoPool = 0xFFFFFFFF;
 
-/// The protocol state of one connection. It is unusable after `BadReply` or `ConflictCost`. Its destructor must not
+/// The protocol state of one connection. It is unusable after `BadReply` or `ConnectionLost`. Its destructor must not
 /// access calls.
 class Session {
   public:
@@ -33,7 +33,7 @@ class Session {
 
     virtual ~Session() = default;
 
-    /// Whether `begin` may be called now.
+    /// Whether the connection can take another call now.
     [[nodiscard]] virtual bool accepts_call() const noexcept = 0;
 
     /// Write the first request of a call to `out`. The call stays valid until `end`, and may send further requests.
@@ -50,7 +50,7 @@ class Session {
     /// Check the session's own timeouts. Called four times a second.
     virtual void tick(std::int64_t /*now_ns*/) {}
 
-    /// Called before `out` is sent, for a session that keeps its requests elsewhere until then.
+    /// Called just before `out` is sent, so that a session with its own buffer can copy its requests to `out`.
     virtual void before_sending() {}
 
     /// Write the quit message, so that the server does not log an aborted connection.
@@ -75,7 +75,7 @@ class Codec {
     /// Create the session for a new connection. `login` is the result of Python's login.
     [[nodiscard]] virtual std::unique_ptr<Session> open(const CodecArgs& login) = 0;
 
-    /// The pool whose connections lead to the server of this call.
+    /// Return the index of the connection pool for the server that must handle this call.
     [[nodiscard]] virtual std::uint32_t pool_of(const Call&) { return 0; }
 
     /// Apply an update from Python, such as a new slot map. The worker then reroutes waiting calls with `pool_of`.
@@ -93,7 +93,7 @@ class Codec {
     virtual void add_statement_counts(std::vector<StatementCounts>&) const {}
 };
 
-/// Throws std::invalid_argument for an unknown name. `codecs.cpp` lists the names.
+/// Create the codec with this name, as listed in `codecs.cpp`. Throws std::invalid_argument for an unknown name.
 [[nodiscard]] std::unique_ptr<Codec> make_codec(std::string_view name, Context& context);
 
 }  // namespace ycsbpy::servers

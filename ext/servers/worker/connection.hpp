@@ -30,7 +30,7 @@ class Connection {
     [[nodiscard]] int fd() const noexcept { return _wire.fd(); }
     [[nodiscard]] Session& session() noexcept { return *_session; }
 
-    /// Enable `prefetch`, unless the connection uses TLS.
+    /// Allow blocking reads with this timeout (see `prefetch`), unless the connection uses TLS.
     void allow_prefetch(int timeout_us) noexcept {
         _can_prefetch = _wire.is_plain() && loop::allow_blocking_reads(fd(), timeout_us);
     }
@@ -62,7 +62,7 @@ class Connection {
         }
     }
 
-    /// Send what the session has written. Returns whether a part must wait until the socket is writable.
+    /// Send the session's pending output. Returns true if some bytes must wait until the socket is writable.
     [[nodiscard]] bool send() {
         _session->before_sending();
         Output& out = _session->out;

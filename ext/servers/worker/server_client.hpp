@@ -50,7 +50,7 @@ class Client : public engine::PhaseClient {
         return batch == nullptr ? call.rows.front().outcome : batch->outcome(op.kind != OpKind::read);
     }
 
-    /// Whether more rows have finished since the last check. The timeout applies to each part of a batch separately.
+    /// Whether more rows have finished since the last check. A batch that makes progress gets a new timeout.
     [[nodiscard]] bool has_progressed() noexcept { return std::exchange(_settled, call.settled()) != call.settled(); }
 
   private:

@@ -228,7 +228,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         _is_busy = was_busy;
     }
 
-    /// Send now if the connection accepts no more calls. Otherwise defer to the end of the pass, to batch requests.
+    /// Send a connection's output now if it can take no more calls. Otherwise wait until the end of this event loop
+    /// iteration, so that several requests share one write.
     void send_or_defer(Connection& connection) {
         if (!connection.session().accepts_call()) {
             send(connection);
@@ -322,8 +323,8 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
         }
     }
 
-    /// Replace outdated connections after an error such as "read only" from the wrong server.
-    /// `ycsbpy/databases/common/reconnects.py` selects the connections.
+    /// Replace the connections that still lead to the old server after a failover, as shown by an error such as "read
+    /// only". `ycsbpy/databases/common/reconnects.py` selects the connections.
     void renew_connections(const Connection& origin, const std::string& message, std::int64_t now) {
         Pool& pool = _pools[origin.pool];
         if (origin.is_closed || origin.is_outdated || now < pool.next_query_ns) {
@@ -349,7 +350,7 @@ class ServerWorker final : public engine::ClientLoop<ServerWorker, Client, Serve
 
     // ---- calls
 
-    /// Return a pool, and schedule it for the next `assign_connections`.
+    /// Return a connection pool, and queue it so that its waiting calls are matched with its free connections.
     [[nodiscard]] Pool& schedule_pool(std::uint32_t number) {
         if (number >= _pools.size()) {
             _pools.resize(number + std::size_t{1});

@@ -120,7 +120,10 @@ SHELLS: dict[str, type[ShellComplete]] = {"bash": BashCompletion, "zsh": ZshComp
 
 
 def _prefix_kept_by_bash(partial_word: str, separators: str) -> str:
-    """Return a partial word up to its last separator. Bash keeps this prefix, so completions must omit it."""
+    """Return the typed word up to its last separator, such as ``=``.
+
+    Bash replaces only the text after the separator, so completions must omit this prefix.
+    """
     if partial_word.startswith("-") and "=" in partial_word:  # click only completes the part after --flag=
         partial_word = partial_word.partition("=")[2]
     end = max((partial_word.rfind(char) for char in separators if not char.isspace()), default=-1)

@@ -75,7 +75,7 @@ _AMBIGUOUS_SHORT_FLAGS = {
 }
 """Short flags whose meaning differs between benchmark tools, with ycsbpy's equivalent for each tool."""
 _CAPACITY_FLAG_REPLACEMENTS = {"--duration": "--minutes", "--target": "--max-rate", "-p operationcount": "--minutes"}
-"""The flags to suggest for ``ycsbpy capacity`` in place of settings that the search controls."""
+"""Maps flags that ``ycsbpy capacity`` lacks, because it sets rate and duration itself, to the flag to suggest."""
 _CONNECTION_FLAG_PATTERN = re.compile(r"--(mysql|pgsql|pg|postgres|redis)-(host|port|user|password|db)")
 _OLTP_PARAMETER_PATTERN = re.compile(
     r"rand_(type|spec_(iter|pct|res)|pareto_h|zipfian_exp)|skip_trx|auto_inc|range_size|(point|range)_selects"

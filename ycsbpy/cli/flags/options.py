@@ -461,7 +461,7 @@ def log_option(command: Callable[..., None]) -> Callable[..., None]:
 
 
 def workers_option(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the flag ``--workers``, for ``fleet.workers.on_workers``."""
+    """Add the flag ``--workers``, which splits a job over several processes or machines."""
     return click.option(
         "--workers",
         cls=SharedOption,

@@ -141,7 +141,7 @@ class ShellDatabase:
 
 @contextmanager
 def _record_interrupts() -> Iterator[list[int]]:
-    """Record Ctrl-C in the list instead of raising ``KeyboardInterrupt``.
+    """Yield a list that records each Ctrl-C, instead of raising ``KeyboardInterrupt``.
 
     An exception while this thread holds the lock of a future would leave it locked, and the loop's thread would wait
     forever.

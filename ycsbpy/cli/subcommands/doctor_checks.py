@@ -164,7 +164,7 @@ def check_user_properties(user_file: Path | None) -> tuple[DoctorCheck, Config]:
 
 
 def check_environment(variables: Iterable[str], environ: Mapping[str, str] = os.environ) -> list[DoctorCheck]:
-    """Check the environment variables that begin with YCSBPY_."""
+    """List the ``YCSBPY_*`` environment variables that are set, and warn about unknown ones."""
     known = sorted({*variables, *NON_FLAG_ENV_VARS})
     ours = sorted(name for name in environ if name.startswith("YCSBPY_"))
     unknown = [name for name in ours if name not in known]

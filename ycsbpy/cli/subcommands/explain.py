@@ -92,9 +92,9 @@ def dry_run(
 
 
 def print_explanation(jobs: dict[Command, Job | UsageError], arguments: BenchArguments) -> None:
-    """Print what the valid jobs would do, and write it as JSON if requested.
+    """Print what the load and the run would do, and write the estimates as JSON if requested.
 
-    If no job is valid, raises the first job's ``UsageError``.
+    ``jobs`` maps each command to its job, or to the error in its arguments. If all are errors, the first is raised.
     """
     usable = [job for job in jobs.values() if isinstance(job, Job)]
     if not usable:

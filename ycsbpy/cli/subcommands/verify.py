@@ -195,7 +195,7 @@ def _verify_and_print(
 
 
 def _print_suspect_records(result: Verification, *, verbose: bool) -> None:
-    """Print each wrong record, and those whose last write is uncertain."""
+    """Print the records that failed verification, and the keys for which several values would be correct."""
     for finding in result.wrong:
         echo.print_result(str(finding))
     if uncertain := result.uncertain:

@@ -134,7 +134,7 @@ class _CheckProgress:
         self.clear()
 
     def show(self, timeline: Timeline, verdict: Verdict) -> None:
-        """Show the latest cluster state and the first remaining problem."""
+        """Show the latest cluster state, and why the replication or balance check has not passed yet."""
         if not self._is_terminal:
             last = timeline.samples[-1:]
             self._line = self._line or ProgressLine()

@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 __all__ = ["CliError", "CliUsageError", "notify", "print_result", "wrap_for_terminal"]
 
 _LEADING_LABELS = re.compile(r".* {2,}(?=\S)|scenario ")
-"""Matches the label columns at the start of a line, such as ``driver`` in ``driver   memory``."""
+"""Matches the labels at the start of an output line, so that wrapped text can be indented past them.
+
+An example is ``driver`` in ``driver   memory``.
+"""
 
 
 class CliError(click.ClickException):

@@ -75,7 +75,7 @@ class ResultPrinter(ABC):
         """The warning about too few clients, if one was printed during the run."""
 
     def set_job(self, job: Job) -> None:
-        """Replace the job with the version whose properties were completed from the table's manifest."""
+        """Update the printer's job after its unset properties have been read from the table's manifest."""
         self._job = job
 
     @abstractmethod
@@ -87,7 +87,8 @@ class ResultPrinter(ABC):
         """Print the final result."""
 
     def print_invalid_result(self, document: Document) -> None:  # noqa: B027  people need nothing
-        """Handle a result that a script error has invalidated. By default, print nothing."""
+        """Called instead of ``print_result`` if a bug in the scenario script failed the job. The default prints
+        nothing."""
 
     def notify(self, text: str) -> None:
         """Print a message to standard error."""
@@ -113,7 +114,10 @@ class ResultPrinter(ABC):
         self.notify(f"{_WARNING_PREFIX}{problem}")
 
     def print_warnings(self, document: Document) -> None:
-        """Print the remaining warnings, except the problem that the command itself reports as its error."""
+        """Print the report's problems and warnings that have not been printed yet.
+
+        The problem that fails the command is skipped, because the caller raises it as an error.
+        """
         problems = document.headlines[1:] if document.exit_code else document.headlines
         for text in (
             *(str(self._reword_after_warning(problem, document)) for problem in problems),
@@ -123,8 +127,10 @@ class ResultPrinter(ABC):
                 self.notify(f"{_WARNING_PREFIX}{text}")
 
     def _reword_after_warning(self, problem: Problem, document: Document) -> Problem:
-        """Reword a missed-target problem so that it does not repeat or contradict an earlier too-few-clients
-        warning."""
+        """Reword a "target rate missed" message if the user has already seen a "too few clients" warning.
+
+        This keeps the two messages from repeating or contradicting each other.
+        """
         if self._few_clients_warning is None or not self._is_on_screen(self._few_clients_warning):
             return problem
         for phase in document.phases:
@@ -158,7 +164,7 @@ class HumanReadablePrinter(ResultPrinter):
     def __init__(self, job: Job, line: LiveProgress | None, *, verbose: bool) -> None:
         super().__init__(job, line, verbose=verbose)
         self._lines_since_message: dict[str, int] = {}
-        """The number of interval lines printed since each message."""
+        """Maps each printed message to the number of lines printed after it, to detect that it has scrolled away."""
 
     def interval(self, interval: Interval) -> None:
         self._print_stdout(self._format_interval(interval))
@@ -219,8 +225,10 @@ class MachineReadablePrinter(ResultPrinter):
         super().progress(progress)
 
     def print_invalid_result(self, document: Document) -> None:
-        """Print the metrics despite a script error, if a format was requested or the run finished with some
-        successes."""
+        """Print the metrics of a job that failed because of a bug in the scenario script.
+
+        Nothing is printed unless the user chose an output format, or the run reached its end with some successes.
+        """
         has_metrics = document.command == "run" and any(
             phase.accounting.ok and phase.stopped_by != MISTAKE for phase in document.phases
         )

@@ -49,7 +49,7 @@ class MessageThrottle:
 
 
 class ProgressLine:
-    """A status line that shows the first remaining problem while a cluster check is retried."""
+    """A status line that shows why a replication or balance check has not passed yet."""
 
     def __init__(self, throttle: MessageThrottle | None = None) -> None:
         self._is_terminal = sys.stderr.isatty()
@@ -57,7 +57,7 @@ class ProgressLine:
         self._started_at = time.monotonic()
 
     def show(self, regions: int, operators: int, verdict: Verdict) -> None:
-        """Show the Region and operator counts and the first remaining problem."""
+        """Show the numbers of Regions and running PD operators, and why the check has not passed yet."""
         first = verdict.findings[0].text if verdict.findings else "passing; waiting until it is stable"
         self.show_text(f"{format_count(regions, 'Region')}, {format_count(operators, 'operator')}: {first}")
 

@@ -107,7 +107,7 @@ class _BackgroundWriter(WritingThread):
 def _detect_broken_pipe(output: GuardedOutput) -> OSError | None:
     """Return a ``BrokenPipeError`` if the output is a pipe whose reader has closed it.
 
-    Polling needs no write, so this also works when the only output is raw latencies, which another thread writes.
+    The pipe is polled, so this works even if nothing is written here, as when another thread prints raw latencies.
     """
     poll = select.poll()
     poll.register(output, 0)

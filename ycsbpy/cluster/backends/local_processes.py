@@ -43,7 +43,7 @@ LOG_TAIL_CHARACTERS = 300
 
 @dataclass(frozen=True)
 class LaunchSpec:
-    """The command, log file and environment of a server process. See ``Child`` for ``stop_signal``."""
+    """The command, log file, environment and stop signal of a PD or TiKV process."""
 
     command: list[str]
     log: str
