@@ -44,7 +44,7 @@ class CombinedProgress:
     def __init__(self, request: PhaseRequest, workers: Sequence[WorkerState]) -> None:
         self.slos = SloMonitor(request.plan, request.stop, lambda _: self._target)
         self.windows = WindowLog()
-        """The per-second timeline of the measured phase. Only the parent keeps it."""
+        """The per-second timeline of the measured phase. Workers omit their timelines from their reports."""
         self._request = request
         self._workers = workers
         self._target: float | None = None
@@ -74,7 +74,8 @@ class CombinedProgress:
             self._stores.append(dict(tick.progress.window.stores))
 
     def _add_unmeasured(self, worker: WorkerState, progress: Progress) -> None:
-        """Show the progress of a warm-up or unmeasured load, once every worker has reported a second."""
+        """Collect a worker's progress in a warm-up or unmeasured load, and show the total once all workers have
+        reported."""
         is_ahead = worker in self._unmeasured_progress  # another worker lags, or has no such phase
         self._unmeasured_progress[worker] = progress
         if is_ahead or len(self._unmeasured_progress) >= sum(one.is_busy for one in self._workers):

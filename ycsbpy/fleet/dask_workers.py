@@ -33,10 +33,10 @@ _POLL_INTERVAL_S = 0.25
 _MIN_CLOCK_PROBES = 20
 _FAST_ROUND_TRIP_NS = 5_000_000
 _MAX_CLOCK_SYNC_NS = NS_PER_SECOND // 2
-"""The time limit for extra clock probes, which are sent if none of the first ``_MIN_CLOCK_PROBES`` round trips was
-fast.
+"""The time limit for measuring a worker's clock offset.
 
-The fastest round trip gives the clock offset, with an error of at most half its duration.
+After ``_MIN_CLOCK_PROBES`` round trips, probing continues until one is fast or this time is up. The fastest round trip
+gives the offset, with an error of at most half its duration.
 """
 
 

@@ -181,7 +181,7 @@ def _useful_worker_count(job: Job, database: Database) -> int:
 
 
 def _adjust_job_for_workers(job: Job, count: int, workers_spec: str) -> Job:
-    """Return the job with at least one client per process, and with its ``workers`` property matching the flag."""
+    """Return the job with at least one client per process, and with its ``workers`` property matching ``--workers``."""
     config, clients = job.config, max(count, job.settings.threadcount)
     if clients > job.settings.threadcount:
         config = config.with_value("threadcount", str(clients), Origin.WORKERS_FLAG)
@@ -231,7 +231,10 @@ def _pack_job(job: Job) -> bytes:
 
 
 async def _load_fresh_cluster(job: Job, running: RunningJob) -> None:
-    """Load the records into a cluster that was started for this run. Workers cannot detect that the cluster is new."""
+    """Load the records into a cluster that was started for this run.
+
+    The parent process does this, because workers cannot detect that the cluster is new.
+    """
     if not job.workload.operation_names(Phase.LOAD):
         return
     running.notify("loading the records first, unmeasured")

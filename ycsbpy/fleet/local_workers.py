@@ -32,7 +32,7 @@ _BOOTSTRAP_CODE = """\
 import gc, json, sys; gc.disable(); sys.path[:], sys.argv[:], *start = json.load(sys.stdin); \
 from ycsbpy.fleet.worker_process import main; main(*start)"""
 _PRELOAD_MODULES = ("ycsbpy.runner.engine", "ycsbpy.diagnosis.phases")
-"""Modules that a job imports only when it runs a phase."""
+"""Lazily imported modules that the first worker imports before it forks, so that all workers share them."""
 _PRELOAD_PACKAGES = ("ycsbpy.drivers.", "ycsbpy.databases.", "ycsbpy.scenario.", "ycsbpy.tables.")
 """Workers preload the modules of these packages that the parent has already imported."""
 

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 __all__ = ["merge_documents", "merge_shards", "problem_group_key"]
 
 MAX_START_SKEW_NS = NS_PER_SECOND
-"""Shards that began further apart than this did not run at the same time."""
+"""The largest difference between shards' start times that still counts as a simultaneous start."""
 
 _PER_SHARD_PROPERTIES = {"shard", "startat", "label"}
 """Properties that may differ between shards, in addition to output and connection properties."""

@@ -66,7 +66,7 @@ class JobSpec:
     workload: Workload | None
     """The user's workload object, or ``None`` if the workload is built from the configuration."""
     main_module_classes: Mapping[str, object]
-    """The classes that properties name as ``__main__:NAME``."""
+    """The classes from the user's main script that the configuration refers to as ``__main__:NAME``."""
     existing_data: bool
     skipped_records: RecordGaps
     is_search: bool
@@ -94,7 +94,7 @@ class Proceed:
 
 @dataclass(frozen=True, slots=True)
 class StartAt:
-    """Begin the phase at this time of the worker's monotonic clock."""
+    """Instructs a worker to start the phase at ``start_ns`` on the worker's monotonic clock."""
 
     start_ns: int
 
@@ -159,7 +159,7 @@ class Ready:
 
 @dataclass(frozen=True, slots=True)
 class WindowHistograms:
-    """The histograms of one second of a measured phase. Its times count from the common start."""
+    """A worker's latency histograms for one second. Times are relative to the start time that all workers share."""
 
     series: PackedSeries
     inner: PackedSeries
@@ -190,7 +190,7 @@ class WorkerResult:
     document: Document
     is_for_step: bool = False
     stop_reason: str = ""
-    """Why the worker's job must end after this step, such as the loss of its table."""
+    """The reason to end the whole job after this search step, such as a dropped table. Empty to continue."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -47,7 +47,8 @@ __all__ = ["IS_WORKER", "Worker"]
 _HEARTBEAT_INTERVAL_S = 3.0
 
 IS_WORKER = ContextVar("is_worker", default=False)
-"""Whether this code runs in a worker. Prevents endless spawning by a module that starts workers on import."""
+"""Whether this process is a worker. Workers may not start workers, because a user's module that does so on import would
+spawn them endlessly."""
 
 
 class Worker:
@@ -143,8 +144,10 @@ class Worker:
         return summary
 
     async def _next_workload(self, request: PhaseRequest, last: Workload, step: messages.RunStep) -> Workload:
-        """Return the workload for the next search step, reseeded and with inserts that start after all workers'
-        records."""
+        """Return the workload for the next step of a capacity search.
+
+        The workload gets the step's seed, and its inserts start after the highest record that any worker has inserted.
+        """
         workload, free = request.workload, 0
         if workload.appends_from:
             assert request.driver is not None
@@ -241,8 +244,7 @@ class _ParentBarrier(CommonStart):
 
 
 class _ProgressSender(NullObserver):
-    """Sends the worker's progress and histograms to the parent each second. Acts as the job's observer and as a window
-    sink."""
+    """Sends the worker's progress and latency histograms to the parent process each second."""
 
     def __init__(self, send: Callable[[messages.ToParent], None], start: _ParentBarrier) -> None:
         self._send = send

@@ -214,8 +214,11 @@ class WorkerPool:
             self._send_start_time(busy, self._progress)
 
     def _send_queued_responses(self) -> None:
-        """Send the queued ``Proceed`` messages. Before the measured phase, workers log in to the database, so only
-        ``MAX_LOGINS`` proceed at a time."""
+        """Send the queued ``Proceed`` messages, which release workers from a barrier.
+
+        Before the measured phase, released workers log in to the database, so at most ``MAX_LOGINS`` are released at a
+        time.
+        """
         unblocked = [worker for worker in self._workers if worker.is_busy and worker.pending_request is None]
         working = sum(worker.queued_response is None for worker in unblocked)
         for worker in unblocked:

@@ -99,7 +99,7 @@ class WorkerState:
     pending_request: AtBarrier | Ready | None = None
     """The worker's barrier request that still awaits a response."""
     queued_response: Proceed | None = None
-    """The response to the worker's barrier request, queued until the worker's turn to connect."""
+    """The message that will release the worker from the barrier. It is held back to limit concurrent logins."""
     metrics: WorkerMetrics = field(default_factory=WorkerMetrics)
     document: Document | None = None
     """The worker's report for its job, or for the current step of a capacity search."""

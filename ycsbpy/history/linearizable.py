@@ -114,7 +114,7 @@ def _check_record(key: str, calls: list[HistoryCall]) -> Violation | None:
 
 
 def _check_groups(key: str, groups: list[_ValueGroup]) -> Violation | None:
-    """Check that the time spans of a record's values do not conflict (rules 2 and 3 in the module docstring)."""
+    """Return a violation if a record would need two values at once (rules 2 and 3 in the module docstring)."""
     required = sorted((group for group in groups if group.spans_interval), key=lambda group: group.first_end)
     for earlier, later in pairwise(required):
         if later.first_end < earlier.last_begin:  # in sorted order, any overlap shows between neighbours

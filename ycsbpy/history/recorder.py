@@ -61,7 +61,7 @@ def check_recordable(driver: DriverBase) -> Driver:
 
 
 class HistoryFile:
-    """The open file of a history. After an error, further calls are not recorded, so that the run can complete."""
+    """Writes the history file for the linearizability check. A write error stops the recording, but not the run."""
 
     def __init__(self, path: str, file: TextIO) -> None:
         self._path = path
@@ -81,7 +81,7 @@ class HistoryFile:
                 self._write_error = error
 
     def close(self) -> None:
-        """Complete the file. Raises ``RunError`` if calls are missing in it."""
+        """Write the end marker and close the file. Raises ``RunError`` if any write to the file failed."""
         try:
             with self._file:
                 if self._write_error is None:

@@ -98,7 +98,7 @@ class ProcessSupervisor:
         self._notify_reaper({"folder": str(folder), "id": identity})
 
     def keep_files(self) -> None:
-        """Do not remove the folders and files registered so far."""
+        """Cancel the removal on exit of all folders and files registered so far."""
         folders, self._folders = self._folders, {}
         for folder in folders:
             self._notify_reaper({"keep": folder})
@@ -135,7 +135,7 @@ class ProcessSupervisor:
         return child
 
     def watch(self, pid: int, *, session: bool = False) -> None:
-        """Register a process for the reaper to kill if the owner dies.
+        """Register a process to be killed by the reaper (the cleanup process) if the current process dies.
 
         With ``session``, the process and the session that it leads are killed without a grace period.
         """
@@ -281,9 +281,9 @@ class Child:
             return self._process.poll()
 
     def wait_ready(self, timeout_s: float, on_message: Callable[[str], None] | None = None) -> dict[str, Any]:
-        """Wait until the child is ready and return its data. Earlier messages go to ``on_message``.
+        """Wait for the child's ``ready`` message and return its payload. Progress messages go to ``on_message``.
 
-        Raises an error with the child's reason, or with the end of its log, if it fails, ends or takes too long.
+        If the child fails, exits or times out, raises an error with the child's message or the end of its log.
         """
         deadline = time.monotonic() + timeout_s
         while True:

@@ -15,8 +15,8 @@ __all__ = ["cut_connections"]
 
 _LIBC = ctypes.CDLL(None, use_errno=True)
 _PIDFD_OPEN, _PIDFD_GETFD = 434, 438
-"""The system calls that open another process and copy one of its file descriptors. They have these numbers on all
-processors. Python has no function for the second, and many of its builds have none for the first."""
+"""Linux's system call numbers for ``pidfd_open`` and ``pidfd_getfd``, on all processors. Python does not wrap
+``pidfd_getfd``, and many of its builds lack ``pidfd_open``."""
 
 
 def cut_connections(pid: int) -> int:

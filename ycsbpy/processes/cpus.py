@@ -42,7 +42,7 @@ def cpu_quota(cgroups: Path = Path("/sys/fs/cgroup"), cgroup_file: Path = Path("
 
 
 def machine_ticks() -> dict[str, float]:
-    """Return the total and busy CPU ticks of the whole machine. A database server reports only its own CPU time."""
+    """Return the total and busy CPU ticks of the whole machine, which a database server does not report."""
     try:
         with Path("/proc/stat").open("rb") as file:
             ticks = [*map(float, file.readline().split()[1:9])]

@@ -214,7 +214,8 @@ class Reaper:
             remove(path, identity)
 
     def _send_stop_signals(self) -> None:
-        """Send the stop signals. Record the other members of a session while its leader is still alive."""
+        """Send each child its stop signal. For a process group, first list the other processes in the session, which is
+        only safe while the session leader is alive."""
         for pid, start in self._live_children():
             signum, group = self.signals.get(pid, (0, False))
             if group:

@@ -17,7 +17,8 @@ WORKERS_ON_HOST = ContextVar("workers on this host", default=1)
 
 
 def max_logins() -> int:
-    """Return this process's share of the concurrent logins. With more than ``MAX_LOGINS`` workers, they take turns."""
+    """Return how many database logins this worker may run at once. With more than ``MAX_LOGINS`` workers, the parent
+    process lets the workers log in one after another."""
     return max(1, MAX_LOGINS // WORKERS.get())
 
 
@@ -27,5 +28,6 @@ def can_use_all_cores() -> bool:
 
 
 def max_engine_threads() -> int:
-    """Return this process's share of the cores, within a container's CPU quota."""
+    """Return the thread limit of this worker's native engine: the usable cores, divided among the workers on the
+    host."""
     return -(-usable_cores() // WORKERS_ON_HOST.get())

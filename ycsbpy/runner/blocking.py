@@ -1,4 +1,4 @@
-"""Runs blocking calls from coroutines, and waits for them also if the coroutine is cancelled."""
+"""Runs blocking calls from coroutines, and waits for each call even if its coroutine is cancelled."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ ResultT = TypeVar("ResultT")
 
 
 async def run_to_completion(call: Callable[[], ResultT], cancel: Callable[[], object] = lambda: None) -> ResultT:
-    """Run a call on a thread and wait until it ends, also if this coroutine is cancelled.
+    """Run a blocking call on a thread and wait until it ends, even if the caller is cancelled.
 
-    ``asyncio.to_thread`` returns at once if it is cancelled. The call would then continue to use objects that the
-    caller closes. If this coroutine is cancelled, ``cancel`` is called first; it should make the call end soon.
+    A cancelled ``asyncio.to_thread`` returns at once, so its call could go on using objects that the caller closes. On
+    cancellation, ``cancel`` is called before the wait, and should make the call end soon.
     """
     running = asyncio.get_running_loop().run_in_executor(None, call)
     try:

@@ -64,17 +64,19 @@ _MAX_STALL_FRACTION = 0.1
 _SCRIPT_BOUND_FRACTION = 0.75
 """If this fraction of the time is spent in a scenario's code or sleeps, its clients barely load the cluster."""
 _SLOW_WRITE_NS = 4_000_000
-"""A write that takes this much longer than a read may wait for a slow sync."""
+"""A write that takes this much longer than a read may be waiting for a slow disk or replica."""
 _SLOW_WRITES_FRACTION = 0.4
-"""If slow writes take this fraction of the time, more clients are advised only if their cause was measured."""
+"""If slow writes take this fraction of the service time, more clients are advised only if the server's metrics show
+what the writes wait for."""
 _HEAVY_OPERATION_CALLS = 20
-"""With this many calls or keys per operation, advice on clients is left to the final diagnosis."""
+"""The number of calls or keys from which an operation counts as heavy. Heavy operations get no early warning about too
+few clients, because they may have another bottleneck."""
 _MAX_MEAN_LAG_NS = 100_000_000
 _QUEUEING_LATENCY_RATIO, _QUEUEING_RATIO_WITH_HEADROOM = 2, 6
-"""The ratio of median to minimum latency that indicates queueing. The higher one applies if server metrics show no
-queue."""
+"""The ratios of median to minimum latency that indicate queueing. The higher ratio applies if the server's metrics show
+no queue."""
 _UNPACED_CLIENTS_FACTOR = 4
-"""The factor by which to advise more clients when there is no target rate."""
+"""Without a target rate, the advised client count is the current count times this factor."""
 
 
 def clients_needed(rate: float, service_ns: float) -> int:
@@ -84,7 +86,7 @@ def clients_needed(rate: float, service_ns: float) -> int:
 
 
 def records_per_call(summary: Summary) -> float:
-    """Return the batch size, or the mean batch size for a scenario's load, whose steps use different sizes."""
+    """Return the number of records per batch. A scenario's load has several batch sizes, so their mean is returned."""
     records = sum(summary.records_by_kind.values()) + skipped_records(summary.calls, summary.records_by_kind)
     return records / summary.accounting.ok if records and summary.accounting.ok else summary.batch
 
@@ -139,7 +141,7 @@ def _is_write(summary: Summary, kind: str) -> bool:
 
 
 def is_unsteady(summary: Summary) -> bool:
-    """Whether the clients would have been enough for the target, had the cluster not stalled or become slower."""
+    """Whether a stall or slowdown of the cluster, rather than too few clients, explains a missed target rate."""
     rate, mean_ns, latencies = _highest_rate(summary), _mean_ns(summary), _service_times(summary)
     if not rate or not mean_ns:
         return False
@@ -159,7 +161,7 @@ def is_unsteady(summary: Summary) -> bool:
 
 
 class ClientCountCheck:
-    """Warns once, early in a phase, if its clients are too few for its highest rate."""
+    """Warns once, early in a phase, if there are too few clients to reach the peak target rate."""
 
     def __init__(self, plan: PhasePlan, observer: Observer, current_summary: Callable[[], Summary]) -> None:
         """Set up the check. ``current_summary`` returns a summary of the phase up to now."""
@@ -211,7 +213,8 @@ class ClientCountCheck:
 
 
 def _needs_diagnosis(summary: Summary) -> bool:
-    """Whether a scenario may be limited by locks, scans or too many calls, which only the final diagnosis can show."""
+    """Whether to skip the early warning about too few clients. A scenario may instead be limited by locks, scans or too
+    many calls, which only the diagnosis after the run can show."""
     counts = sum(summary.calls.values(), CallCounts())
     if counts.own_ns - counts.own_in_transactions_ns >= _SCRIPT_BOUND_FRACTION * _total_service_ns(summary):
         return False

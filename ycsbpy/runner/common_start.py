@@ -27,8 +27,8 @@ class CommonStart:
     the warm-up."""
 
     def __init__(self, first: Callable[[Clock], Awaitable[int]]) -> None:
-        """Store ``first``, which returns the first phase's start time in monotonic nanoseconds. It is called once, when
-        that phase is ready."""
+        """Create a common start. ``first`` returns the first phase's start time in monotonic nanoseconds, and is called
+        once, when the phase is ready to start."""
         self.late_ns = 0
         """How late the most recent phase started."""
         self._get_first_start = first

@@ -59,7 +59,7 @@ class ConnectedClients:
             await self.stop.unless_requested(_announce_client_count(driver, self.plan.busy_clients))
 
     async def start_serving_engine(self) -> EngineCountsReader | None:
-        """Start an engine that serves the calls of clients in Python, if the driver has one."""
+        """Start a native engine that sends the requests of the Python clients, if the driver supports this."""
         if self.adapter is None:
             return None
         from ycsbpy.runner.engine import start_call_engine

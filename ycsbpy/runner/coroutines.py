@@ -104,8 +104,10 @@ class _CoroutineClients(ClientLoop):
         return asyncio.create_task(client)
 
     async def run_one(self, number: int) -> None:
-        """Run one client: take operations and call the driver until the phase ends. ``EventLoopWatch`` finds users'
-        code by the frame of this function."""
+        """Run one client: take operations and call the driver until the phase ends.
+
+        ``EventLoopWatch`` looks for this function in stack traces to find where the user's code begins.
+        """
         CLIENT_NUMBER.set(number)
         order = self._phase.workload.key_order
         slot = None if order is None else order.place()

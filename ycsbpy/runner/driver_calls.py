@@ -38,7 +38,7 @@ _READ_KINDS = (OpKind.READ, OpKind.SCAN, OpKind.BATCH_READ)
 
 
 def method_table(driver: Driver | SyncDriver, workload: Workload) -> MethodTable:
-    """Return the functions that call the driver for the operations of the workload."""
+    """Return a dispatch table with one function per operation kind, which calls the matching driver method."""
     if isinstance(workload, BatchedWorkload):
         return _batch_methods(driver, workload)
     update = driver.insert if workload.blind_updates else driver.update

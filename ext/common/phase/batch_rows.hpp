@@ -22,7 +22,7 @@ struct BatchRow {
 struct Batch {
     std::vector<BatchRow> rows;  ///< the first `count` are in use; the others keep their memory for reuse
     std::size_t count = 0;
-    std::vector<std::uint32_t> parts;  ///< unfinished parts, as numbers of the worker's clients
+    std::vector<std::uint32_t> parts;  ///< indexes of the clients that are still sending subsets of the rows
     std::string_view error;            ///< error of the row with the worst outcome
     std::string detail;
     Outcome error_outcome = Outcome::ok;

@@ -189,7 +189,7 @@ class ClientLoop : public LoopThread {
 
     [[nodiscard]] Worker& self() noexcept { return static_cast<Worker&>(*this); }
 
-    /// The first pass: all clients begin their first operation.
+    /// Let each client take its first operation, and send the resulting requests.
     void begin_all() {
         const std::lock_guard lock(_counts_mutex);
         _running = _clients.size();
@@ -199,7 +199,7 @@ class ClientLoop : public LoopThread {
         self().flush_all(loop::now_ns());
     }
 
-    /// Wait while the queue of samples is full, unless the phase is ending.
+    /// Block while the queue of latency samples is full, so that its writer can catch up. A stop ends the wait.
     void wait_for_writer() const {
         while (_plan.samples != nullptr && _plan.samples->is_full() && !is_stopped(loop::now_ns())) {
             _plan.samples->wait_for_room();
@@ -342,7 +342,7 @@ class ClientLoop : public LoopThread {
             std::int64_t start = now;
             if (_plan.paced && !is_stopped(now)) {
                 client.intended_ns = has_recorded_times() ? _plan.origin_ns + head.due_ns : _pacer.due_ns(head.number);
-                // Start an operation after many drops, so that the pass cannot last forever.
+                // After many drops in a row, start the operation anyway, so that this loop ends.
                 start = dropped < kMaxConsecutiveDrops ? start_ns(head, client.intended_ns, now) : client.intended_ns;
                 if (start == pacing::kNever) {
                     drop_late(client, now);

@@ -27,7 +27,7 @@ class KeyOrder {
         OperationGroup* turn = nullptr;  ///< null: in no queue
     };
 
-    /// Queue the next operation.
+    /// Add an operation to the queue of its key, and return its position.
     [[nodiscard]] QueuePosition join(std::uint64_t key, bool reads) {
         std::list<OperationGroup>& turns = _turns[key];
         if (turns.empty() || !reads || !turns.back().reads) {

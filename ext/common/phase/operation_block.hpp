@@ -42,7 +42,7 @@ class OperationBlock {
         append(value);
     }
 
-    /// Add a value of a TiKV row whose field has no column, as `row_codec.hpp` describes it.
+    /// Add a TiKV row's value together with its field name, for a field without a column id (see `row_codec.hpp`).
     void add_named_value(std::string_view name, std::string_view value) {
         add_value(row::kFirstNamedColumn + _rows.back().values, name);
         append({&row::kEndOfName, 1});
@@ -92,7 +92,7 @@ class OperationBlock {
         OpKind kind = OpKind::read;
     };
 
-    /// How many items of each list were read.
+    /// The read position in each of the block's vectors.
     struct Position {
         std::size_t heads = 0;
         std::size_t rows = 0;

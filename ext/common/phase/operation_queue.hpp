@@ -65,7 +65,8 @@ class OperationQueue {
         return static_cast<std::int64_t>(_field_count++);
     }
 
-    /// Move a block into the queue. Returns the time at which a client first found the queue empty, or 0.
+    /// Move a block of operations into the queue. Returns the time since which clients have been waiting for
+    /// operations, or 0 if none is waiting.
     std::int64_t put(OperationBlock& block) {
         if (block.operations() == 0) {
             return 0;
@@ -131,7 +132,7 @@ class OperationQueue {
       public:
         Reader(OperationQueue& queue, std::size_t clients) : _queue(queue), _positions(clients) {}
 
-        /// End the client's last operation, and give it the next one.
+        /// Give the client its next operation, and wake the clients that its previous operation was blocking.
         [[nodiscard]] TakeResult take(PhaseClient& client, std::uint32_t index, OperationHeader& head) {
             const std::lock_guard lock(_queue._mutex);
             ClientPosition& position = _positions[index];

@@ -38,8 +38,8 @@ struct PhaseClient {
     std::int64_t read_ns = 0;  ///< when the read of a read-modify-write ended; 0 if it has not
     std::int64_t deadline_ns = 0;
     std::uint64_t turn = 0;             ///< increases with each wait, so that timers of earlier waits can be ignored
-    std::uint32_t older = kNoClient;    ///< list of running operations: the one that began before this one
-    std::uint32_t younger = kNoClient;  ///< list of running operations: the one that began after this one
+    std::uint32_t older = kNoClient;    ///< the previous client in `RunningOperations`
+    std::uint32_t younger = kNoClient;  ///< the next client in `RunningOperations`
     std::shared_ptr<Batch> batch;       ///< only if the client sends batches
     std::shared_ptr<FailedAttempts> failed_attempts;
 };

@@ -27,8 +27,8 @@ class PhaseEngine {
     PhaseEngine& operator=(const PhaseEngine&) = delete;
     virtual ~PhaseEngine();
 
-    /// Let all threads get their connections ready. Returns when each is established or has failed, at `until` at the
-    /// latest, or after `stop`.
+    /// Open the connections of all threads. Returns when every connection is established or has failed, when the time
+    /// `until` is reached, or after `stop`.
     void connect(std::int64_t until);
 
     /// Start the phase. Operation 0 is due at `origin_ns`; no operation begins after `deadline_ns` (-1: no limit).
@@ -50,13 +50,14 @@ class PhaseEngine {
     /// Number of failed attempts by the name of their error.
     [[nodiscard]] std::map<std::string, std::uint64_t> attempts();
 
-    /// Move everything recorded since the last call into `recorder`, which must have at least the plan's kinds.
+    /// Move the latencies recorded since the last call into `recorder`, which must cover all of the plan's operation
+    /// kinds.
     void merge_into(Recorder& recorder);
 
     /// Move the latencies of the reads and updates inside read-modify-writes into `recorder`.
     void merge_inner_into(Recorder& recorder);
 
-    /// Why a thread has failed; empty if none has.
+    /// The message of the exception that ended an engine thread; empty if no thread has failed.
     [[nodiscard]] std::string broken();
 
   protected:
@@ -71,9 +72,9 @@ class PhaseEngine {
   private:
     [[nodiscard]] virtual PhasePlan& plan() noexcept = 0;
     [[nodiscard]] virtual SharedPhase& shared() const noexcept = 0;
-    /// Called once, by the first `connect` or `start`.
+    /// Create the event loop of each thread. Called once, by the first `connect` or `start`.
     [[nodiscard]] virtual std::vector<LoopThread*> make_workers() = 0;
-    /// Called by the thread that ends last.
+    /// Called when all threads have finished the phase, on the thread that finished last.
     virtual void on_all_threads_ended() {}
 
     struct Threads;

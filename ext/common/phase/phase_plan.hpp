@@ -23,7 +23,7 @@ class OperationQueue;
 
 inline constexpr std::uint64_t kNoCount = std::numeric_limits<std::uint64_t>::max();
 
-/// One number for each kind of operation.
+/// Maps each `OpKind` to the index under which its latencies are recorded.
 using KindNumbers = std::array<std::uint8_t, kOpKinds>;
 
 /// The settings of a phase. Times are nanoseconds of CLOCK_MONOTONIC.
@@ -32,27 +32,27 @@ struct PhasePlan {
     std::uint64_t clients = 1;
     Domain domain = Domain::run;
     std::uint64_t count = kNoCount;  ///< rows of the whole phase
-    std::uint64_t shard = 0;         ///< if several engines share the phase, this one does the operations `shard`,
-    std::uint64_t shards = 1;        ///< `shard + shards`, …
+    std::uint64_t shard = 0;         ///< this engine runs the operations `shard`, `shard + shards`, …
+    std::uint64_t shards = 1;        ///< number of engines that share the phase
     bool paced = false;              ///< whether operations are due at the times of `schedule`
-    pacing::Schedule schedule;       ///< due times of the whole phase's operations, not of rows
+    pacing::Schedule schedule;       ///< due times of all shards' operations; a batch is one operation
     pacing::CatchUp catch_up = pacing::CatchUp::burst;
     std::int64_t origin_ns = 0;     ///< start of the phase; `PhaseEngine::start` sets it and `deadline_ns`
     std::int64_t deadline_ns = -1;  ///< no operation begins after this time; -1: no limit
     std::int64_t timeout_ns = 20'000'000'000;
     std::uint64_t batch_size = 1;               ///< rows per operation; `count` counts rows
-    KindNumbers recorded_as{0, 1, 2, 3, 4, 5};  ///< the kind under which each kind is recorded
-    std::uint8_t absent_as = 0;                 ///< the recorded kind of a single read of an absent key
+    KindNumbers recorded_as{0, 1, 2, 3, 4, 5};  ///< the recorder's index for each `OpKind`
+    std::uint8_t absent_as = 0;                 ///< the recorder's index for unbatched reads of absent keys
 
     OperationQueue* queue = nullptr;  ///< null unless Python generates the operations
     SampleQueue* samples = nullptr;   ///< receives a sample of each operation; null: none
     bool samples_inner = false;       ///< also record samples of the read and the update inside each read-modify-write
 
     std::vector<std::int64_t> backoff_ns;           ///< pauses before retries; the last one repeats; empty: no retries
-    std::vector<std::string> transient;             ///< the errors that are retried once an operation has succeeded
-    std::vector<std::string> transient_from_start;  ///< the errors that are retried before the first success
+    std::vector<std::string> transient;             ///< errors to retry after the thread's first success
+    std::vector<std::string> transient_from_start;  ///< errors to retry before the thread's first success
 
-    /// Number of operations of this engine. The last operation of the phase may have fewer rows.
+    /// Number of operations in this engine's shard. A batch counts as one operation, even if it is not full.
     [[nodiscard]] std::uint64_t operations() const noexcept {
         if (count == kNoCount) {
             return kNoCount;

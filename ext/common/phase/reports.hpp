@@ -6,7 +6,7 @@
 
 namespace ycsbpy::engine {
 
-/// Sums over all threads so far.
+/// The counters of a phase so far, summed over all engine threads.
 struct Totals {
     std::uint64_t begun = 0;
     std::uint64_t dropped = 0;  ///< operations that were too late to begin

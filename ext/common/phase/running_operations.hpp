@@ -7,7 +7,7 @@
 
 namespace ycsbpy::engine {
 
-/// A linked list of clients, by their number.
+/// The clients that have an operation in flight, oldest first. The list is linked by client index.
 template <class Client>
 class RunningOperations {
   public:

@@ -17,7 +17,7 @@ class SharedPhase {
         : _operations(plan.operations()), _shard(plan.shard), _shards(plan.shards) {}
     virtual ~SharedPhase() = default;
 
-    /// The next operation's number, or `kNoCount` when there is none.
+    /// Claim the next operation number. Returns `kNoCount` if none is left or the phase was stopped.
     [[nodiscard]] std::uint64_t take() noexcept {
         if (stop.load(std::memory_order_relaxed) != 0) {
             return kNoCount;
@@ -33,7 +33,7 @@ class SharedPhase {
 
     alignas(64) std::atomic<std::uint64_t> next{0};
     alignas(64) std::atomic<int> stop{0};
-    std::atomic<std::int64_t> late_start_ns{0};  ///< when the last late operation begins
+    std::atomic<std::int64_t> late_start_ns{0};  ///< latest start time given to an overdue operation
     std::atomic<std::uint32_t> running{0};       ///< threads that have not ended
 
   private:
