@@ -59,8 +59,7 @@ _ADVICE_TO_CAST = "; write the value's type after its first placeholder, as in $
 
 
 class SqlChannelConnector(Connector[SqlChannel]):
-    """Opens the native SQL connections of a scenario. The engine adapter logs in, as it does for the built-in
-    workloads."""
+    """Opens the native engine connections that carry a scenario's SQL, and converts their errors to exceptions."""
 
     on_connect: Callable[[SqlChannel], Awaitable[None]] | None = None
     may_have_settings = False
@@ -72,8 +71,8 @@ class SqlChannelConnector(Connector[SqlChannel]):
         self.server_label, self.seconds, self.reconnects = dialect.server_label, dialect.seconds, dialect.reconnects
         self._numbers = itertools.count()
         self._free_numbers: list[int] = []
-        """A heap of reusable connection numbers. The number determines the server, so a new connection takes the
-        lowest."""
+        """A heap of the numbers of closed connections. A connection's number selects its server, so reusing the numbers
+        keeps the servers evenly loaded."""
 
     async def connect(self) -> SqlChannel:
         wire, number = Wire(), heapq.heappop(self._free_numbers) if self._free_numbers else next(self._numbers)
@@ -176,7 +175,8 @@ class SqlChannelConnector(Connector[SqlChannel]):
     def on_partial_failure(
         self, error: StatementError, statement: bytes, was_in_transaction: bool, /
     ) -> StatementError:
-        """Build the exception for a statement with unknown effects that failed during execution.
+        """Build the exception for a failed statement that may have been partly committed, such as a procedure call or
+        DDL.
 
         A procedure may have committed part of its work, except inside a PostgreSQL transaction. MySQL also commits
         implicitly before DDL.

@@ -198,7 +198,8 @@ class Dialect(Connector[SqlConnection]):
         return self.addresses[(self.shard.index + number * self.shard.count + skipped) % len(self.addresses)]
 
     def plan_connections(self, numbers: range) -> None:
-        """Assign the next ``connect`` calls to the servers of these connection numbers. Later calls go round-robin."""
+        """Choose the server for each of the next ``connect`` calls, so that connections are spread evenly. ``numbers``
+        are the indexes of the connections about to be opened. Later calls go round-robin."""
         later = (self.address_of(0, skipped) for skipped in itertools.count())
         self._next_addresses = itertools.chain(map(self.address_of, numbers), later)
 
@@ -221,7 +222,8 @@ class Dialect(Connector[SqlConnection]):
 
     @contextmanager
     def log_connect_failure(self, host: str, port: int) -> Iterator[None]:
-        """Wrap a connection attempt, and log the server as excluded if it fails and there are other servers."""
+        """Wrap a connection attempt. If it fails and there are other servers, log that the run goes on without this
+        server."""
         try:
             yield
         except (Exception, asyncio.CancelledError) as error:
@@ -324,8 +326,8 @@ class Dialect(Connector[SqlConnection]):
     async def fetch_table_design(self, connection: SqlConnection, table: TableName) -> TableDesign: ...
 
     def design_mismatch_warning(self, design: TableDesign | None) -> str:
-        """Return a warning if the table does not match the user's properties. ``design`` is ``None`` for a new
-        table."""
+        """Return a warning if the table's structure contradicts a property such as ``tidb.cluster_index``, or an empty
+        string. ``design`` is ``None`` for a table that is yet to be created."""
         return ""
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
@@ -341,8 +343,8 @@ class Dialect(Connector[SqlConnection]):
         """Return why the server would reject a write of ``size`` bytes, with advice; empty if it would accept it."""
 
     def default_too_wide_reason(self, count: int, length: int) -> str:
-        """Return why a server with default settings would reject a table this wide, although other settings may allow
-        it; otherwise an empty string."""
+        """Return why a server with default settings would reject a table of ``count`` fields of ``length`` bytes, or an
+        empty string. A dry run uses this, because it cannot read the real settings."""
         return ""
 
     def wide_row_warning(self, count: int, length: int) -> str:

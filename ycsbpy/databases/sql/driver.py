@@ -220,10 +220,11 @@ class SqlDriver(Driver):
         return reading
 
     async def _written_table(self) -> TableLayout:
-        """Return the layout of the table that determines the durability of the workload's writes.
+        """Return the layout of the table that the workload writes to, so that the report can state how durable the
+        writes are.
 
-        A scenario's first table represents all its tables if they are stored alike. Otherwise, the result is a
-        nonexistent table, and the durability is unknown.
+        For a scenario with several tables, use the first if all have the same storage engine or persistence. Otherwise
+        return a placeholder layout, which makes the durability unknown.
         """
         usual = self.statements.layout(self._table)
         if usual.exists and not self._scenario_table_names:

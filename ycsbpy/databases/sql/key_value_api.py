@@ -173,8 +173,11 @@ class _PessimisticTransaction(_SnapshotTransaction):
         return found
 
     async def _commit(self) -> None:
-        """Apply the buffered writes and commit. An unlocked key to delete may be absent, so it is first locked by
-        writing a NULL row."""
+        """Apply the buffered writes and commit.
+
+        DELETE takes no lock on a key that does not exist. So a key that is to be deleted and is not locked yet first
+        gets a row with a NULL value.
+        """
         table, transaction = self._table, self._locking
         writes = sorted(self._writes.items())
         await table.put(

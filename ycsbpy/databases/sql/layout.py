@@ -47,7 +47,8 @@ class TableDesign:
     custom_features: tuple[str, ...] = ()
     """The customisations that can affect performance, such as ``4 partitions by key``. Reports list them."""
     admin_attributes: tuple[str, ...] = ()
-    """Other customisations that a drop would lose, such as ``grants``."""
+    """The customisations that do not affect performance, but would be lost if the table were dropped, such as
+    ``grants``."""
     engine: str = ""
     """MySQL's storage engine; empty if it is not known."""
     recreate_reason: str = ""
@@ -55,7 +56,8 @@ class TableDesign:
     counts_inserts: bool = True
     """Whether an INSERT's affected row count is reliable. It is not if triggers may route rows to child tables."""
     default_features: tuple[str, ...] = ()
-    """Features that reports list even though a table created by ycsbpy would also have them."""
+    """The table's features that reports list although they are not customisations, such as TiDB's default kind of
+    primary key."""
 
 
 @dataclass(frozen=True, slots=True)

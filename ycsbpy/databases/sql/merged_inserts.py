@@ -1,10 +1,11 @@
 """The transaction that loads a batch of records, merging single-row inserts into multi-row statements.
 
-Rows with the same SQL text are buffered in a ``InsertBatch``, and the buffers are sent in the order in which they were
-started. A row joins the last buffer for its text, even if it then overtakes earlier rows of its record, provided that
-this is unobservable: the tables differ, have no triggers, and no foreign key needs the earlier row. A row never
-overtakes another record's row for a table with triggers, or with defaults that read data. Otherwise it starts a new
-buffer.
+A record is one unit of a scenario's load, and can insert several rows. Rows with the same SQL text are buffered in an
+``InsertBatch``, and the buffers are sent in the order in which they were started. Merging can therefore reorder rows.
+
+A row may be sent before earlier rows of its record only if that is unobservable: the tables differ, have no triggers,
+and no foreign key needs the earlier row. It is never sent before another record's row for a table with triggers, or
+with defaults that read data. A row that may not move starts a new buffer.
 
 Before any other statement, the current record's inserts are sent one by one, so that ``LAST_INSERT_ID()`` and
 ``lastval()`` refer to this record.

@@ -69,7 +69,8 @@ class _InsertParts(NamedTuple):
 
 
 class _CopyField(NamedTuple):
-    """The data source of one ``COPY`` column: a parameter index, or the constant if the index is -1."""
+    """The source of one ``COPY`` column's value: a statement parameter, or ``constant`` if ``parameter_index`` is
+    -1."""
 
     parameter_index: int
     constant: object
@@ -114,8 +115,8 @@ class MergeableInsert(BufferedInsert):
         self._copy: tuple[SqlStatement, list[tuple[int, object, CopyEncoders]]] | None = None
 
     def set_target(self, target: InsertTarget | None) -> None:
-        """Enable row reordering and ``COPY`` as far as the target table allows. Without a target, both stay
-        disabled."""
+        """Allow this insert's rows to be reordered and sent with ``COPY``, as far as the table's definition permits.
+        ``target`` is ``None`` if inserts into the table may have side effects, which rules out both."""
         self.has_table_info = True
         if target is None:
             return

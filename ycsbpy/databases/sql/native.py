@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 __all__ = ["SqlAdapter"]
 
 _DEDICATED_THREADS_PER_CORE = {"mysql": 8, "postgres": 4}
-"""The clients per core up to which each gets its own thread on a local server, by codec (``docs/performance.md``)."""
+"""The maximum number of clients per CPU core for which each client gets its own engine thread, by protocol. It applies
+only if the server is on this machine (``docs/performance.md``)."""
 
 
 class SqlAdapter(ServerAdapter):

@@ -32,7 +32,8 @@ if TYPE_CHECKING:
 __all__ = ["StatementAdapter"]
 
 _SAMPLES_PER_STATEMENT = 20
-"""Enough samples to find the statement of each table. A statement that is missed is prepared at its first use."""
+"""The number of operations to generate per distinct SQL text, when discovering which statements to prepare before a
+run. A statement that is missed is prepared at its first use."""
 
 
 class StatementAdapter(ServerAdapter):
@@ -67,7 +68,8 @@ class StatementAdapter(ServerAdapter):
         await self._record_adapter.prepare()
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
-        """Log in. Only a slot's first connection prepares statements ahead, because a client waits for a reconnect."""
+        """Log in, and return the codec's session arguments. Statements are prepared up front only at the first login,
+        not after a reconnect, when a client is waiting."""
         login = await self._record_adapter.log_in(wire, pool, number)
         prepares_ahead = number not in self._connected and self._channels.statement_cache_size() > 0
         self._connected.add(number)

@@ -201,8 +201,8 @@ class SqlSessionFactory(SessionFactory):
     def statement(self, text: str, *, report_label: str = "", is_key_value: bool = False) -> SqlStatement:
         """Parse and cache a new SQL text.
 
-        Queries of the key-value API are flagged, because ycsbpy generates them and they certainly call no function that
-        writes.
+        ``is_key_value`` marks SQL that ycsbpy generates for the key-value API. Its queries certainly write nothing, so
+        a lost response counts as a failure rather than an unknown outcome.
         """
         if not isinstance(text, str):
             raise TypeError(f"a statement must be a str, not {type(text).__name__}")

@@ -126,7 +126,8 @@ def database_name(config: Config, prefix: str) -> str:
 
 
 def split_options(database: str) -> tuple[str, str]:
-    """Split ``test?name=value`` at the ``?``. go-ycsb pastes the name into an address, so users append options."""
+    """Split a database name such as ``test?name=value`` into the name and its options. Users of go-ycsb pass connection
+    options in this way."""
     name, _, options = database.partition("?")
     return (name, options) if "=" in options else (database, "")
 

@@ -20,10 +20,11 @@ class ActionKind(Enum):
 
     CREATES = "creates"
     MAY_CREATE = "tries to create"
-    """A CREATE with ``IF NOT EXISTS``, whose success does not prove that the object is new."""
+    """A ``CREATE … IF NOT EXISTS``. Its success does not prove that the object is new."""
     REPLACES = "replaces"
     RENAMES_TO = "renames an object to"
-    """The target of a rename. The preceding action has the old name."""
+    """The statement renames an object to this name. A rename is parsed into two actions, and the first has the old
+    name."""
     DROPS = "drops"
     EMPTIES = "empties"
     DELETES = "deletes from"
@@ -41,8 +42,8 @@ class ObjectAction(NamedTuple):
     family: str
     """The group of object kinds that share a namespace, such as ``table`` for tables and views."""
     name: str
-    """The object's name. It is empty for names that are not identifiers, such as operators, and then matches the whole
-    family."""
+    """The object's name. It is empty if the name is not an identifier, as for an operator; the action then matches
+    every object of that type."""
     schema: str = ""
     """The object's schema; empty if the name is unqualified."""
     table: str = ""
@@ -74,7 +75,8 @@ _MAX_NAME_BYTES = 63
 
 
 def object_family(kind: str) -> str:
-    """Return the namespace family of an object kind, such as ``table`` for ``materialized view``."""
+    """Return the group of object kinds that share a namespace with ``kind``, such as ``table`` for ``materialized
+    view``."""
     word = next((word for word in kind.lower().split() if word not in _DDL_MODIFIERS), "")
     return _FAMILY_BY_OBJECT_KIND.get(word, word)
 
@@ -194,8 +196,8 @@ class _ActionParser:
                 yield self._parse_target(verb, "table")
 
     def _parse_object_family(self) -> str:
-        """Parse modifiers and the object kind, and return the kind's family. Return an empty string for temporary
-        objects and kinds that hold no data."""
+        """Parse the object type after CREATE, DROP or ALTER, and return its ``object_family``, such as ``table`` for a
+        view. Return an empty string for temporary objects and types that hold no data."""
         is_temporary = False
         while (word := self._next_word()) in _DDL_MODIFIERS or word in ("=", "@", "(", ")"):
             is_temporary |= word in ("temp", "temporary")

@@ -1,7 +1,8 @@
-"""Stores the batch log of a scenario's load, as rows in the metadata table.
+"""Records which batches of a scenario's load have been committed, so that an interrupted load can resume.
 
-A row is a range of committed records: its name is the first record, and its text is the end of the range. The
-transaction of each batch adds one row, and ``compact`` merges adjacent rows, so the log does not grow with the data.
+The log consists of rows in the metadata table. Each row is a range of record numbers: ``name`` holds the start, and
+``note`` the end. The transaction of each batch adds one row, and ``compact`` merges adjacent ranges, so the log does
+not grow with the data.
 """
 # ruff: noqa: S608  the dialect quotes all names, and the values are numbers or parameters
 
@@ -26,7 +27,7 @@ __all__ = ["BatchLog"]
 
 _PAGE_ROWS = 2000
 _MIN_ROWS_TO_COMPACT = 64
-"""A page is rewritten only if that removes at least this many rows."""
+"""The minimum number of log rows that merging a page of rows must save to be worthwhile."""
 _REPEATABLE_READ_SQL = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
 
 
@@ -59,7 +60,8 @@ class BatchLog(NamedTuple):
         )
 
     async def compact(self) -> None:
-        """Merge adjacent rows. Other processes may read, extend or compact the log at the same time."""
+        """Shrink the log by merging rows with adjacent record ranges. Other processes may read, extend or compact the
+        log at the same time."""
         after = ""
         while True:
             page = await self._read_page(after)
@@ -84,7 +86,11 @@ class BatchLog(NamedTuple):
         return [range(int(first), int(end)) for first, end in await connection.rows(sql, [self.key, after])]
 
     async def _read_all_pages(self, connection: SqlConnection) -> list[range]:
-        """Read a long log in constant memory. Without a snapshot, a compaction could move rows to an earlier page."""
+        """Read the whole log page by page, merging the record ranges to limit memory use.
+
+        All pages are read in one snapshot, because a concurrent compaction could otherwise move a range to a page that
+        was already read.
+        """
         ranges, unfinished, after = list[range](), list[range](), ""
         async with self._transaction(connection):
             while page := await self._query_page(connection, after):
@@ -93,7 +99,8 @@ class BatchLog(NamedTuple):
         return ranges + unfinished
 
     async def _merge_rows(self, entries: Sequence[range], connection: SqlConnection) -> None:
-        """Replace rows by their union, unless another process has merged one of them, or a failover has lost one."""
+        """Replace the log rows for the record ranges in ``entries`` by rows for their union. Do nothing if a row has
+        changed meanwhile, through another process's compaction or a failover."""
         names = [str(entry.start) for entry in entries]
         names += names[-1:] * (_PAGE_ROWS - len(names))  # so that the server prepares each statement only once
         chosen = (
@@ -109,7 +116,8 @@ class BatchLog(NamedTuple):
 
     @asynccontextmanager
     async def _transaction(self, connection: SqlConnection) -> AsyncIterator[None]:
-        """Run the block in one snapshot. After an error, closing the connection rolls the transaction back."""
+        """Open a ``REPEATABLE READ`` transaction for the ``async with`` block. After an error, close the connection,
+        which rolls back."""
         try:
             if self.dialect.syntax.is_mysql:
                 await connection.command(_REPEATABLE_READ_SQL)

@@ -65,7 +65,8 @@ class SchemaObjects(ABC):
     ``actions.py``."""
 
     families: frozenset[str]
-    """The object families that ``find`` can list. A family is removed when the server rejects its query."""
+    """The types of object that ``find`` can list, such as ``table`` and ``function``. A type is removed when the server
+    rejects its catalog query."""
 
     def __init__(self, dialect: Dialect, catalog: SqlCatalog) -> None:
         self.dialect, self._catalog = dialect, catalog
@@ -81,12 +82,12 @@ class SchemaObjects(ABC):
     async def find(
         self, families: Collection[str], names: Collection[str], schemas: Collection[str]
     ) -> list[DatabaseObject]:
-        """Fetch the objects with these families, names and schemas, and possibly more. An empty name matches all
-        names."""
+        """Fetch objects from the system catalog by type, name and schema. An empty name matches all names. The result
+        may include other objects too, so callers must filter it."""
 
     async def find_by_names(self, objects: Collection[DatabaseObject], database: str = "") -> list[DatabaseObject]:
-        """Fetch the objects with the same kinds and names as ``objects``, and possibly more. ``database`` is the
-        default schema."""
+        """Fetch the objects with the same kinds and names as ``objects``. The result may include other objects too.
+        ``database`` is the default schema."""
         if not objects:
             return []
         families, names = {object_family(each.kind) for each in objects}, {each.name for each in objects}
@@ -117,10 +118,12 @@ class SchemaObjects(ABC):
 
     @abstractmethod
     def table_id_of(self, identity: str) -> str:
-        """Extract the server's internal id from an identity string; empty if unknown."""
+        """Extract the server's internal table id, such as an OID, from a ``DatabaseObject.identity``. Return an empty
+        string if there is none."""
 
     def stable_identity(self, identity: str) -> str:
-        """Return the part of a table's identity that survives a rebuild."""
+        """Return the part of a table's ``DatabaseObject.identity`` that stays the same when ``ALTER`` or ``TRUNCATE``
+        rebuilds the table."""
         return identity
 
     @abstractmethod
@@ -134,7 +137,8 @@ class SchemaObjects(ABC):
         return {object_key(each): each for each in found if object_key(each) in keys}
 
     async def matching_identities(self, recorded: Mapping[Any, str], present: Mapping[Any, str]) -> list[Any]:
-        """Return the keys of the objects whose current identity matches their recorded identity."""
+        """Return the keys of the objects that have not been replaced since they were recorded. Both mappings hold
+        identities, such as OIDs."""
         return [key for key, identity in present.items() if recorded.get(key) == identity]
 
     async def verified_objects(self, recorded: Collection[DatabaseObject]) -> list[DatabaseObject]:
@@ -145,8 +149,8 @@ class SchemaObjects(ABC):
         return [present[key] for key in then if key in same]
 
     async def add_ownership_markers(self, objects: Iterable[DatabaseObject]) -> bool:
-        """Add ownership markers to new objects, if the database needs them for identification. Return whether any
-        object changed."""
+        """Tag new objects as created by ycsbpy, on databases without permanent object ids. Return whether any object
+        was changed."""
         return False
 
     @abstractmethod

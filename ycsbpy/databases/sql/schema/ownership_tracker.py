@@ -1,11 +1,11 @@
-"""Tracks the owner of each database object while a scenario's hook sends its statements.
+"""Tracks whether each database object belongs to the user or to the scenario, while a scenario's hook sends DDL.
 
-The first of these sources that covers an object determines its owner:
+The first rule that applies decides:
 
-1. The server's internal id, which survives a rename and a rollback. MySQL does not always expose one.
-2. The name, if a user's object had it. Such a name never becomes the scenario's.
-3. The last statement that created an object under this name, or renamed an object to it.
-4. The scenario's metadata.
+1. An object with a known internal id keeps its owner, even after a rename or a rollback. MySQL may expose no id.
+2. An object is the user's if a user's object had the same name before.
+3. The last statement that created an object under this name, or renamed one to it, determines the owner.
+4. An object that is listed in the scenario's metadata is the scenario's.
 """
 
 from __future__ import annotations
@@ -114,10 +114,10 @@ class OwnershipTracker:
         return bool(owners - {None, Owner.USER})
 
     def record(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
-        """Update ownership from one statement's actions.
+        """Update the objects' owners after a statement has created, renamed or dropped objects.
 
-        Without ``is_certain``, any of the actions may have happened, in any order. All names except those of a certain
-        ``CREATE`` must have been looked up before the statement ran.
+        If ``is_certain`` is false, any of the statement's actions may have happened, in any order. The caller must have
+        passed the references to ``look_up`` before the statement ran, except for a ``CREATE`` that certainly succeeded.
         """
         changed = [self._owner_of_name(each) for each in references if each.action.verb is ActionKind.ALTERS]
         for position, reference in enumerate(references):
@@ -146,7 +146,8 @@ class OwnershipTracker:
         return Owner.USER in self._known_owners(reference)
 
     def _tracked_owner(self, reference: ObjectReference) -> Owner | None:
-        """Return the owner of a name, based only on the metadata and the statements sent."""
+        """Return the owner of the referenced object according to the scenario's metadata and the statements sent so
+        far. Objects that were merely found on the server are ignored."""
         at_start = min(self._known_owners(reference) - {Owner.USER}, default=None)
         return self._owner_by_history(reference.as_stub_object(), at_start)
 

@@ -42,7 +42,8 @@ class AnalyzedStatement(NamedTuple):
     search_path: tuple[str, ...] | None
     """The schema search path for unqualified names; ``None`` if unknown."""
     runs_code: bool
-    """Whether the statement runs code that may create objects without naming them."""
+    """Whether the statement runs procedural code, such as a ``DO`` block or a ``CALL``, which may create objects that
+    the statement does not name."""
     has_destructive_dynamic_sql: bool
     """Whether the statement executes dynamic SQL that may be destructive."""
     rejection_reason: str

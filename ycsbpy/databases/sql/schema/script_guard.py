@@ -46,7 +46,8 @@ _NOT_OWNED_MESSAGE = "which exists and is not proven to be this scenario's"
 
 
 class ScriptGuard(SchemaGuard):
-    """Protects the user's objects from the SQL of one schema hook. ``ScriptSession`` passes each text through it."""
+    """Keeps the SQL of a scenario's hook from destroying the user's objects. ``ScriptSession`` has each statement
+    validated here before sending it."""
 
     may_still_be_running = False
     is_retryable = True
@@ -56,9 +57,11 @@ class ScriptGuard(SchemaGuard):
     def __init__(self, permissions: HookPermissions, objects: SchemaObjects) -> None:
         super().__init__(permissions)
         self.send_locks: defaultdict[SessionFactory, asyncio.Lock] = defaultdict(asyncio.Lock)
-        """One lock per ``db``, which keeps SQL texts in call order while one is being validated."""
+        """One lock per session factory. It keeps a later ``db.sql`` call from overtaking one that is still being
+        validated."""
         self._lock = asyncio.Lock()
-        """Protects the ledger and the metadata, because ``after_load`` may run for several tables at once."""
+        """Protects the ownership records and the metadata, because ``after_load`` may run for several tables at
+        once."""
         self._objects = objects
         self._is_mysql = objects.dialect.syntax.is_mysql
         self._single_statement_parser: ScriptAnalyzer | None = None
@@ -151,8 +154,11 @@ class ScriptGuard(SchemaGuard):
         return action.family == "function" or not action.name or not reference.as_stub_object().schema
 
     def _skip_replication(self, statement: AnalyzedStatement) -> bool:
-        """Return whether to skip a statement because it changes a replication setting. A replica that missed the schema
-        would stop at the first write."""
+        """Return whether to skip a statement because it changes a replication setting, such as ``sql_log_bin``.
+
+        Such a setting could keep the new tables from reaching a replica, whose replication would then fail at the first
+        write.
+        """
         setting = statement.replication_setting
         if not setting or statement.rejection_reason:
             return False
@@ -198,8 +204,11 @@ class ScriptGuard(SchemaGuard):
     async def _record_colliding_tables(
         self, object_refs: Sequence[ObjectReference], found: Sequence[DatabaseObject]
     ) -> None:
-        """Record the user's existing tables that the scenario tries to create, with ``IF NOT EXISTS`` or by catching
-        the error."""
+        """Record, and warn about, the user's existing tables that have the same name as a table that the scenario tries
+        to create.
+
+        The scenario may not notice such a collision, because it uses ``IF NOT EXISTS`` or catches the error.
+        """
         ownership, refused = self._ownership, self._failed_creates
         found = [*found, *await ownership.look_up(refused)]
         for reference in (*refused, *(each for each in object_refs if each.action.verb is ActionKind.MAY_CREATE)):
@@ -332,10 +341,11 @@ class ScriptGuard(SchemaGuard):
         )
 
     async def _is_needed_before_drop(self, statement: AnalyzedStatement, found: Sequence[DatabaseObject]) -> bool:
-        """Return whether to send a statement of the ``before_drop`` hook.
+        """Return whether to send a statement of the scenario's ``before_drop`` hook.
 
-        A plain ``DROP`` of the scenario's objects is skipped, because ycsbpy's own drop removes all of them or none.
-        Other statements, such as a rename, may preserve rows.
+        A ``DROP`` or ``TRUNCATE`` of the scenario's objects is skipped, because ycsbpy drops them afterwards, all or
+        none. A statement that would destroy the user's data is skipped too. Others, such as a rename that preserves
+        rows, are sent.
         """
         permissions = self.permissions
         removals = object_references(statement, DESTRUCTIVE_ACTIONS)
@@ -363,7 +373,10 @@ class ScriptGuard(SchemaGuard):
     # -- while its statements are sent
 
     async def before_send(self, statement: AnalyzedStatement) -> None:
-        """Record a statement before it is sent, because the server may complete it even if ycsbpy is killed."""
+        """Save the checksum of a DDL statement, so that a resumed load can recognise the statement.
+
+        This is done before sending, because the server may complete the statement even if ycsbpy is killed.
+        """
         self._has_run_code |= statement.runs_code
         if self.permissions.save_ddl_checksums is None or statement.verb not in ("create", "alter"):
             return
@@ -377,10 +390,10 @@ class ScriptGuard(SchemaGuard):
         self._ownership.record(object_references(statement), is_certain=not statement.runs_code)
 
     def record_failure(self, statement: AnalyzedStatement, *, is_certain: bool, is_script: bool) -> None:
-        """Record a failed statement.
+        """Update the objects' owners after a statement has failed.
 
-        ``is_certain`` means that it had no effect. Otherwise, it is assumed to have created those of its objects that
-        were known to be absent before.
+        ``is_certain`` means that the statement had no effect. Otherwise, assume that it created the objects that it
+        names and that did not exist before.
         """
         if is_certain and not statement.runs_code:
             self.permissions.ddl_checksums.discard(_checksum(statement))
@@ -451,8 +464,8 @@ class ScriptGuard(SchemaGuard):
         return self._has_run_code or not has_failed
 
     def _may_be_swapped(self, found: DatabaseObject) -> bool:
-        """Return whether a stored routine may have replaced the scenario's table with another one, and no internal id
-        can verify it."""
+        """Return whether a stored routine may have replaced the scenario's table with another of the same name. This
+        matters only if the server exposes no internal table ids."""
         if not self._has_run_code or found.kind != "table" or self._objects.table_id_of(found.identity):
             return False
         if self._ownership.owner_of(found) is Owner.CURRENT_HOOK:

@@ -180,10 +180,10 @@ async def _send(
     *,
     is_script: bool,
 ) -> Rows:
-    """Send a statement, and report its outcome to the guard.
+    """Send a validated statement, and record its outcome in the ``ScriptGuard``, which tracks who owns each object.
 
-    A resumed ``after_load`` ignores "already exists" for objects that it created earlier. This does not apply in a
-    transaction, which any error aborts on PostgreSQL.
+    A resumed ``after_load`` hook ignores "already exists" errors for objects that it created earlier. It cannot ignore
+    them in a transaction, because any error aborts a transaction on PostgreSQL.
     """
     text, notify = statement.source.text, guard.permissions.notify
     may_be_repeated = guard.may_have_run_before(statement)

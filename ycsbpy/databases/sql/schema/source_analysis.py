@@ -38,8 +38,10 @@ def parse_source_strings(texts: Sequence[str], syntax: Syntax, state: SessionSta
 
 
 async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> DefinedObjects:
-    """Find the existing objects that the SQL in ``texts`` creates or renames. A name computed at run time is matched
-    against all strings in ``texts``."""
+    """Find the existing objects that the SQL strings from a scenario's source code would create or rename.
+
+    If an object's whole name is computed at run time, any string in ``texts`` is taken as a possible name.
+    """
     state = await objects.session_state()
     statements = list(parse_source_strings(texts, objects.dialect.syntax, state))
     actions = [action for each in statements for action in each.actions]
@@ -68,8 +70,8 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
 
 
 def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
-    """Return the targets of all renames, or nothing if the statements certainly created each renamed object
-    themselves."""
+    """Return the actions with the new names of renamed objects, if any rename may affect a pre-existing object. Return
+    an empty list if the statements rename only objects that they created."""
     created = set()
     for action, following in pairwise(actions):
         if action.verb in (ActionKind.CREATES, ActionKind.RENAMES_TO) and RUNTIME_PLACEHOLDER not in action.name:

@@ -42,7 +42,8 @@ def validate_sql_call(syntax: Syntax, text: str, values: Sequence[object]) -> li
 
 
 class StatementBuilder:
-    """Builds native statements that share one statistics entry, ``counts``."""
+    """Builds the native engine's ``SqlStatement`` objects from SQL texts. All statements from one builder are counted
+    together in ``counts``."""
 
     def __init__(
         self,

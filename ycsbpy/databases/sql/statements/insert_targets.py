@@ -21,8 +21,8 @@ _POSTGRES_TABLE_QUERY = """SELECT oid::text FROM pg_class
             SELECT FROM pg_depend JOIN pg_proc ON pg_proc.oid = refobjid AND refclassid = 'pg_proc'::regclass
             WHERE classid = 'pg_attrdef'::regclass AND objid = pg_attrdef.oid AND provolatile <> 'i' AND probin IS NULL
         )))"""
-"""The query for a table's OID, if inserts into it have no side effects. A default that calls a user function not
-written in C is assumed to read other rows."""
+"""The query that returns a table's OID only if inserts into the table have no side effects and read no data. A column
+default is assumed to read data if it calls a user-defined function that is neither immutable nor written in C."""
 _POSTGRES_PARENTS_QUERY = "SELECT confrelid::text FROM pg_constraint WHERE conrelid = $1::oid AND contype = 'f'"
 _POSTGRES_COLUMNS_QUERY = """SELECT attname, format_type(atttypid, NULL), attidentity = 'a' FROM pg_attribute
     WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum"""

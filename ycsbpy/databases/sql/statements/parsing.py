@@ -126,8 +126,8 @@ _statement_ids = itertools.count(1)
 
 
 def cache_size_for(text: str) -> int:
-    """Return the client's cache capacity for statements of this length. It suffices for ``oltp`` with all its
-    tables."""
+    """Return how many parsed statements to cache: many if ``text`` is short, and fewer if it is long. The cache is
+    large enough for the ``oltp`` scenario with all its tables."""
     return _MAX_SHORT_TEXTS if len(text) <= _SHORT_TEXT_LENGTH else _MAX_LONG_TEXTS
 
 

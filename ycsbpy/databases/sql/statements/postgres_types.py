@@ -139,9 +139,11 @@ class ParameterTypes:
         return None
 
     def _next_kinds_to_resolve(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
-        """Pick one value kind per parameter, preferring kinds without a type. Return ``None`` if no type is missing.
+        """Return the next combination of value kinds, one per parameter, whose PostgreSQL types must be looked up.
+        Return ``None`` if all types are known.
 
-        A parameter has several values in an IN list or a multi-row insert.
+        Several lookups may be needed, because a parameter in an IN list or a multi-row insert can have values of
+        different kinds.
         """
         kinds = [ValueKind.NULL] * self.parameter_count
         is_missing = False
@@ -211,7 +213,8 @@ class _TypeResolver:
         yield (_INFERRED,) * len(kinds)
 
     def _better_types(self, best: _DescribeResult) -> LookupGenerator[dict[int, int]]:
-        """Return the parameters that should use the server's inferred type, because it represents the same value."""
+        """Return a new type OID for each parameter whose server-inferred type suits the statement better without
+        changing the value, such as ``numeric`` for a ``float``."""
         candidates = [
             index for index in range(len(self._kinds)) if best.given[index] != _INFERRED and self._may_improve(index)
         ]

@@ -51,14 +51,15 @@ class _BindMode(Enum):
 class _StatementVariant(NamedTuple):
     statement: SqlStatement
     first_placeholders: dict[tuple[int, _BindMode], int]
-    """The index of the first new placeholder, for each original parameter and way of using it."""
+    """Maps each original parameter and bind mode to the index of its first placeholder in the rewritten SQL."""
 
 
 class StatementRewriter:
-    """Builds and caches the variants of one statement for different list lengths and value types.
+    """Builds and caches the variants of one statement for different IN list lengths and value types.
 
-    ``make(text, short, origins)`` builds the statement for a new text. If the text has longer lists than the statement
-    ``short``, ``origins`` maps each placeholder to the one with the same type in ``short``.
+    The callback ``make(text, short, origins)`` builds a statement from rewritten SQL. For a variant with several list
+    items, ``short`` is the variant with one item per list, whose parameter types are reused. ``origins`` maps each
+    placeholder to its counterpart in ``short``.
     """
 
     def __init__(self, text: str, placeholders: Sequence[Placeholder], syntax: Syntax, make: MakeStatement) -> None:
@@ -78,7 +79,8 @@ class StatementRewriter:
         self._variants: dict[tuple[ParameterShape, ...], _StatementVariant] = {}
         self._utc_placeholders: set[int] | None = None
         self.needs_column_types = False
-        """Whether the connection must run ``fetch_column_types`` and call ``fit`` again before sending."""
+        """Whether the last rewrite is provisional, because a datetime's time zone conversion depends on its column's
+        type. The connection must then run ``fetch_column_types`` and call ``fit`` again."""
 
     def fetch_column_types(self) -> Generator[Any, Any, None]:
         self._utc_placeholders = yield from find_utc_placeholders(self._text)
@@ -182,8 +184,8 @@ class StatementRewriter:
         return f"{', '.join(items)})" if placeholders else self._render_empty_in_list(items[0], placeholder)
 
     def _render_empty_in_list(self, nulls: str, placeholder: Placeholder) -> str:
-        """Build the SQL after ``IN (`` for an empty list, which SQL does not allow. The equivalent condition lets the
-        server skip reading the table."""
+        """Build the SQL after ``IN (`` for an empty list. ``IN ()`` is invalid, so an equivalent constant condition is
+        used, which the server evaluates without reading the table."""
         if placeholder.context is PlaceholderContext.NOT_IN:
             return f"{nulls}) IS NOT FALSE"
         if not self._is_mysql:
