@@ -49,7 +49,7 @@ class Call {
   public:
     explicit Call(std::uint32_t message_limit = kDefaultMessageLimit) noexcept : _reader(message_limit) {}
 
-    /// Start a new call.
+    /// Reset this object for a new gRPC call, keeping its buffer.
     void start(CallKind kind) noexcept {
         _kind = kind;
         _progress = Progress::open;
@@ -93,7 +93,8 @@ class Call {
         return _progress;
     }
 
-    /// Process data. Calls `on_message(bytes)` for each complete message; it must not destroy this call.
+    /// Process the payload of a DATA frame. Calls `on_message(bytes)` for each complete gRPC message. The callback must
+    /// not destroy this object.
     template <class OnMessage>
     Progress on_data(Bytes data, bool end, OnMessage&& on_message) {
         if (_progress == Progress::finished) {

@@ -73,7 +73,7 @@ class MessageReader {
 
     [[nodiscard]] ReadError error() const noexcept { return _error; }
 
-    /// Whether a message is incomplete.
+    /// Whether the data so far ends in the middle of a gRPC message.
     [[nodiscard]] bool has_partial_message() const noexcept { return _in_body || _prefix_bytes != 0; }
 
   private:

@@ -19,7 +19,7 @@ namespace ycsbpy::grpc {
     return {};
 }
 
-/// The header to send before messages.
+/// Build the HTTP/2 headers with which a gRPC response begins.
 [[nodiscard]] inline http2::hpack::Block response_head() {
     http2::hpack::Block head;
     head.add(":status", "200").add("content-type", "application/grpc");
@@ -33,7 +33,7 @@ inline void add_status(http2::hpack::Block& block, StatusCode code, std::string_
     }
 }
 
-/// The trailers to send after messages.
+/// Build the HTTP/2 trailers that end a gRPC response with this status.
 [[nodiscard]] inline http2::hpack::Block trailers(StatusCode code, std::string_view message = {}) {
     http2::hpack::Block block;
     add_status(block, code, message);

@@ -43,7 +43,7 @@ inline constexpr std::array<std::string_view, 17> kStatusNames{
     return kStatusNames[static_cast<std::size_t>(code)];
 }
 
-/// Where a status comes from.
+/// Which party or event determined the status of a gRPC call.
 enum class Origin : std::uint8_t {
     server,      ///< the server has sent it in trailers
     stream,      ///< the server or a proxy has ended the stream without a status

@@ -80,8 +80,8 @@ enum class ClosedBy : std::uint8_t {
 struct Closed {
     ClosedBy by;
     ErrorCode code;
-    const char* reason;  ///< a string literal; empty if `code` says everything
-    bool unprocessed;    ///< the peer has certainly not processed it, so that even a write can be retried
+    const char* reason;  ///< a description (string literal); empty if the peer sent only `code`
+    bool unprocessed;    ///< the peer has certainly not processed the request, so even a write can be retried
 };
 
 template <class H>
@@ -100,7 +100,8 @@ concept Handler = requires(H& handler, StreamRef stream, Fields fields, Bytes by
 template <class H>
 class Connection : public ConnectionCore {
   public:
-    /// Throws std::invalid_argument if a value of the configuration is out of range.
+    /// Create a connection that reports its events to `handler`. Throws std::invalid_argument if a value in `config` is
+    /// out of range.
     Connection(Role role, const Config& config, H& handler) : ConnectionCore(role, config), _handler(handler) {
         static_assert(Handler<H>);
     }
@@ -132,7 +133,8 @@ class Connection : public ConnectionCore {
         }
     }
 
-    /// Close all streams and release all bytes after the socket was closed. The connection cannot be used afterwards.
+    /// Close all streams and release their send buffers. Call this after the socket was closed. The connection cannot
+    /// be used afterwards.
     void disconnect(ErrorCode code = ErrorCode::connect_error, const char* reason = "the connection was lost") {
         if (_failure) {
             code = _failure.code;
@@ -224,7 +226,8 @@ class Connection : public ConnectionCore {
         return _flood.take_token(_now_ns) || fail({ErrorCode::enhance_your_calm, "too many frames that carry nothing"});
     }
 
-    /// Count a frame on a stream that this side has reset. A few per stream are allowed.
+    /// Tolerate a frame that was still in flight when its stream was reset. Beyond a few per stream, such frames count
+    /// towards the flood limit. Returns false if that limit is exceeded.
     [[nodiscard]] bool accept_frame_after_reset() {
         if (_late_frames == 0) {
             return take_token();
@@ -243,7 +246,7 @@ class Connection : public ConnectionCore {
         }
     }
 
-    // ---- the reader's sink
+    // ---- callbacks of `FrameReader`
 
     void read_preface(Bytes& bytes) {
         const std::size_t count = std::min(bytes.size(), kPreface.size() - _preface_seen);

@@ -161,7 +161,7 @@ class ConnectionCore {
         std::copy(debug.begin(), debug.end(), out);
     }
 
-    /// Whether to reply to a frame of the peer. False if too many replies are waiting because the peer does not read.
+    /// Count one PING or SETTINGS acknowledgement. Returns false if too many are queued because the peer does not read.
     [[nodiscard]] bool may_reply() noexcept {
         if (_sender.control_is_empty()) {
             _replies = 0;
@@ -229,7 +229,7 @@ class ConnectionCore {
         _streams.erase(slot);
     }
 
-    /// Whether no part of the stream's header has been written.
+    /// Whether no byte of the stream's HEADERS frame has been written, so that the peer cannot have seen the request.
     [[nodiscard]] bool is_unsent(const Stream& stream) const noexcept {
         return _sender.control_written() <= stream.head_at;
     }

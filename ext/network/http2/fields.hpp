@@ -15,7 +15,7 @@
 
 namespace ycsbpy::http2 {
 
-/// The result of a check, and the header values that the connection itself needs.
+/// The result of validating a message's headers, with the parsed status and content-length.
 struct Head {
     const char* malformed = nullptr;   ///< why the header is malformed; null if it is valid
     std::uint32_t status = 0;          ///< the status of a response

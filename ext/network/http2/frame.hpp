@@ -76,14 +76,14 @@ struct FrameHeader {
     [[nodiscard]] constexpr bool has(std::uint8_t bits) const noexcept { return (flags & bits) == bits; }
 };
 
-/// Parse nine bytes. The reserved bit before the stream id is ignored, as the RFC requires.
+/// Parse a 9-byte frame header. The reserved bit before the stream id is ignored, as the RFC requires.
 [[nodiscard]] constexpr FrameHeader parse_frame_header(const std::byte* in) noexcept {
     const auto type = static_cast<std::uint8_t>(in[3]);
     return FrameHeader{load24(in), type < kFrameTypes - 1 ? static_cast<FrameType>(type) : FrameType::unknown,
                        static_cast<std::uint8_t>(in[4]), load32(in + 5) & kMaxStreamId};
 }
 
-/// Write nine bytes. Returns where the payload starts.
+/// Write a 9-byte frame header. Returns where the payload starts.
 constexpr std::byte* write_frame_header(std::byte* out, const FrameHeader& header) noexcept {
     store32(out, header.length << 8 | static_cast<std::uint32_t>(header.type));
     out[4] = static_cast<std::byte>(header.flags);

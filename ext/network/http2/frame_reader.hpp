@@ -27,10 +27,10 @@ enum class PayloadAction : std::uint8_t {
 };
 
 inline constexpr std::size_t kTruncatedPayloadBytes =
-    8 + 128;  ///< for GOAWAY: its two numbers and the beginning of the text
+    8 + 128;  ///< the part of a GOAWAY that is kept: last stream id, error code and start of the debug text
 
-/// The sink must have `Take begin(header)` and the functions `data`, `frame` and `bad_padding`, which return false to
-/// stop reading.
+/// Splits a byte stream into HTTP/2 frames and passes them to a sink. The sink must have `PayloadAction begin(header)`,
+/// and the functions `data`, `frame` and `bad_padding`, which return false to stop reading.
 class FrameReader {
   public:
     /// Process received bytes. Returns false if the sink has stopped reading.

@@ -40,8 +40,8 @@ enum class Decoded : std::uint8_t {
 
 class Decoder {
   public:
-    /// `table_limit` is this side's SETTINGS_HEADER_TABLE_SIZE. The peer may use the default of 4096 until it has
-    /// acknowledged the setting; then call `acknowledged()`.
+    /// Create a decoder. `table_limit` is this side's SETTINGS_HEADER_TABLE_SIZE. The peer may use the default of 4096
+    /// until it has acknowledged the setting; then call `acknowledged()`.
     explicit Decoder(std::uint32_t table_limit = kDefaultTableSize, std::uint32_t list_limit = 16'384)
         : _table(std::max(table_limit, kDefaultTableSize)),
           _announced(table_limit),
@@ -252,8 +252,9 @@ class Decoder {
         return _arena.get();
     }
 
-    /// Make space in the arena for the next field. The fields kept so far take at most `list_limit` bytes, and the next
-    /// field at most twice as much. If the list is already too large, its fields are not needed any more.
+    /// Ensure that the next header field fits into the string arena. The arena has three times `list_limit` bytes: one
+    /// for the fields so far, and two for the next field. Once the header list exceeds the limit, its fields are
+    /// dropped and the arena is reused.
     void ensure_capacity() noexcept {
         if (_list_size > _list_limit) {
             _arena_used = 0;

@@ -40,11 +40,11 @@ inline constexpr std::array<std::uint8_t, kSymbols> kLengths{
     30,
 };
 
-/// All codes of one length.
+/// The range of all Huffman codes with the same bit length.
 struct CodeLengthGroup {
     std::uint64_t end;    ///< the first value after these codes, left-aligned in 32 bits
     std::uint32_t first;  ///< the lowest code
-    std::uint32_t index;  ///< index in `SweepTables::sort_fields` of the symbol with the lowest code
+    std::uint32_t index;  ///< index in `Tables::in_order` of the symbol with the lowest code
 };
 
 struct FastEntry {
@@ -90,7 +90,7 @@ inline constexpr Tables kTables = make_tables();
 static_assert(kTables.codes['0'] == 0 && kTables.codes[kEndOfString] == 0x3fffffff, "appendix B");
 static_assert(kTables.levels[kMaxCodeBits].end == std::uint64_t{1} << 32, "the code is complete");
 
-/// The first symbol encoded in 32 bits, and the length of its code.
+/// One decoded symbol, and the bit length of its Huffman code.
 struct Match {
     std::uint32_t symbol;
     unsigned length;
@@ -147,7 +147,7 @@ struct Match {
     return (bits + 7) / 8;
 }
 
-/// Writes `encoded_size(text)` bytes.
+/// Huffman-encode `text` into `out`, which must have space for `encoded_size(text)` bytes.
 inline void encode(std::string_view text, std::byte* out) noexcept {
     std::uint64_t bits = 0;
     unsigned count = 0;

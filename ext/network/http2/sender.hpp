@@ -29,8 +29,8 @@ namespace ycsbpy::http2 {
 
 enum class SliceKind : std::uint8_t { data, trailers };
 
-/// How much of a slice had been written when it was released. If it is `nothing`, the peer has not processed the
-/// message. Otherwise, only a response can tell.
+/// How much of a queued message was written to the socket before its buffer was released. With `nothing`, the peer
+/// cannot have processed the message. Otherwise, only a response shows whether it has.
 enum class Sent : std::uint8_t { nothing, part, all };
 
 struct Released {
@@ -42,7 +42,7 @@ class Sender {
   public:
     explicit Sender(StreamTable& streams) : _streams(streams) {}
 
-    /// The window of the whole connection.
+    /// The connection-level flow control window for sending.
     [[nodiscard]] SendWindow& window() noexcept { return _window; }
 
     /// Buffer for complete frames that are not subject to flow control.
@@ -53,10 +53,10 @@ class Sender {
         return _current.left() != 0 || !_control.empty() || (_turn != kNone && !_stopped);
     }
 
-    /// Slices whose bytes are no longer needed. The caller removes them from this list.
+    /// The tags of the send buffers that are no longer needed. The caller clears this list.
     [[nodiscard]] std::vector<Released>& released() noexcept { return _released; }
 
-    /// Total number of control bytes written so far, and written or queued.
+    /// The number of control frame bytes written to the socket so far. `control_total` adds those still queued.
     [[nodiscard]] std::uint64_t control_written() const noexcept { return _control_written; }
     [[nodiscard]] std::uint64_t control_total() const noexcept {
         return _control_written + _control.size() - _control_sent;
@@ -273,7 +273,8 @@ class Sender {
         }
     }
 
-    /// Plan frames of one stream. Returns true if the stream's own window does not allow any data.
+    /// Divide a stream's queued data into frames for the next write. Returns true if the stream is blocked by its own
+    /// flow control window.
     [[nodiscard]] bool plan_stream(std::uint32_t slot, std::size_t frames, std::uint32_t max_frame, std::size_t quantum,
                                    std::uint64_t& connection_window) {
         const Stream& stream = _streams.at(slot);
@@ -336,7 +337,7 @@ class Sender {
         return of_header + of_payload;
     }
 
-    /// Account for a written frame. Returns true if it was the last one of its slice.
+    /// Charge a written frame to the flow control windows. Returns true if it was the last frame of its queued message.
     [[nodiscard]] bool commit(const PlannedFrame& frame) {
         Stream& stream = _streams.at(frame.slot);
         Slice& slice = _slices[frame.slice];

@@ -94,7 +94,7 @@ struct Config {
     std::uint32_t flood_per_second = 100;
 };
 
-/// Throws std::invalid_argument if a value is out of range.
+/// Validate `config` and return it. Throws std::invalid_argument if a value is out of range.
 [[nodiscard]] inline const Config& checked(const Config& config) {
     const bool good = config.stream_window <= kMaxWindow && config.connection_window <= kMaxWindow &&
                       config.max_frame_size >= kMinMaxFrameSize && config.max_frame_size <= kMaxMaxFrameSize &&

@@ -34,7 +34,7 @@ struct Stream {
     std::uint32_t id = 0;
     StreamState state = StreamState::idle;
     MessageState part = MessageState::head;
-    bool head_sent = false;          ///< sent or queued
+    bool head_sent = false;          ///< this side's HEADERS frame has been written or queued
     bool end_queued = false;         ///< the caller has ended the stream; `state` shows what has been written
     std::uint8_t informational = 0;  ///< number of 1xx responses so far
     std::uint64_t context = 0;
@@ -42,7 +42,7 @@ struct Stream {
     ReceiveWindow receive_window{kDefaultWindow, kDefaultWindow};
     std::int64_t content_left = -1;  ///< bytes left of the peer's content-length; -1: unknown
     std::uint64_t queued = 0;        ///< bytes waiting to be sent
-    std::uint64_t head_at = 0;       ///< position of its HEADERS in the sequence of all control bytes
+    std::uint64_t head_at = 0;       ///< offset of the stream's HEADERS frame among all control frame bytes
 
     // used by `Sender`: the list of slices to send, and the ring of streams that have any
     std::uint32_t first_slice = kNone;
@@ -102,7 +102,7 @@ class StreamTable {
     }
     [[nodiscard]] std::uint32_t last_peer() const noexcept { return _last_peer; }
 
-    /// The state of a stream that is not in the table.
+    /// The state of a stream that is not open: idle, closed or reset.
     [[nodiscard]] StreamState absent_state(std::uint32_t id) const noexcept {
         if (id > (is_locally_initiated(id) ? _last_local_id : _last_peer)) {
             return StreamState::idle;

@@ -25,7 +25,7 @@ namespace ycsbpy::loop {
 
 #else
 
-/// Nanoseconds, like Python's time.monotonic_ns().
+/// The monotonic time in nanoseconds, on the same clock as Python's time.monotonic_ns().
 [[nodiscard]] inline std::int64_t now_ns() noexcept {
     timespec now{};
     clock_gettime(kMonotonic, &now);

@@ -1,6 +1,6 @@
 // Waits for socket events, deadlines and wake-ups from other threads.
 //
-// A reactor belongs to one thread. Other threads may only call `Waker::give`.
+// A reactor belongs to one thread. Other threads may only call `Waker::notify`.
 #pragma once
 
 #include <algorithm>

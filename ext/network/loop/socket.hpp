@@ -92,7 +92,8 @@ struct Endpoint {
 /// Status codes that reads and writes return instead of a byte count.
 inline constexpr std::ptrdiff_t kWouldBlock = -1, kConnectionLost = -2;
 
-/// Returns the number of bytes read, 0 at the end of the stream, `kWouldBlock` or `kConnectionLost`.
+/// Read from a socket without blocking. Returns the number of bytes read, 0 at the end of the stream, `kWouldBlock` or
+/// `kConnectionLost`.
 [[nodiscard]] inline std::ptrdiff_t read_some(int fd, std::span<std::byte> buffer) noexcept {
     for (;;) {
         const auto count = ::recv(fd, buffer.data(), buffer.size(), MSG_DONTWAIT);
@@ -114,7 +115,8 @@ inline constexpr std::ptrdiff_t kWouldBlock = -1, kConnectionLost = -2;
     return errno == EAGAIN || errno == EINTR ? kWouldBlock : kConnectionLost;
 }
 
-/// Returns the number of bytes written, 0 if the socket's buffer is full, or `kConnectionLost`.
+/// Write to a socket without blocking. Returns the number of bytes written, 0 if the socket's buffer is full, or
+/// `kConnectionLost`.
 [[nodiscard]] inline std::ptrdiff_t write_some(int fd, std::span<iovec> iovecs) noexcept {
     msghdr message{};
     message.msg_iov = iovecs.data();

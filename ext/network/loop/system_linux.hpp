@@ -41,8 +41,8 @@ class Poller {
     void change(int fd, std::uint32_t events, std::uint64_t id) { control(EPOLL_CTL_MOD, fd, events, id); }
     void remove(int fd) noexcept { epoll_ctl(_fd.get(), EPOLL_CTL_DEL, fd, nullptr); }
 
-    /// Write events to `buffer` and return their number. Waits for the first one for `timeout_ns` at most; -1: no
-    /// limit. May return 0 earlier.
+    /// Wait up to `timeout_ns` (-1: no limit) for socket events, write them to `buffer`, and return their number. May
+    /// return 0 before the timeout.
     [[nodiscard]] std::size_t wait(std::span<Event> buffer, std::int64_t timeout_ns) {
         const int count = wait_some(buffer.data(), static_cast<int>(buffer.size()), timeout_ns);
         return count > 0 ? static_cast<std::size_t>(count) : 0;

@@ -55,8 +55,8 @@ class Poller {
         }
     }
 
-    /// Write events to `buffer` and return their number. Waits for the first one for `timeout_ns` at most; -1: no
-    /// limit. May return 0 earlier, because poll(2) counts milliseconds: the last one is spent without sleeping.
+    /// Wait up to `timeout_ns` (-1: no limit) for socket events, write them to `buffer`, and return their number. May
+    /// return 0 up to a millisecond early, because the timeout of poll(2) is rounded down.
     [[nodiscard]] std::size_t wait(std::span<Event> buffer, std::int64_t timeout_ns) {
         constexpr std::int64_t kMaxTimeoutMs = std::numeric_limits<int>::max();
         const auto timeout = static_cast<int>(timeout_ns < 0 ? -1 : std::min(timeout_ns / 1'000'000, kMaxTimeoutMs));
@@ -141,7 +141,8 @@ inline constexpr int kSendFlags = MSG_NOSIGNAL;
 inline constexpr int kSendFlags = 0;
 #endif
 
-/// Always false: on macOS, `send` ignores `MSG_DONTWAIT`, so writes would block too.
+/// Return false: blocking reads are not supported. On macOS, `send` ignores `MSG_DONTWAIT`, so writes on a blocking
+/// socket would block too.
 [[nodiscard]] inline bool allow_blocking_reads(int, int) noexcept {
     return false;
 }

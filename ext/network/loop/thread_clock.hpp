@@ -8,13 +8,13 @@
 
 namespace ycsbpy::loop {
 
-/// Nanoseconds since the start of the thread.
+/// A thread's total CPU time and run queue wait, in nanoseconds.
 struct ThreadTimes {
     std::int64_t cpu_ns = 0;
     std::int64_t waited_ns = 0;  ///< ready to run, but waiting for a CPU; 0 if the system does not record it
 };
 
-/// The times of the calling thread.
+/// Measure the calling thread's CPU time and run queue wait.
 [[nodiscard]] inline ThreadTimes thread_times() noexcept {
     timespec cpu{};
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &cpu);

@@ -61,8 +61,8 @@ using Owned = std::unique_ptr<T, Deleter<free_function>>;
 /// TLS settings that all connections to a cluster share. Thread-safe.
 class TlsContext {
   public:
-    /// Throws std::runtime_error with a message of one line if a file is invalid or the key does not match the
-    /// certificate.
+    /// Create a client context from PEM certificates. Throws std::runtime_error with a one-line message if a file is
+    /// invalid or the key does not match the certificate.
     explicit TlsContext(const TlsFiles& files, const TlsOptions& rules = {})
         : _context(SSL_CTX_new(TLS_client_method())), _rules(rules) {
         check(_context != nullptr, "no TLS context");
@@ -140,7 +140,7 @@ class TlsSession {
   public:
     enum class Handshake : std::uint8_t { waiting, done, failed };
 
-    /// `host` is a host name or an IP address.
+    /// Create a client session. `host` is the name or IP address that the server's certificate is checked against.
     TlsSession(const TlsContext& context, const std::string& host)
         : _ssl(SSL_new(context.get())), _is_http2(context.rules().is_http2) {
         BIO* const in = BIO_new(BIO_s_mem());
@@ -230,7 +230,7 @@ class TlsSession {
     /// fails.
     [[nodiscard]] std::ptrdiff_t write(int fd, std::span<const iovec> iovecs) {
         std::size_t taken = 0;
-        std::size_t at = 0;  // offset in places.front()
+        std::size_t at = 0;  // offset in iovecs.front()
         while (push(fd)) {
             if (iovecs.empty() || has_unsent()) {
                 return static_cast<std::ptrdiff_t>(taken);

@@ -54,7 +54,7 @@ inline char* write_number_field(char* out, std::uint32_t field, std::uint64_t va
     return varint_size(tag(field, WireType::bytes)) + varint_size(size) + size;
 }
 
-/// Write the tag and the length. The caller must write the bytes after them.
+/// Write the tag and length of a length-delimited field. The caller must write the content after them.
 inline char* write_bytes_head(char* out, std::uint32_t field, std::size_t size) noexcept {
     return write_varint(write_tag(out, field, WireType::bytes), size);
 }
