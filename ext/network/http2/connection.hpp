@@ -25,10 +25,10 @@
 //         while (readable: n = recv(socket, buffer))
 //             if (!connection.receive({buffer, n}, now)) goto over;    // a protocol error; see failure()
 //         prepare requests; connection.send(call, message, tag);       // keep `message` until on_released(tag)
-//         while ((n = connection.gather(places)) != 0) {
-//             written = sendmsg(socket, places, n);                    // EAGAIN counts as 0
+//         while ((n = connection.gather(iovecs)) != 0) {
+//             written = sendmsg(socket, iovecs, n);                    // EAGAIN counts as 0
 //             connection.wrote(written);
-//             if (written < all of places) { also wait until the socket is writable; break; }
+//             if (written < all of iovecs) { also wait until the socket is writable; break; }
 //         }
 //     }
 //     over: gather and write once more (this sends GOAWAY if possible); close the socket
@@ -44,7 +44,7 @@
 //   of such streams, and 0. If the response ends before the request, the stream stays half open: call `reset`, or send
 //   the rest.
 // * For each `send` that returned true, `on_released` is called exactly once, even after `reset` and `disconnect`. Its
-//   `PendingCommand` argument tells whether any of the bytes can have reached the peer.
+//   `Sent` argument tells whether any of the bytes can have reached the peer.
 // * Flow control for received data is automatic. To apply back-pressure, stop reading the socket. For sent data,
 //   `queued` returns how much is waiting. Replies to PING are sent before waiting data.
 // * After GOAWAY, the connection calls `on_goaway`, and `on_closed` with `unprocessed` for each stream above the last
