@@ -52,8 +52,11 @@ async def run_before_hook(command: Before, run: SweepRun, pd: str, timeout_s: fl
 def _start_shell_command(
     line: str, variables: dict[str, str], supervisor: ProcessSupervisor
 ) -> subprocess.Popen[bytes]:
-    """Start a shell command. It waits until the supervisor is watching its process, because the sweep can be killed at
-    any moment."""
+    """Start a shell command that is killed if the sweep dies.
+
+    The shell waits for a line on its standard input before it runs the command. The line is sent once ``supervisor``
+    has registered the process, so the command never runs unsupervised.
+    """
     try:
         process = subprocess.Popen(
             [_SHELL, "-c", f'read -r _ && exec {_SHELL} -c "$0" </dev/null', line],

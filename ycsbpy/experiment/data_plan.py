@@ -1,7 +1,7 @@
-"""Plans the data of all variants of a sweep together, so that all servers do the same work.
+"""Plans which tables each variant of a sweep uses, so that all compared servers do the same work.
 
-Variants that need the same records form a *group*. A group has the same size of data on each server, and the same rule
-for reloads. This module only reads from the servers; ``tables.py`` loads and drops.
+Variants that need the same records form a *group*. A group has the same data size on each server, and the same rule for
+reloads. This module only reads from the servers; ``tables.py`` loads and drops.
 """
 
 from __future__ import annotations
@@ -51,7 +51,8 @@ class DataPlan:
         records = {case: _record_settings(case.config) for case in plan.cases}
         self._has_one_size = all(each == records[plan.cases[0]] for each in records.values())
         self.table_key = {case: checksum(records[case], _table_location(case)) for case in plan.cases}
-        """Each variant's table key. Variants with the same key share a table that the sweep loads."""
+        """For each variant, a hash of its record settings and table location. Variants with equal hashes share a
+        table."""
         self.group = {
             case: checksum(records[case], records[case][0].explicit_properties, case.config.text("table"))
             for case in records
@@ -60,11 +61,12 @@ class DataPlan:
         self._server = {
             case: first.setdefault((self.group[case], self.table_key[case], *case.env), case) for case in records
         }
-        """Maps each variant to the first variant with the same group and server, which represents that server."""
+        """Maps each variant to a representative: the first variant that needs the same records on the same server."""
         self._existing: defaultdict[str, dict[SweepCase, ExistingData]] = defaultdict(dict)
         """The user's existing tables, by variant group and server."""
         self._sizes: dict[str, dict[str, str]] = {}
-        """For each variant group, the table properties to use on servers that have no data yet."""
+        """The size properties of the user's existing tables, by variant group. Servers without data are loaded to
+        match."""
 
     def inspect_servers(self, config_of: Callable[[SweepCase], Config]) -> None:
         """Find the user's data on all servers. Raises ``UsageError`` if the variants would do different work."""
@@ -83,14 +85,19 @@ class DataPlan:
             self._check_load(case, self.with_table_size(case, config_of(case)))
 
     def refresh(self, case: SweepCase, config: Config) -> None:
-        """Look up the user's tables before a run, unless ``inspect_servers`` has a valid result. Raises
-        ``YcsbpyError``."""
+        """Look up the user's tables before a run, if they are not known yet or ``--before`` may have changed them.
+
+        Raises ``YcsbpyError``.
+        """
         if self._plan.options.before or self._server[case] not in self._existing[self.group[case]]:
             self._find_existing_data(case, config)
             self._check_reloads(case)
 
     def with_table_size(self, case: SweepCase, config: Config) -> Config:
-        """Fill in unset properties from the user's existing tables, on this variant's server or else on another one."""
+        """Return ``config`` with unset properties, such as ``recordcount``, taken from the user's existing tables.
+
+        If the variant's server has no such tables, those of another compared server are used.
+        """
         values = self._existing_data(case).properties
         for name, text in (self._sizes.get(self.group[case], {}) if values is None else values).items():
             config = config.with_value(name, text, Origin.USER_TABLES)
@@ -173,8 +180,10 @@ class DataPlan:
             raise UsageError(f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}; {remedy}")
 
     def _check_reloads(self, case: SweepCase) -> None:
-        """Raise ``UsageError`` if the user's growing tables on one server would be compared with fresh ones on
-        another."""
+        """Raise ``UsageError`` if only some of the compared servers would get freshly loaded tables between runs.
+
+        The sweep cannot reload the user's own tables, so they would keep the changes of every run.
+        """
         found = self._existing[self.group[case]]
         kept = [server for server, data in found.items() if data.fits and data.has_fixed_names]
         fresh = [server for server in found if server not in kept]
@@ -187,8 +196,11 @@ class DataPlan:
             )
 
     def _check_load(self, case: SweepCase, config: Config) -> None:
-        """Raise ``UsageError`` if a load's size is unknown, its tables already exist, or a needed reload is
-        impossible."""
+        """Raise ``UsageError`` if the sweep cannot load a variant's data.
+
+        The causes are an unknown record count, table names that are already taken, and a run that deletes rows from
+        tables which the sweep may not reload.
+        """
         if self._existing_data(case).fits or case.has_external_tables:
             if self._existing_data(case).has_fixed_names:
                 self._check_deletes(case)

@@ -196,7 +196,10 @@ class _SweepRunner:
 
 
 def _script_error_group(case: SweepCase) -> tuple[str, ...]:
-    """Return a key for the variants that would hit the same script error: all values except clients, rate and time."""
+    """Return a key shared by the variants that would hit the same bug in a scenario.
+
+    The key has the varied values, except run settings such as the client count, rate and duration.
+    """
     run_properties = {name for name, entry in case.config.properties.items() if entry.section is Section.RUN}
     return tuple(value for name, value in case.values.items() if name not in run_properties)
 

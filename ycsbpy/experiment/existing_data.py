@@ -84,8 +84,10 @@ def _complete_by_manifest(stored: Manifest, config: Config) -> tuple[Config, boo
 
 
 def _needs_no_manifest(case: SweepCase, config: Config, state: SweepState) -> bool:
-    """Whether to use tables without a manifest, such as a restored backup: the user chose them, and no sweep owns
-    them."""
+    """Whether the sweep may run on existing tables that have no manifest, such as a restored backup.
+
+    It may if the user has chosen these tables, and no sweep created them.
+    """
     if not case.table_names:
         return config.was_set("table") or config.boolean("ignoremanifest")
     if config.boolean("ignoremanifest"):

@@ -39,9 +39,10 @@ def default_folder(plan: SweepPlan) -> Path:
 
 
 def _checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
-    """Return the checksum of version 0.6, where some built-in scenarios had different statements.
+    """Return a variant's settings checksum as version 0.6 computed it.
 
-    Such a sweep is resumed, and its result has a warning.
+    Some built-in scenarios had different statements then. A sweep from 0.6 is still resumed, but its result has a
+    warning.
     """
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_6:
         return plan.checksum(case)
@@ -49,7 +50,7 @@ def _checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
 
 
 def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
-    """Return the checksum of version 0.5, which included a built-in scenario's preset ``batch.size``."""
+    """Return a variant's settings checksum as version 0.5 computed it: with a built-in scenario's ``batch.size``."""
     config, size = case.config, _BATCH_SIZES_IN_0_5.get(case.config.text("workload"))
     if case.scenario_identity is None or size is None or is_explicit(config, "batch.size"):
         return plan.checksum(case)
@@ -58,14 +59,17 @@ def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
 
 
 def _checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
-    """Return the checksum of version 0.4, where some built-in scenarios had different files."""
+    """Return a variant's settings checksum as version 0.4 computed it, from that version's built-in scenario files."""
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_4:
         return plan.checksum(case)
     return plan.checksum_with(case, case.settings, case.scenario_identity.legacy_checksum_0_4)
 
 
 def _checksum_release_b6362a7(plan: SweepPlan, case: SweepCase) -> str:
-    """Return the checksum of release b6362a7, which masked more values and ignored a scenario's imports."""
+    """Return a variant's settings checksum as release b6362a7 computed it.
+
+    That release masked more values as secrets, and ignored the modules that a scenario imports.
+    """
     config, scenario_checksum = case.config, None
     if case.scenario_identity is not None:
         scenario_checksum = case.scenario_identity.checksum

@@ -119,7 +119,7 @@ class SweepCase:
     config: Config
     job: Job
     secret_fingerprints: tuple[str, ...] = ()
-    """Fingerprints of the varied secrets that look identical when masked."""
+    """Hashes of the varied secret values. They distinguish variants whose values are all displayed as ``***``."""
 
     @property
     def name(self) -> str:
@@ -131,7 +131,8 @@ class SweepCase:
 
     @property
     def scenario_identity(self) -> BuiltinIdentity | None:
-        """The identity of the variant's built-in scenario, or ``None`` for other workloads."""
+        """The checksums and table parameters that identify the variant's built-in scenario; ``None`` for other
+        workloads."""
         return find_builtin_identity(self.config.source) if isinstance(self.config, ScenarioConfig) else None
 
     @property

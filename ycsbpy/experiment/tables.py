@@ -56,8 +56,10 @@ class SweepTables:
         self._announced: set[str] = set()
 
     async def drop_legacy_tables(self, config_of: Callable[[SweepCase], Config]) -> None:
-        """Drop the tables that an earlier release has loaded for these variants. No variant has their keys, because
-        releases compute keys differently."""
+        """Drop the leftover tables of a sweep that an earlier ycsbpy release started.
+
+        Each release hashes a table's settings differently, so these tables cannot be matched to a variant and reused.
+        """
         if not self._folder.has_same_variants:
             return
         for key in sorted(self._state.tables.keys() - self.case_by_table.keys()):
@@ -166,7 +168,10 @@ class SweepTables:
         return named.text("table") not in make_workload(named, 0).table
 
     async def _load_fixed_table(self, case: SweepCase, config: Config) -> None:
-        """Load a workload class's fixed table. The sweep may not drop it, so the records are rewritten for each run."""
+        """Load the table of a workload class that hard-codes its table name.
+
+        The sweep must not drop such a table, so it overwrites the records before each run.
+        """
         workload = case.job.workload
         name = f"{type(workload).__name__} keeps its own table {printable(workload.table)}"
         if name not in self._announced:
@@ -207,7 +212,10 @@ class SweepTables:
             raise type(error)(f"its table was not loaded: {error}")
 
     def _save_table_state(self, key: str, state: str) -> OwnTable:
-        """Save a table's next state before the table is changed, in case the sweep is killed."""
+        """Record in ``sweep.json`` that a table is ``loading``, ``ready`` or ``changed``.
+
+        Call this before modifying the table, so that a killed sweep does not later mistake it for a fresh one.
+        """
         table = self._state.tables[key] = OwnTable(self._state.tables[key].number, state)
         self._folder.save()
         return table
@@ -217,5 +225,5 @@ class SweepTables:
 
 
 def _tables_text(case: SweepCase, table: str) -> str:
-    """Describe a variant's tables for a message. If a scenario creates its own, ``table`` only names the metadata."""
+    """Return ``table NAME`` for a message, or ``scenario's tables`` if the variant's scenario creates its own."""
     return "scenario's tables" if case.table_names or case.has_undeclared_tables else f"table {printable(table)}"

@@ -34,8 +34,9 @@ class Limit(Enum):
 class CapacityPoint:
     """The measurements of a capacity search at one ``rate``, in operations per second.
 
-    ``percentiles_ns`` has response times by percentile, and ``late`` is the fraction of operations that missed the
-    limiting SLO. ``reason`` explains why the SLOs were missed, if the latency shown does not.
+    ``percentiles_ns`` has response times by percentile. ``met`` is whether all SLOs were met, and ``late`` is the
+    fraction of operations that missed the limiting SLO. ``reason`` explains a miss that is not evident from these
+    percentiles.
     """
 
     rate: float

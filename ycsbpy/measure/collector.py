@@ -145,7 +145,11 @@ class Collector:
         return window
 
     def _drain_inner_recorder(self, waited: Counts) -> Counts:
-        """Drain the read-modify-write recorder. A dropped operation counts as a waiting read and a waiting update."""
+        """Collect the new latencies of the reads and updates inside read-modify-writes.
+
+        ``waited`` has the wait times of operations that were due but never started. The wait of such a
+        read-modify-write is added to both the reads and the updates.
+        """
         fresh: Counts = {}
         if self._inner is None:
             return fresh
@@ -185,7 +189,7 @@ class Collector:
         return missing_window_problems(self.windows) if isinstance(self.windows, WindowLog) else ()
 
     def accounting(self) -> dict[str, Accounting]:
-        """Count the operations of each kind that have ended. ``planned`` equals their number."""
+        """Count the finished operations of each kind by outcome. ``planned`` is set to the number that finished."""
         ended: dict[int, list[int]] = {}
         for (kind, outcome, response), counts in self._totals.items():
             if not response:
@@ -242,7 +246,10 @@ def _merge(into: Counts, fresh: Mapping[CountsKey, LatencyCounts]) -> None:
 
 
 def _waits_by_kind(waits: Iterable[tuple[int, int]], counted: Iterable[Counts]) -> Counts:
-    """Distribute the wait times of dropped operations over the operation kinds, in proportion to their successes."""
+    """Assign the wait times of operations that were due but never started to operation kinds.
+
+    Each kind gets a part proportional to its number of successful operations.
+    """
     done: dict[int, int] = {}
     for counts in counted:
         for (kind, outcome, response), each in counts.items():

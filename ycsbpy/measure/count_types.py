@@ -34,11 +34,12 @@ class Accounting:
 
     @property
     def done(self) -> int:
-        """The operations that were started. Each has one of four outcomes."""
+        """The number of finished operations: successful, not found, failed or with an unknown outcome."""
         return self.ok + self.not_found + self.failed + self.unknown
 
     @property
     def adds_up(self) -> bool:
+        """Whether every planned operation is counted as finished, dropped or not started."""
         return self.planned == self.done + self.dropped + self.not_started
 
     def __add__(self, other: Accounting) -> Accounting:
@@ -125,8 +126,10 @@ class LoadGenerator:
 
 @dataclass(frozen=True, slots=True)
 class Series:
-    """The latencies of one kind of operation with one outcome (or ``TOTAL``). Only runs with a target have
-    ``response``."""
+    """The latency histograms of one kind of operation with one outcome, or of all successful operations.
+
+    ``service`` is timed from sending. ``response`` is timed from the scheduled start, and needs a target rate.
+    """
 
     service: LatencyCounts
     response: LatencyCounts | None = None
@@ -138,8 +141,8 @@ class Series:
         return self.service.total
 
     def latencies(self, *, service: bool = False) -> LatencyCounts:
-        """Return the response times in a run with a target, and the service times otherwise, or if ``service`` is
-        True."""
+        """Return the response times if the run had a target rate and ``service`` is false; otherwise the service
+        times."""
         return self.service if self.response is None or service else self.response
 
     def __add__(self, other: Series) -> Series:

@@ -52,7 +52,7 @@ TIDB_STORE_WAIT_PARTS = {
     "store_reads": "waiting for reads in the stores",
     "store_writes": "waiting for commits in the stores",
 }
-"""The parts of the latency in which TiDB waits for TiKV, where TiKV's metrics give no finer breakdown."""
+"""Display names for the time in which TiDB waits for TiKV. Used where TiKV's metrics give no finer breakdown."""
 
 CLIENT_WAIT_PARTS = ("python", "engine", "core")
 """The parts of the latency in which a response waits for a client thread."""
@@ -60,7 +60,10 @@ CLIENT_WAIT_PARTS = ("python", "engine", "core")
 SERVER_WAIT_PARTS = ("lock_waits", "log", "replicas", "disk", "queues", "sleep", "quota", "other_waits")
 
 UNATTRIBUTED_PARTS = ("unexplained", "server")
-"""The names of unattributed latency: ``unexplained`` if the server reports its working time, otherwise ``server``."""
+"""The keys for latency with no known cause in a breakdown.
+
+``unexplained`` is used if the server reports its own working time, and ``server`` if it does not.
+"""
 
 PARTS = {
     "client": "waiting for a free client",
@@ -115,8 +118,10 @@ class Breakdown:
         return self.mean_ns - self.of("client")
 
     def of(self, *parts: str) -> float:
-        """Return the sum of the named parts. For compatibility, ``of("server")`` alone is all time in database
-        calls."""
+        """Return the summed mean time of the named latency components, in nanoseconds.
+
+        For compatibility, ``of("server")`` alone is all time in database calls.
+        """
         if parts == ("server",) and not self.parts_ns.keys().isdisjoint(("tidb", *TIDB_STORE_WAIT_PARTS)):
             parts = (*_LEGACY_SERVER_PARTS, "timestamps", "retries", *IN_STORES, *TIDB_STORE_WAIT_PARTS, "tidb")
         elif parts == ("server",) and self.parts_ns.keys().isdisjoint(("rest", *IN_STORES)):

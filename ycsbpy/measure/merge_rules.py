@@ -51,7 +51,10 @@ def optional_merged_field(rule: Callable[[Any, Any], Any]) -> Any:
 
 
 def merge_fields(left: _Record, right: _Record) -> _Record:
-    """Merge two dataclass instances by their fields' rules. A field without a rule keeps the first instance's value."""
+    """Merge two instances of a dataclass, using the merge function that each field declares with ``merged_field``.
+
+    Other fields keep the value of ``left``.
+    """
     sums = {
         one.name: one.metadata["rule"](getattr(left, one.name), getattr(right, one.name))
         for one in fields(left)  # type: ignore[arg-type]

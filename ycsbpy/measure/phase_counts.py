@@ -54,9 +54,10 @@ def _common_engine(left: str, right: str) -> str:
 
 
 def _cap_call_maxima(calls: CallCounts, series: Mapping[str, Series], kind: str) -> CallCounts:
-    """Cap each call's maximum latency at its operation's maximum in ``series``.
+    """Limit each statement's maximum latency to the maximum latency of the operation that sent it.
 
-    This corrects the counts for a part of a phase, whose call maxima still cover the whole phase.
+    This is needed for a time slice of a phase: maxima cannot be subtracted, so the statements' maxima still cover the
+    whole phase, while ``series`` covers only the slice.
     """
     max_ns = max((one.service.max_ns for name, one in series.items() if kind_of(name) == kind), default=0)
     statements, key_calls = (
@@ -78,7 +79,7 @@ class PhaseCounts:
     batch: int = merged_field(max, default=1)
     # Counted while the phase runs.
     begun: int = summed_field(default=0)
-    """The operations that have ended or are in flight. Only this field is not in ``Summary``."""
+    """The number of operations started so far, including those in flight. ``Summary`` has no such field."""
     started_wall_ns: int = merged_field(min, default=0)
     elapsed_ns: int = merged_field(max, default=0)
     cpu_ns: int = summed_field(default=0)

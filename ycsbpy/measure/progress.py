@@ -82,13 +82,13 @@ class Observer(Protocol):
     """Receives the progress of a phase. It is called on the event loop, so its methods must return quickly."""
 
     def progress(self, progress: Progress) -> None:
-        """Receive the progress at the end of each window, usually once a second."""
+        """Called at the end of each measurement window, usually once a second."""
 
     def interval(self, interval: Interval) -> None:
-        """Receive the metrics at the end of each reporting interval."""
+        """Called with the metrics at the end of each reporting interval."""
 
     def problem(self, problem: Problem) -> None:
-        """Receive a newly detected problem. Each problem is reported once."""
+        """Called once for each problem, when it is detected."""
 
 
 class NullObserver:

@@ -29,11 +29,11 @@ _LEGACY_PD_RECOVERED_TEXT = "PD answers again"
 RECOVERED_RATE_FRACTION = 0.95
 """The throughput has recovered when it reaches this fraction of its value before the fault."""
 _BASELINE_WINDOWS = 30
-"""The throughput before a fault is the median of at most this many windows."""
+"""The number of windows before a fault whose median throughput is the baseline for recovery."""
 _MIN_WINDOW_S = 0.5
 """Windows up to this length, such as the last one of a phase, are too short for a reliable rate."""
 _MAX_DIP_DELAY_NS = 5 * NS_PER_SECOND
-"""The rate must fall within this time after the first error; later changes have another cause."""
+"""A drop in throughput is attributed to a fault only if it begins within this time after the first error."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -38,7 +38,7 @@ __all__ = [
 ]
 
 RARE_OPERATION_FRACTION = 0.1
-"""A run continues despite script errors if the failing operations are less than this fraction of all operations."""
+"""A run continues despite an always-failing operation if that is less than this fraction of all operations."""
 _STATEMENT_SEPARATOR = "; the statement: "
 _MAX_LINE_CHARS = 300
 _MAX_STATEMENTS_SHOWN = 3
@@ -67,13 +67,16 @@ class _Bug(NamedTuple):
 
     @classmethod
     def from_stored_text(cls, text: str) -> _Bug:
-        """Reverse ``text`` for a problem without a summary. A sweep stores only the problem of a failed run."""
+        """Split a stored problem text into the error message and the failed statement.
+
+        This is needed for a sweep's failed runs, of which only that text is saved.
+        """
         message, _, statement = text.partition(_STATEMENT_SEPARATOR)
         return cls(message, statement)
 
     @property
     def text(self) -> str:
-        """The bug in one line, for ``Problem.text``."""
+        """The error message and the failed statement, joined into one line."""
         return self.message + _STATEMENT_SEPARATOR + self.statement if self.statement else self.message
 
 
@@ -157,7 +160,7 @@ def _failed_statements(calls: Mapping[str, CallCounts], error: ErrorCount) -> li
 
 
 def _bugs_of(problems: Iterable[Problem], phases: Iterable[Summary]) -> list[_Bug]:
-    """Return the bug that each problem reports, with secrets masked."""
+    """Return the error message and failed statement behind each script error in ``problems``, with secrets masked."""
     bugs = (_Bug.from_summary(phase, error) for phase in phases for error in phase.errors if error.is_mistake)
     masked = (_Bug(safe_text(bug.message), safe_text(bug.statement)) for bug in bugs)
     by_text = {bug.text: bug for bug in masked}

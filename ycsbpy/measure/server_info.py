@@ -65,7 +65,7 @@ class RegionCounts:
 
 @dataclass(frozen=True, slots=True)
 class DdlJob:
-    """A schema change in TiDB, and the part of a phase in which it ran. Times are since 1970."""
+    """A TiDB DDL job that ran during a benchmark phase. Times are in nanoseconds since 1970."""
 
     name: str
     from_wall_ns: int
@@ -75,7 +75,7 @@ class DdlJob:
 
 @dataclass(frozen=True, slots=True)
 class LowHitRate:
-    """A statement that often misses TiDB's plan cache. ``reason`` is TiDB's, if it refuses to cache the plan."""
+    """A statement that often misses TiDB's plan cache. ``reason`` is TiDB's explanation for not caching its plan."""
 
     statement: str
     executions: int

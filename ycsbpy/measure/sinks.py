@@ -21,7 +21,7 @@ class WindowSink(Protocol):
     """Receives the histograms of each window. It is called on the event loop, so its methods must return quickly."""
 
     def begin(self, started_wall_ns: int) -> None:
-        """Receive the start time of the phase, in nanoseconds since 1970."""
+        """Called when the phase starts, with the time in nanoseconds since 1970."""
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
         """Receive the final histograms of a window. Times are in nanoseconds since the phase began.

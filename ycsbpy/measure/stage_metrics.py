@@ -36,8 +36,10 @@ class StageFigures:
 
 
 def mean_target(points: Sequence[tuple[float, float]], start_ns: int, end_ns: int) -> float | None:
-    """Return the mean target rate between two times, from ``points`` as in ``Summary.targets``; ``None`` without
-    any."""
+    """Return the mean target rate between two times, or ``None`` without a rate schedule.
+
+    ``points`` is the schedule: (second, rate) pairs, between which the rate changes linearly.
+    """
     if not points or end_ns <= start_ns:
         return None
     start, end, due = start_ns / NS_PER_SECOND, end_ns / NS_PER_SECOND, 0.0

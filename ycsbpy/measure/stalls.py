@@ -30,7 +30,7 @@ _STALL_LATENCY_FACTOR = 10
 """A stall must last this many times as long as the fastest operation of its kind. Shorter gaps are normal latency."""
 _NO_RESPONSE_ERRORS = ("timeout", "no_connection")
 _PROBE_TIMEOUT_NS = 0.9 * NS_PER_SECOND
-"""A probe still pending at the end of a stall proves an unresponsive server only if it has waited this long."""
+"""How long a liveness probe must have gone without a response for the server to count as unresponsive."""
 
 
 class _ServerState(Enum):
@@ -115,7 +115,10 @@ def _format_stall_times(stalls: Sequence[_Stall]) -> str:
 
 
 def _state_of_server(summary: Summary, stall: _Stall) -> _ServerState:
-    """Infer the server's state from the probes during a stall. Later responses may come from a recovered server."""
+    """Infer from the liveness probes whether the server was responsive during a stall.
+
+    A response that arrived after the stall does not count, because the server may have recovered by then.
+    """
     end_ns, state = summary.started_wall_ns + stall.end_ns, _ServerState.UNKNOWN
     for probe in _probes_during(summary, stall):
         is_within = probe.ended_wall_ns <= end_ns
@@ -133,8 +136,10 @@ def _probes_during(summary: Summary, stall: _Stall) -> list[LivenessProbe]:
 
 
 def has_outage(summary: Summary) -> bool:
-    """Whether the phase had timeouts, connection errors or stalls. If so, CPU load or too few clients are not to
-    blame."""
+    """Whether the phase had timeouts, connection errors or stalls.
+
+    If so, low throughput should not be blamed on CPU load or on too few clients.
+    """
     return (
         any(error.error in (*_NO_RESPONSE_ERRORS, "connection_lost") for error in summary.errors)
         or total_stall_ns(summary) > 0

@@ -22,7 +22,7 @@ _TOKEN = re.compile(
     re.VERBOSE | re.IGNORECASE,
 )
 _TIME_WRAPPER_KEYWORDS = ("convert_tz", "interval", "microsecond")
-"""Keywords that ycsbpy's driver adds around the placeholders of time values."""
+"""Keywords to ignore when matching statements, because ycsbpy's driver adds them around time parameters."""
 
 
 def statement_name(statement: str) -> str:

@@ -15,7 +15,10 @@ __all__ = ["report_elapsed_time", "run_concurrently"]
 _MAX_REPORT_INTERVAL_S = 60.0
 _PROGRESS_INTERVAL_S = 5.0
 _MAX_CONCURRENT_CALLS = 16
-"""Each index build takes sort memory in the server, and TiDB builds at most ten indexes at a time."""
+"""The limit on concurrent long statements, such as index builds.
+
+Each build takes sort memory in the server, and TiDB builds at most ten indexes at a time.
+"""
 
 
 @contextmanager

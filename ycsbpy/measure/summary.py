@@ -151,8 +151,8 @@ def error_text(error: ErrorCount) -> str:
 class Interval:
     """The latencies of one reporting interval (``window``), and the totals since the phase began (``total``).
 
-    Times are in nanoseconds since the phase began. The ``_inner`` series are for ``with_inner``. If the target rate
-    changes during the run, ``target`` is its average in the interval.
+    Times are in nanoseconds since the phase began. ``window_inner`` and ``total_inner`` have the reads and updates
+    inside read-modify-writes. If the target rate changes during the run, ``target`` is its average in the interval.
     """
 
     start_ns: int
@@ -231,9 +231,10 @@ class Summary:
     stores: Mapping[int, str] = field(default_factory=dict)
     recovery: Recovery | None = None
     times: Mapping[str, Mapping[str, int]] = field(default_factory=dict, repr=False)
-    """For each kind of operation, the total time spent in each stage. Only the native driver measures this."""
+    """For each kind of operation, the total time spent in each stage of a request. Only the native driver measures
+    this."""
     diagnosis: Diagnosis | None = None
-    """The latency breakdown, the bottlenecks and the servers' setup. Only phases on a database server have one."""
+    """The latency breakdown, bottlenecks and server settings; ``None`` unless the phase ran on a database server."""
     calls: Mapping[str, CallCounts] = field(default_factory=dict)
     """The statistics of each operation's database calls. Only scenarios have them."""
     engine: str = ""
@@ -272,7 +273,7 @@ class Summary:
 
     @property
     def throughput(self) -> float:
-        """Successful operations per second. Like ``target``, it counts the records of batches."""
+        """Successful operations per second, or records per second if the operations are batches."""
         return self.records / self.seconds if self.elapsed_ns else 0.0
 
     @property
@@ -315,8 +316,10 @@ class Summary:
 
     @property
     def due_rate(self) -> float | None:
-        """The rate at which operations were due: the target, except for the randomness of Poisson arrivals and for
-        stages that were not completed. ``None`` without a target."""
+        """The rate at which operations were actually scheduled; ``None`` without a target rate.
+
+        It differs from the target with Poisson arrivals, or if the run ended before its last rate stage did.
+        """
         if self.target is None or not self.scheduled_ns:
             return self.target
         due = (self.accounting.done + self.accounting.dropped) * self.batch - self._scheduled_batch_shortfall
@@ -326,7 +329,8 @@ class Summary:
     def target_share(self) -> float | None:
         """The fraction of the target rate that was reached; ``None`` without a target.
 
-        The schedule leaves no time for the last operations to finish, so their mean service time is not counted.
+        Even a run that keeps up ends slightly after its schedule, because the last operations must finish. Their mean
+        service time is therefore subtracted from the elapsed time.
         """
         if not self.due_rate or not self.elapsed_ns:
             return None
@@ -342,7 +346,8 @@ class Summary:
 
     @property
     def last_service_ns(self) -> int:
-        """The maximum service time in the last two windows, by which a phase can overrun its schedule."""
+        """The longest service time in the phase's last two windows. A phase that keeps up can still end this much
+        late."""
         last = (part.service.max_ns for window in self.windows[-2:] for part in window.series.values())
         return max(last, default=0)
 

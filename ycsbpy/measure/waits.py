@@ -80,10 +80,10 @@ LATENCY_PART_BY_ACTIVITY: Mapping[str, str] = {
 
 @dataclass(frozen=True, slots=True)
 class Wait:
-    """The time that sessions spent in one activity and statement.
+    """The time that server sessions spent in one activity, such as a lock wait, while running one statement.
 
-    The samples had ``hits`` such sessions, which represent ``seconds`` of total session time. ``statement`` is empty
-    for statements that are not the scenario's.
+    ``hits`` is how often sampling found a session in this state, and ``seconds`` the session time estimated from that.
+    ``statement`` is empty for statements that are not the scenario's.
     """
 
     activity: str
@@ -114,5 +114,7 @@ class Waits:
         return sum(wait.seconds for wait in self.waits if wait.activity in activities)
 
     def lock_holder_fraction(self, part: str) -> float:
+        """Return the fraction of sampled lock holders whose activity belongs to a latency component, such as
+        ``log``."""
         found = sum(count for activity, count in self.holders.items() if LATENCY_PART_BY_ACTIVITY.get(activity) == part)
         return found / (sum(self.holders.values()) or 1)

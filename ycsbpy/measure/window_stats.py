@@ -1,4 +1,4 @@
-"""The windows in reports of schema 1. They have a count, a mean and six percentiles instead of each histogram."""
+"""Reads the time series of old reports (schema 1), which stored a count, a mean and six percentiles per second."""
 
 from __future__ import annotations
 

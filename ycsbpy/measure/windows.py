@@ -34,8 +34,10 @@ _MAX_BUFFER_BYTES = 256 << 20
 
 @dataclass(frozen=True, slots=True)
 class WindowSeries:
-    """The latencies of one kind of operation with one outcome, in one window. Only runs with a target have
-    ``response``."""
+    """The latency histograms of one kind of operation with one outcome, in one time window.
+
+    ``service`` is timed from sending. ``response`` is timed from the scheduled start, and needs a target rate.
+    """
 
     service: CoarseCounts
     response: CoarseCounts | None = None
@@ -45,8 +47,8 @@ class WindowSeries:
         return self.service.total
 
     def latencies(self, *, service: bool = False) -> CoarseCounts:
-        """Return the response times in a run with a target, and the service times otherwise, or if ``service`` is
-        True."""
+        """Return the response times if the run had a target rate and ``service`` is false; otherwise the service
+        times."""
         return self.service if self.response is None or service else self.response
 
     def __add__(self, other: WindowSeries) -> WindowSeries:
@@ -83,7 +85,7 @@ class Window:
     stores: Mapping[int, StoreWindow] = field(default_factory=dict)
 
     has_histograms: ClassVar[bool] = True
-    """False in a report of schema 1, whose windows have only counts, sums and some percentiles."""
+    """Whether the window has histograms. Old reports (schema 1) have only counts, sums and some percentiles."""
 
     @property
     def seconds(self) -> float:
@@ -108,7 +110,7 @@ class Window:
         return Glance.of(name, self.seconds, ended, latencies.max_ns, percentiles_ns, block_sizes, mean_ns=mean_ns)
 
     def until(self, other: Window) -> Window:
-        """Join this window and a later one."""
+        """Return one window from this window's start to the end of ``other``, with the counts of both."""
         series, stores = added((self.series, other.series)), added((self.stores, other.stores))
         return Window(self.start_ns, other.end_ns, series, stores)
 

@@ -27,8 +27,10 @@ _FINE_GRID_STEP, _COARSE_GRID_STEP = 0.003, 0.015
 _LOG_LIKELIHOOD_CUTOFF = 12.0
 """Candidate rates that are e¹² times less likely than the best are excluded."""
 _MAX_LOG_LATE_RATIO = 3.0
-"""The model holds within a factor of e³ of the allowed late fraction. Beyond that, a step only shows "far too many" or
-"hardly any"."""
+"""The limit for ``|log(late / allowed)|``, where *late* counts the operations that missed the SLO.
+
+The model is valid only within this range, so more extreme ratios are clamped.
+"""
 _DEFAULT_BURST_SIZE = 20.0
 
 
@@ -54,7 +56,10 @@ class CapacityQuantiles(NamedTuple):
 
 
 class _StepObservation(NamedTuple):
-    """One step's counts of late operations, as input for the model. ``log_excess`` is ``log(late / allowed)``."""
+    """The measurement at one tested rate, as input for the capacity model.
+
+    ``late`` operations missed the SLO, which permits ``allowed``. ``log_excess`` is ``log(late / allowed)``.
+    """
 
     log_rate: float
     allowed: float
@@ -77,7 +82,7 @@ class CapacityEstimator:
         return min((step.rate for step in self.steps if step.rate not in met), default=math.inf)
 
     def late_ratio(self, step: StepCounts) -> float:
-        """Return a step's number of late operations, as a multiple of the allowed number."""
+        """Return how many operations missed the SLO at a tested rate, divided by the number that the SLO allows."""
         return sum(step.late) / max(self.allowed_fraction * sum(step.operations), 1e-9)
 
     def is_conclusive(self, step: StepCounts) -> bool:
@@ -130,9 +135,10 @@ class CapacityEstimator:
         return fit
 
     def _burst_size(self) -> float:
-        """Estimate the burst size of late operations, as the variance-to-mean ratio in the steps near the capacity.
+        """Estimate how many SLO misses typically occur together, from the tested rates near the capacity.
 
-        Bursts can be longer than a second, so blocks of five seconds are examined too.
+        The estimate is the variance-to-mean ratio of the misses per second. Bursts can last longer than a second, so
+        five-second periods are examined too.
         """
         near = [step for step in self.steps if 1 / 20 < self.late_ratio(step) < 3]
         sizes = [_variance_over_mean(near, seconds) for seconds in (1, 5)]
@@ -143,7 +149,7 @@ class CapacityEstimator:
 
 
 def _variance_over_mean(steps: Sequence[StepCounts], seconds: int) -> float:
-    """Return the variance-to-mean ratio of late operations per block of ``seconds``; 0 with too few blocks."""
+    """Return the variance-to-mean ratio of SLO misses per period of ``seconds``; 0 with too few periods."""
     squares = mean = 0.0
     freedom = 0
     for step in steps:

@@ -40,10 +40,10 @@ _DEFAULT_SEARCH_S = 180
 """The default time budget in seconds. Nearly all searches with the step lengths below end within it."""
 _REFINE_STEP_S, _CONFIRM_STEP_S, _REFINE_BUDGET_S = 10, 30, 115
 _MAX_DOUBLING_S = 2 * _DEFAULT_SEARCH_S
-"""The search ends if doubling has found no limit after this many seconds. Slow clusters need long steps."""
+"""The time limit for the first stage, which doubles the rate until an SLO is missed. Slow clusters need long steps."""
 _MIN_MEASURED_S = 3
 _NEAR_RATE_TOLERANCE, _MIN_SECONDS_NEAR_RESULT = 0.03, 15
-"""The estimate counts as narrow only after this many seconds were measured within 3 % of it."""
+"""A capacity estimate counts as precise only after 15 seconds were measured at rates within 3 % of it."""
 _CLEAR_MISS_FACTOR = 10
 """A step clearly misses an SLO if its late operations exceed the allowed number by this factor."""
 _STALL_CHECK_THRESHOLD_S = 10
@@ -228,9 +228,10 @@ class CapacitySearch:
         return max(1, round(seconds * self._scale))
 
     def _probe_rate(self, rate: float) -> Iterator[SearchStep]:
-        """Yield a step at ``rate`` that is long enough to allow ten late operations, if time permits.
+        """Yield the steps that test whether ``rate`` meets the SLOs, while the search is still doubling the rate.
 
-        A step that narrowly misses an SLO runs again, because a single stall must not end the doubling.
+        If time permits, a step has so many operations that the strictest SLO allows ten of them to miss it. A narrow
+        failure is tested again, because a single stall must not end the doubling.
         """
         needed = 10 / min(estimator.allowed_fraction for estimator in self._estimators) / rate
         step = SearchStep(rate, 2, min(self._scale_duration(30), max(5, round(needed))))
@@ -272,7 +273,8 @@ class CapacitySearch:
         return any(map(min, clear, missed)), all(clear) and not any(missed)
 
     def _worst_late_ratio(self) -> float:
-        """Return the last step's ratio of late to allowed late operations, for the worst SLO."""
+        """Return the last step's SLO misses divided by the allowed number, for the worst SLO. Above 1, the step
+        failed."""
         return max(estimator.late_ratio(estimator.steps[-1]) for estimator in self._estimators)
 
     def _worst_slo_index(self) -> int:
@@ -287,7 +289,10 @@ class CapacitySearch:
         return len(self._late_counts_near_rate(0, rate))
 
     def _late_seconds(self, slo_index: int, rate: float) -> int:
-        """Return how few seconds account for 80 % of the late operations at about this rate."""
+        """Return the smallest number of seconds that contain 80 % of the SLO misses at about this rate.
+
+        A small number suggests occasional stalls rather than saturation.
+        """
         late = sorted(self._late_counts_near_rate(slo_index, rate), reverse=True)
         return sum(before < 0.8 * sum(late) for before in accumulate(late, initial=0))
 

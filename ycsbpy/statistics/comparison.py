@@ -57,7 +57,7 @@ EQUIVALENCE_MARGIN = 0.1
 THROUGHPUT_SIGNIFICANCE = 0.02
 """The significance level that all throughput comparisons in a report share.
 
-At most 5 % of the reports on equal builds may show a change. The remainder is for latencies and unmodelled noise.
+The budget for false positives is 5 % per report. The rest of it is for latencies and unmodelled noise.
 """
 SEGMENTS_PER_RUN, MIN_SEGMENTS = 20, 5
 _MIN_OPERATIONS = 20
@@ -280,8 +280,11 @@ class PooledNoise:
         self._prior = SpreadPrior(likelihoods)
 
     def prior_for(self, sides: Sequence[Sequence[Estimate]]) -> list[float]:
-        """Return the prior probability of each of the ``SPREAD_FACTORS`` for these groups of runs, based on the other
-        rows."""
+        """Return the prior distribution of run-to-run noise for these groups of runs, learned from the sweep's other
+        tests.
+
+        The result has a probability for each of the ``SPREAD_FACTORS``.
+        """
         return self._prior.excluding_rows({self._row_of[key] for key in map(_values, sides) if key in self._row_of})
 
 
@@ -326,7 +329,10 @@ def combine_estimates(runs: Sequence[Estimate], level: float = 0.05) -> Interval
 
 
 class _GroupFit(NamedTuple):
-    """A group of runs, fitted for a given run-to-run standard deviation. ``variance`` is that of the ``mean``."""
+    """The weighted mean of a group of runs, assuming a given run-to-run standard deviation.
+
+    ``variance`` is the variance of that mean, and ``log_likelihood`` rates how well the assumption fits.
+    """
 
     mean: float
     variance: float
@@ -342,10 +348,11 @@ class _GroupFit(NamedTuple):
         return cls(mean, 1 / total, fit / 2, len(runs))
 
     def error_above(self, other: _GroupFit) -> float:
-        """Return the standard error of how far this group's mean is above the other's, which may be too low by chance.
+        """Return the standard error of ``self.mean - other.mean``, for testing whether this group's mean is higher.
 
-        The other group's errors say little about that, because errors are measured downwards. This group's variance
-        therefore serves as a minimum, since equal builds vary alike.
+        ``other.mean`` may be too low by chance. Its own variance can understate that risk, because a percentile's error
+        is estimated only from lower ranks. Equal builds vary alike, so ``other`` is assumed to vary at least as much as
+        this group.
         """
         alike = self.variance * self.runs / other.runs
         return math.sqrt(self.variance + max(alike, min(other.variance, MAX_RUN_STDDEV**2 / other.runs)))

@@ -25,9 +25,10 @@ __all__ = ["SPREAD_FACTORS", "SpreadPrior", "normalize_log_weights"]
 
 
 class _DistributionShape(NamedTuple):
-    """A hypothesis on how much the noise differs between a sweep's rows, with its prior ``probability``.
+    """A hypothesis on how much run-to-run noise differs between a sweep's tests, with its prior ``probability``.
 
-    ``deviation`` is the standard deviation of the ordinary rows' log factors. An outlier's factor can be far larger.
+    ``deviation`` is the standard deviation of the log noise among ordinary tests. ``outlier_share`` is the fraction of
+    tests that can be far noisier.
     """
 
     probability: float
@@ -44,15 +45,17 @@ _DISTRIBUTION_SHAPES = (
 )
 _HYPOTHESES = tuple(product(_LOG_FACTORS, _DISTRIBUTION_SHAPES))
 _TYPICAL_DEVIATION = 0.65
-"""The prior standard deviation of the typical log factor: the factor is between 0.5 and 2 in about 2 of 3 cases."""
+"""The prior standard deviation of log(actual noise / expected noise). The ratio is within 0.5 to 2 in about 2 of 3
+cases."""
 _OUTLIER_DEVIATION = 1.0
 
 
 class SpreadPrior:
-    """The prior distribution of one row's run-to-run noise, learned from the other rows of a sweep."""
+    """The prior distribution of run-to-run noise for one test (row) of a sweep, learned from its other tests."""
 
     def __init__(self, rows: Sequence[Sequence[float]]) -> None:
-        """Build the prior from each row's likelihood at each of the ``SPREAD_FACTORS``."""
+        """Build the prior. ``rows`` has, for each test, the likelihood of its runs at each noise level in
+        ``SPREAD_FACTORS``."""
         self._evidence = [[math.log(_dot(row, each)) for each in _distributions()] for row in rows]
         # More noise than expected shifts the prior at once. Less noise does not, because runs may agree by chance.
         centre = max(0.0, median_high([_LOG_FACTORS[row.index(max(row))] for row in rows] or [0.0]))
@@ -63,8 +66,10 @@ class SpreadPrior:
         self._total = [sum(terms) for terms in zip(assumed, *self._evidence, strict=True)]
 
     def excluding_rows(self, indexes: Collection[int]) -> list[float]:
-        """Return the prior without the evidence of these rows, so that their runs do not count twice in their
-        comparison."""
+        """Return the probability of each noise level, as learned from all tests except those at ``indexes``.
+
+        The tests being compared are excluded, so that their runs do not count in both the prior and the likelihood.
+        """
         terms = zip(self._total, *(self._evidence[index] for index in indexes), strict=True)
         weights = normalize_log_weights(total - sum(excluded) for total, *excluded in terms)
         return [_dot(weights, of_factor) for of_factor in zip(*_distributions(), strict=True)]
