@@ -76,21 +76,23 @@ class Comparison:
     fail_inconclusive: bool = False
     is_service: bool = False
     overall: tuple[ComparisonRow, ...] = ()
-    """Rows for all operations together: ``tps``, ``qps``, ``tpmc``, ``mean`` and ``p95``. Conditions ignore them."""
+    """The changes in ``tps``, ``qps``, ``tpmc``, ``mean`` and ``p95`` over all operations. ``--fail-on`` ignores
+    them."""
 
     @property
     def checks(self) -> list[Check]:
-        """One check for each pair of a condition and a metric that it covers."""
+        """Each ``--fail-on`` condition, paired with every metric that it applies to."""
         return _match_conditions(self.conditions, self.rows)
 
     @property
     def problems(self) -> tuple[Problem, ...]:
-        """The problems that the regression gate found, worst first. Empty without conditions."""
+        """The regressions and failures that ``--fail-on`` found, worst first. Empty without ``--fail-on``
+        conditions."""
         return worst_first([*self.failed, *condition_problems(self, self.conditions)]) if self.conditions else ()
 
     @property
     def exit_code(self) -> int:
-        """5 if the gate failed, and otherwise 0."""
+        """The exit code of ``ycsbpy compare``: 5 if the new runs fail the ``--fail-on`` check, and otherwise 0."""
         return max((problem.exit_code for problem in self.problems), default=0)
 
 
@@ -184,7 +186,7 @@ def _match_conditions(conditions: Sequence[FailOn], rows: Sequence[ComparisonRow
 
 
 def _smallest_relevant_change(conditions: Sequence[FailOn], kind: str, rank: float | None) -> float:
-    """Return the smallest relative change of a metric that matters, given the conditions."""
+    """Return the relative change below which a metric counts as unchanged: 10 %, or a stricter ``--fail-on`` limit."""
     return min([EQUIVALENCE_MARGIN, *(each.share for each in conditions if each.concerns(kind, rank))])
 
 
@@ -370,7 +372,10 @@ def _cluster_differences(old: NamedDocument, new: NamedDocument) -> Iterator[str
 
 
 def _statement_note(old: Sequence[NamedDocument], new: Sequence[NamedDocument], rows: Sequence[ComparisonRow]) -> str:
-    """Name the statement whose time changed most. Without a significant overall change, it must differ twofold."""
+    """Return a note that names the statement whose time changed most between the old and the new runs.
+
+    If no metric changed significantly, the statement is named only if its time has at least doubled or halved.
+    """
     is_proven = any(row.change.speed in (Speed.SLOWER, Speed.FASTER) for row in rows)
     before = RunGroupCalls.of("before", (each.run for each in old if each.has_metrics))
     now = RunGroupCalls.of("now", (each.run for each in new if each.has_metrics))
@@ -383,7 +388,11 @@ def _advice_for_inconclusive(
     rows: Sequence[ComparisonRow],
     conditions: Sequence[FailOn],
 ) -> Iterator[str]:
-    """Yield advice for resolving the inconclusive conditions, or else the metric that needs the fewest extra runs."""
+    """Yield advice on how many more runs would make an inconclusive comparison conclusive.
+
+    With ``--fail-on``, the advice covers all inconclusive conditions. Otherwise, it covers the inconclusive metric that
+    needs the fewest runs.
+    """
     if conditions:
         goals = [
             (each.row, each.condition.share)

@@ -139,7 +139,10 @@ class Document:
 
 
 def non_problem_warnings(document: Document) -> tuple[str, ...]:
-    """Return the warnings that do not duplicate a problem. ``warnings`` repeats problems for external tools."""
+    """Return the document's warnings without those that repeat one of its problems.
+
+    Non-fatal problems are also stored in ``warnings``, for external tools, and would otherwise be shown twice.
+    """
     repeated = set(map(str, document.headlines))
     return tuple(line for line in dict.fromkeys(document.warnings) if line not in repeated)
 
@@ -262,8 +265,11 @@ def to_json(document: Document, *, windows: bool = True) -> dict[str, Any]:
 
 
 def from_json(data: Mapping[str, Any], where: str = "the JSON report") -> Document:
-    """Convert a dictionary back to a document. Raises ``ValueError`` if it is invalid, and ``UsageError`` with
-    ``where`` if its schema is not known."""
+    """Build a document from parsed JSON.
+
+    Raises ``ValueError`` for invalid data, and ``UsageError`` for an unknown schema version. ``where`` names the source
+    in that error.
+    """
     if from_json_value(dict, data).get("tool") != "ycsbpy":
         raise InvalidFieldError('lacks "tool": "ycsbpy"')
     schema = _FORMAT.check_version(data, where)

@@ -77,9 +77,10 @@ def _phase_problems(phase: Summary, allowed: AllowedErrors) -> Iterator[Problem]
 
 
 def infer_legacy_script_errors(summary: Summary) -> Summary:
-    """Infer ``is_mistake`` for the errors in a report from before 0.7.0.
+    """Mark the errors that bugs in a scenario caused (``is_mistake``), which reports before 0.7.0 did not record.
 
-    An error is a script error if a problem with that cause quotes it, or if a scenario's operation raised it.
+    An error is marked if the report's problems cite it as a script error, or if it is an exception that a scenario's
+    operation raised.
     """
     quotes = [problem.text for problem in filter_script_errors(summary.problems)]
     errors = []

@@ -60,7 +60,7 @@ class NamedDocument:
 
     @property
     def label(self) -> str:
-        """The property ``label``; empty if it was not set."""
+        """The user's label for the run, from the ``label`` property; empty if it was not set."""
         return printable(self.document.everything.get("label", ""), 60)
 
     @property
@@ -108,7 +108,10 @@ class NamedDocument:
 
     @property
     def failure(self) -> Problem | None:
-        """The worst problem of a run that failed. Earlier comparisons and unwritten files do not count."""
+        """The worst problem that made the run fail, or ``None``.
+
+        Problems from after the measurement are ignored: a failed baseline comparison, or an unwritable output file.
+        """
         problems = self.document.headlines
         return next((each for each in problems if each.exit_code and each.kind not in _POST_RUN_PROBLEM_KINDS), None)
 
@@ -193,7 +196,10 @@ class NamedDocument:
 
 
 def with_unset_variables(settings: Sequence[Mapping[str, str]]) -> list[dict[str, str]]:
-    """Add the MySQL session variables that only other reports have set, with the value ``DEFAULT``."""
+    """Give all runs' settings the same ``mysql.session.*`` keys, using ``DEFAULT`` where a run did not set one.
+
+    A variable that only some runs set then shows up as a difference.
+    """
     unset = {name: "DEFAULT" for each in settings for name in each if name.startswith("mysql.session.")}
     unset.pop("mysql.session.*", None)
     return [{**unset, **each} for each in settings]

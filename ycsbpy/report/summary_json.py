@@ -1,4 +1,4 @@
-"""Converts the summary of a phase to JSON and back. ``measure.known_fields`` handles most fields generically."""
+"""Converts the summary of a phase to JSON and back. ``measure.dataclass_json`` handles most fields generically."""
 
 from __future__ import annotations
 

@@ -68,7 +68,7 @@ _MISREAD_BY_SPREADSHEETS = re.compile(r"\s*[=+\-@].*|(?!(\d+\.){3})[\d.][\d\s.,:
 """Matches text that a spreadsheet would misread as a formula, a date or a different number."""
 _URL = re.compile(r".*?://(.*@)?(?P<place>(?P<address>(?P<host>\[.*?\]|[^:/?]*)[^/?]*)/?(?P<path>.*))")
 _TREND_BASELINE_RUNS = 10
-"""The number of earlier runs with which the latest run of a trend is compared."""
+"""The number of earlier runs with which the latest is compared, when one configuration is tracked over time."""
 
 
 @dataclass(frozen=True, repr=False)
@@ -118,7 +118,10 @@ class SweepResult:
 
     @cached_property
     def verdicts(self) -> list[str]:
-        """Sentences about the changes between servers and the best variants, or about the last run of a trend."""
+        """The conclusions as sentences: how the servers compare, and which variants are best.
+
+        For one configuration tracked over time, they compare the latest run with the earlier ones.
+        """
         if self.is_trend:
             return list(self._describe_trend())
         counts = list(change_verdicts(self._changes))
@@ -127,7 +130,7 @@ class SweepResult:
 
     @cached_property
     def notes(self) -> list[str]:
-        """Remarks on the assumptions and limits of the verdicts and intervals."""
+        """Caveats and advice for reading the result, such as the smallest change that the runs could detect."""
         notes = list(dict.fromkeys(note for each in self._winner_decisions for note in each.notes))
         if len(group_by_test([row for row in self.rows if row.figures])) == 1 and not find_equivalent_variants(
             self.rows
@@ -144,7 +147,8 @@ class SweepResult:
 
     @cached_property
     def rows(self) -> tuple[Variant, ...]:
-        """The rows of the table: the variants, or each run of a trend."""
+        """The rows of the result table: one per variant, or one per run if a single configuration is tracked over
+        time."""
         if not self.is_trend:
             return self.variants
         return tuple(

@@ -20,16 +20,17 @@ _FAILED_REPORT_SUFFIX = re.compile(r"\.failed(-[0-9]+)?\.json$")
 
 
 def parse_conditions(fail_on: str | Sequence[str]) -> tuple[FailOn, ...]:
-    """Parse one condition or several. Raises ``UsageError``."""
+    """Parse one or more ``--fail-on`` conditions, such as ``p99 +5%``. Raises ``UsageError``."""
     return tuple(map(FailOn.parse, [fail_on] if isinstance(fail_on, str) else fail_on))
 
 
 def select_baseline_runs(
     old: Sequence[NamedDocument], new: Sequence[NamedDocument] = (), last: int | None = None
 ) -> list[NamedDocument]:
-    """Select the baseline runs, sorted by date and limited to the ``last`` ones.
+    """Select the baseline runs from ``old``, sorted by date and limited to the ``last`` ones.
 
-    New runs, runs without a result and runs that failed their gate are excluded, unless no others remain.
+    Runs that are also in ``new``, have no metrics or were saved as ``*.failed.json`` are excluded, unless no others
+    remain.
     """
     known = {_real_path(each) for each in new}
     runs = [each for each in distinct_runs(old) if _real_path(each) not in known and each.has_metrics] or distinct_runs(

@@ -17,9 +17,10 @@ __all__ = ["changed_load_warnings", "changed_statement_warnings", "workload_defi
 
 
 def workload_defining_parameters(document: Document) -> tuple[str, ...]:
-    """Return the scenario parameters that select the test or the data size, and so make runs incomparable.
+    """Return the scenario parameters that select the test or the data size.
 
-    Other parameters of a custom scenario may choose between designs, which are worth ranking.
+    Runs that differ in these did different work, and are not ranked against each other. Other parameters may select
+    alternative implementations of the same work, which can be ranked.
     """
     names = set(document.environment.get("load_parameters", ()))
     scenario = document.everything.get("workload", "").removeprefix("scenario ")

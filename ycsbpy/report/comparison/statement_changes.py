@@ -48,7 +48,8 @@ class RunGroupCalls(NamedTuple):
 
     @property
     def timed_statements(self) -> dict[str, StatementCounts]:
-        """The timed statements, under names that also match the reports of earlier releases."""
+        """The counts and times of each statement. Names are truncated as before 0.7.0, so that they match older
+        reports."""
         timed = timed_calls(self.calls).items()
         return sum_statement_groups(added({legacy_statement_name(text): each} for text, each in timed), keep_slow=False)
 

@@ -1,4 +1,4 @@
-"""Formats the output of a run: lines in go-ycsb's format for its users and their scripts, with some additions.
+"""Formats a run's output like go-ycsb, with some additions, so that existing scripts can parse it.
 
 Latencies are in whole microseconds, as in go-ycsb.
 """

@@ -30,12 +30,12 @@ _QUEUE_POLL_NS = 200_000_000
 
 
 class RawLatencyWriter:
-    """Writes the lines of one phase to a file, or to standard output if the path is empty.
+    """Writes a CSV line for each operation of a phase to a file, or to standard output if the path is empty.
 
     go-ycsb writes three columns, ``operation,timestamp_us,latency_us``: the time at which the operation was sent, in
     microseconds since 1970, and its service time. ycsbpy adds the response time (in a run with a target) and the
-    outcome. With ``as_go_ycsb``, the output is like go-ycsb's: three columns, and a further line for the total after
-    each operation that counts in it.
+    outcome. With ``as_go_ycsb``, there are only three columns, and each operation that counts towards the total is
+    followed by a ``TOTAL`` line.
     """
 
     def __init__(self, path: str, *, as_go_ycsb: bool, names: Sequence[str] = KIND_NAMES) -> None:
@@ -75,7 +75,7 @@ class RawLatencyWriter:
 
 
 def _operation_labels(kinds: Sequence[str], *, as_go_ycsb: bool) -> list[list[tuple[str, str, bool]]]:
-    """Return, per operation kind and outcome, the two labels to write and whether it counts in the total."""
+    """Return a table by operation kind and outcome, with (operation label, outcome label, counts towards ``TOTAL``)."""
     name = _go_ycsb_labels if as_go_ycsb else _default_labels
     return [[name(kind, outcome) for outcome in Outcome] for kind in kinds]
 
@@ -85,8 +85,11 @@ def _default_labels(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
 
 
 def _go_ycsb_labels(kind: str, outcome: Outcome) -> tuple[str, str, bool]:
-    """Return the names in go-ycsb's output. A failed read-modify-write has the same name as a successful one. The total
-    contains its read and its update, but not the read-modify-write itself."""
+    """Return (operation label, outcome label, counts towards ``TOTAL``) for a raw latency line in go-ycsb's format.
+
+    A failed read-modify-write has the same label as a successful one. Only its read and its update count towards
+    ``TOTAL``.
+    """
     if kind == OpKind.READ_MODIFY_WRITE.name:
         return kind, outcome.name, False
     return go_ycsb_name(series_name(0, outcome, [kind])), outcome.name, outcome is Outcome.OK

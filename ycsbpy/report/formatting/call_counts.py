@@ -1,4 +1,4 @@
-"""Formats the statistics of a scenario's database calls, as short remarks for the terminal and as full tables."""
+"""Formats the statistics of a scenario's database calls, as sentences for the terminal and as full tables."""
 
 from __future__ import annotations
 
@@ -40,7 +40,10 @@ _TRAFFIC_TITLES = {"hit_ratio": _HIT_RATIO, "read_mb_s": "MB/s read", "written_m
 
 
 def call_lines(summary: Summary) -> list[tuple[str, str]]:
-    """Return remarks on a scenario's calls and events, as (title, sentence) pairs. Most runs have none."""
+    """Return (title, sentence) pairs on anything notable in a scenario's database calls.
+
+    Examples are frequent retries, expected errors and ``db.count`` events. Most runs have none.
+    """
     lines: list[tuple[str, str]] = []
     for name, counts in sorted(summary.calls.items()):
         if remarks := "; ".join(_remarks(summary, name, counts)):

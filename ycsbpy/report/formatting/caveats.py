@@ -33,7 +33,7 @@ __all__ = [
 
 _MIN_RUNS_FOR_VARIANCE = 3
 _SMALL_REGRESSION = 0.05
-"""A typical regression between two releases of a database."""
+"""The relative slowdown for which reports advise a repetition count. It is typical between two database releases."""
 _MAX_ADVISED_RUNS = 30
 _MAX_HIT_DIFFERENCE = 0.02
 _MAX_NAMES_SHOWN = 4
@@ -130,10 +130,10 @@ def assumed_variance_warning(runs: int) -> str:
 
 
 def describe_detectable_change(changes: Iterable[Change], runs: int, latency: str = "") -> str:
-    """Describe the smallest regression that these runs could detect, and the repetitions needed for a small one.
+    """Describe the smallest regression that these runs could detect, and the repetitions needed to detect 5 %.
 
-    Only insignificant ``changes`` count. They refer to the throughput, or to the named ``latency``. ``runs`` is the
-    number of runs per side.
+    ``changes`` are changes in throughput, or in the percentile named by ``latency``. Statistically significant ones are
+    ignored. ``runs`` is the number of runs of each build.
     """
     unproven = [each for each in changes if each.low <= 0 <= each.high]
     if not (bounded := [each for each in unproven if math.isfinite(each.detectable_factor)]):

@@ -138,10 +138,10 @@ def shown_findings(summary: Summary) -> list[Finding]:
 
 
 def shown_breakdowns(summary: Summary) -> list[Breakdown]:
-    """Select the latency breakdowns to show; none if the phase was too short.
+    """Select the operations whose latency breakdown is shown; none if the phase was too short.
 
-    Operations that missed an SLO come first. Otherwise this is the operation that the diagnosis explains, or the one
-    with the most total time.
+    Operations that missed an SLO are preferred. The fallback is the operation that the main finding concerns, or else
+    the one with the most total time.
     """
     diagnosis = summary.diagnosis
     if diagnosis is None or diagnosis.is_short or not diagnosis.breakdowns:

@@ -29,6 +29,7 @@ _SYNC_PHRASES = {True: "after a sync", False: "before a sync"}
 
 
 def setup_of(summary: Summary) -> Setup | None:
+    """Return the server's durability and performance settings during a phase, if they were recorded."""
     return summary.diagnosis.setup if summary.diagnosis else None
 
 
@@ -66,7 +67,8 @@ def _only_leader_syncs(setup: Setup) -> bool:
 
 
 def layout_text(setup: Setup | None) -> str:
-    """Describe the table's layout: ``sharded by a hashed _id``. Empty for a table as ycsbpy creates it."""
+    """Describe the table's sharding, indexes or engine: ``sharded by a hashed _id``. Empty for ycsbpy's default
+    table."""
     return safe_text(setup.layout or "") if setup else ""
 
 

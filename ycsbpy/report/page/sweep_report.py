@@ -49,11 +49,11 @@ _METRIC_TITLES = {RATE: "Operations per second", "p99": "p99", "p50": "p50"}
 _LOG_AXIS_MIN_RATIO = 4
 """If the rates of lines differ by this factor, their axis is logarithmic. Otherwise the slow ones would overlap."""
 _COLOURS = (0, 1, 2, 3, 4, 6, 7, 5)
-"""The order in which lines get their colours. The second blue comes last."""
+"""The palette indexes of successive chart lines. The palette has two blues, so one of them is used last."""
 
 
 class _VariantDot(NamedTuple):
-    """A variant at its position on the horizontal axis."""
+    """One point in a sweep's chart: a variant and its x coordinate."""
 
     position: float
     variant: Variant
@@ -239,7 +239,7 @@ def _chart_lines(series: _DotsByLine, name: str) -> list[ChartLine]:
 
 
 def _durability_section(rows: Sequence[Variant]) -> str:
-    """Render the section "Durability", with a row for each server setup and the variants that used it."""
+    """Render the section "Durability": when each server acknowledges a write, and with which settings."""
     names: dict[tuple[str, str, str], list[str]] = {}
     for row in rows:
         for point in row.points:

@@ -37,9 +37,9 @@ _PROTECTED_CONTENT_PATTERNS = {
     "a key or a certificate": re.compile(rb"^-----BEGIN [A-Z0-9 ]+-----", re.MULTILINE),
     SWEEP_STATE_ROLE: re.compile(rb'\A\{\s*"version": \d+,\s*"identity": '),
 }
-"""Content patterns of files that no output may overwrite.
+"""Patterns that recognise keys, certificates and sweep state files, which no output may overwrite.
 
-Their paths are unknown, because libraries locate keys on their own, and no command names a sweep's state file.
+They are recognised by content, because their paths need not appear on the command line.
 """
 _SNIFF_BYTES = 1 << 14
 

@@ -29,16 +29,16 @@ __all__ = ["RunInfo", "client_setup"]
 
 @dataclass(frozen=True, slots=True)
 class RunInfo:
-    """The setup and circumstances of one run, used to check that a sweep's runs are comparable."""
+    """The environment and settings of one run, used to check that a sweep's runs are comparable."""
 
     path: ClientEngine = field(default_factory=ClientEngine)
     is_limited_by_client: bool = False
     setup: tuple[tuple[str, str], ...] = ()
     """The server, the client's machine and the command, as pairs of a title and a text."""
     properties: Mapping[str, str] = field(default_factory=dict)
-    """The properties that were set."""
+    """The run's properties that differ from their defaults."""
     calls: CallCounts | None = None
-    """The calls that all operations of a scenario made in the run's ``seconds``."""
+    """The database call statistics, summed over all of a scenario's operations; ``None`` for other workloads."""
     seconds: float = 0.0
     operations: int = 0
     hits: HitRatio = field(default_factory=HitRatio)
@@ -49,7 +49,7 @@ class RunInfo:
     gap: str = ""
     """A description of the data that the diagnosis could not collect."""
     unused: Mapping[str, str] = field(default_factory=dict)
-    """The settings without effect, with the reasons."""
+    """Maps each setting that had no effect on the run to the reason."""
     test_parameters: tuple[str, ...] = ()
     """The scenario parameters that select the test or the data size."""
 

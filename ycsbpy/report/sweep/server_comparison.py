@@ -43,7 +43,8 @@ class ServerChange(NamedTuple):
 
     @property
     def is_shown(self) -> bool:
-        """Whether the table shows this metric. tpmC replaces the rate there, but not in the CSV file."""
+        """Whether the server comparison table shows this metric. It shows p95, and either tpmC or operations per
+        second."""
         return self.metric in (throughput_metric([self.old, self.new]), "p95")
 
 
@@ -90,7 +91,10 @@ def change_title(changes: Sequence[ServerChange]) -> str:
 
 
 def change_verdicts(changes: Sequence[ServerChange]) -> Iterator[str]:
-    """Yield a sentence that counts the verdicts, for each metric that has several rows."""
+    """Yield a summary for each metric, such as ``p95 of db2 (new) against db1 (old): 2 slower, 1 faster``.
+
+    Metrics with only one comparison are skipped.
+    """
     for title, rows in _group_by_metric(changes).items():
         if len(rows) > 1:
             counts = Counter(row.verdict for row in rows)

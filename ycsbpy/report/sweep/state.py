@@ -33,7 +33,11 @@ class PlannedVariant:
 
 @dataclass(frozen=True, slots=True)
 class OwnTable:
-    """A table that the sweep has begun to load. ``state`` is ``loading``, ``ready`` or ``changed``."""
+    """A table that the sweep created, and may therefore drop.
+
+    ``number`` is the suffix of its name. ``state`` is ``loading``, ``ready``, or ``changed`` if it must be reloaded
+    before the next run.
+    """
 
     number: int
     state: str

@@ -76,7 +76,7 @@ class Point:
     is_private: bool = False
     subject: Subject | None = field(default=None, repr=False)
     _build_signature: tuple[str, ...] = field(default=(), repr=False)
-    """The version of ycsbpy and its property names, which also distinguish builds between two releases."""
+    """Identifies the ycsbpy build: its version, and the names of its properties, which can change within a version."""
     _run_info: RunInfo = field(default_factory=RunInfo, repr=False)
     limit_rule: str = field(default="", repr=False)
     """The diagnosis rule that found the bottleneck, if any."""
@@ -126,7 +126,7 @@ class Point:
 
 
 def run_info_of(point: Point) -> RunInfo:
-    """Return a run's internal details, which are not part of the public API."""
+    """Return a run's environment and server settings, which are not part of the public API."""
     return point._run_info  # noqa: SLF001
 
 
@@ -214,7 +214,8 @@ def variant_name(values: Mapping[str, str]) -> str:
 def group_into_variants(points: Sequence[Point]) -> tuple[Variant, ...]:
     """Group separate runs into variants by the settings in which they differ.
 
-    Labels define variants only if each label has several runs; otherwise they may just name nightly builds.
+    The ``label`` property counts as such a setting only if every label has several runs. A label that occurs once may
+    just name a nightly build.
     """
     points = sorted(points, key=lambda point: point.started_s)
     names = differing_settings([point.settings for point in points])

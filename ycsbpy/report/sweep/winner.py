@@ -35,7 +35,7 @@ class WinnerDecision(NamedTuple):
     text: str
     notes: tuple[str, ...] = ()
     close_changes: Sequence[Change] = ()
-    """The comparisons with the leading variant, if they were too close to call."""
+    """The differences between the leading variant and each other one. Set only if the lead was not significant."""
 
 
 def pick_winners(variants: Sequence[Variant]) -> Iterator[WinnerDecision]:
@@ -123,7 +123,7 @@ def _sync_modes(variant: Variant) -> set[bool | None]:
 
 
 def _notes_on_extremes(best: Variant, rivals: Sequence[Variant]) -> Iterator[str]:
-    """Yield a note for each of the best variant's values that is the largest or smallest one tested."""
+    """Yield a note for each setting whose best value is at the edge of the tested range, so a better one may exist."""
     for name, value in best.values.items():
         sizes = _parse_amounts({each.values[name] for each in rivals})
         if name == "label" or len(set(sizes.values())) < 2:

@@ -104,7 +104,7 @@ class LiveProgress:
             self._bars.refresh()
 
     def print(self, text: str, *, whole: bool = False) -> None:
-        """Print text above the live line. With ``whole``, the terminal wraps long lines."""
+        """Print text above the progress bar. With ``whole``, no line breaks are inserted into long lines."""
         self._bars.console.print(text, soft_wrap=whole)
 
 
