@@ -44,7 +44,8 @@ _CONNECT_TIMEOUT_S = 2.0
 """How long the phase waits for connections before it begins without them."""
 
 _PING_POLL_INTERVAL_S = 1.0
-"""The interval for polling connections before the phase starts. A store waits three seconds for a PING response."""
+"""The interval for polling idle connections before a phase starts. A TiKV store closes a connection if its HTTP/2 PING
+gets no response within three seconds."""
 
 
 @asynccontextmanager
@@ -71,8 +72,10 @@ async def ready_engine(
 async def start_call_engine(
     adapter: EngineAdapter, table: str, stop: StopSignal, clients: int = 1
 ) -> EngineCountsReader | None:
-    """Create and connect an engine for a driver's calls from Python. Return ``None`` if none is needed, or after a
-    stop."""
+    """Start a native engine that only sends the database requests of clients that run in Python.
+
+    Return ``None`` if the driver needs no such engine, or if a stop was requested.
+    """
     if (native := adapter.create_call_engine(table, clients)) is None:
         return None
     await _prepare(native, stop)
@@ -105,9 +108,9 @@ class EngineCounts(NamedTuple):
     stores: Mapping[int, StoreWindow]
     """The latencies and failures of each leader store since the last collection."""
     times: Sequence[tuple[int, str, int]] = ()
-    """The time breakdown since the last collection: operation kind, component and total time."""
+    """The latency breakdown since the last collection, as (operation kind, latency component, total time)."""
     keys: Sequence[tuple[bytes, int, int]] = ()
-    """A sample of the requests since the last call: key, Region and store."""
+    """A sample of the requests since the last collection, as (key, Region id, store id)."""
 
 
 class EngineResult(NamedTuple):
@@ -124,7 +127,8 @@ class EngineResult(NamedTuple):
 
 
 class EngineCountsReader:
-    """Reads an engine's counters during a phase. An engine that executes Python's calls counts only requests."""
+    """Reads the native engine's counters during a phase. If the clients run in Python, the engine counts requests but
+    not operations."""
 
     def __init__(self, engine: PhaseEngine) -> None:
         self._engine = engine
@@ -153,7 +157,7 @@ class EngineCountsReader:
 
 
 class ReadyEngine(EngineCountsReader):
-    """An engine that is connected to the stores. ``ready_engine`` creates it."""
+    """A native engine that is connected to the database and ready to run a phase. Created by ``ready_engine``."""
 
     def __init__(self, native: NativeEngine, stop: StopSignal) -> None:
         super().__init__(native.engine)
@@ -240,6 +244,9 @@ def _make_engine(
 
 
 def _kinds_to_record(batch_size: int) -> list[int]:
-    """Return the kind to record for each of the six operation kinds. Batches have their own kinds, except for scans."""
+    """Return, for each of the six basic operation kinds, the kind under which its latency is recorded.
+
+    With batches, ``READ`` becomes ``BATCH_READ``, and so on. Scans are never batched.
+    """
     kinds = list(OpKind)[:6]
     return [int(kind if batch_size == 1 or kind is OpKind.SCAN else kind.batch) for kind in kinds]

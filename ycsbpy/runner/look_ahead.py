@@ -44,7 +44,8 @@ __all__ = ["LookAhead"]
 MAX_QUEUE_BYTES = 4 << 20
 """The queue size at which generation pauses: about 40,000 reads, or 3,000 YCSB inserts."""
 _TRIAL_OPERATIONS = 1000
-"""The number of initial operations to check. If any of them needs Python, the whole phase runs in Python."""
+"""The number of operations inspected before a phase. If the native engine cannot send one of them, the whole phase runs
+in Python."""
 _PREFILL_TIMEOUT_S = 0.2
 """The time limit for each of two steps before a phase: checking the first operations, and filling the queue."""
 _UNLIMITED_COUNT = 2**62
@@ -65,8 +66,8 @@ class LookAhead:
         adapter: EngineAdapter,
         statements: SingleStatementOperation | None = None,
     ) -> None:
-        """Create the queue. If given, a scenario's ``statements`` are generated instead of the workload's
-        operations."""
+        """Create the operation queue. If ``statements`` is given, the queue holds a scenario's SQL statements instead
+        of the workload's operations."""
         self._plan, self._workload = plan, workload
         self._times = plan.trace_schedule or due_times(plan)
         self.queue = OperationQueue(
@@ -87,7 +88,7 @@ class LookAhead:
         elif plan.seconds is not None and plan.engine != "native" and not is_trace:
             self._generate = self._generate_until_first_insert
         self._order_dependent_inserts: list[Any] = []
-        """The results of generating the first insert twice, if they differ."""
+        """Both versions of the first insert, if generating it twice gave different keys; otherwise empty."""
         self._is_over = False
         self._error: Exception | None = None
         self._not_sent: list[Any] = []
@@ -95,8 +96,11 @@ class LookAhead:
         self._watch = GenerationLagWatch(is_paced=self._times is not None)
 
     def _needed_count(self) -> int:
-        """Return how many operations to generate. A timed phase gets one that is due after its end, so that it lasts
-        its full time."""
+        """Return how many operations to generate for the phase.
+
+        With a time limit and a schedule, this includes one operation that is due after the limit. Without that extra
+        operation, the engine would run out of work and end the phase early.
+        """
         plan = self._plan
         count = _UNLIMITED_COUNT if plan.operations is None else plan.operations
         if self._times is None or plan.seconds is None:
@@ -178,8 +182,10 @@ class LookAhead:
             loop.remove_reader(self.queue.free_space_fd())
 
     def _generate_chunk(self, generate: Callable[[Phase, int], Any], count: int) -> int:
-        """Generate and enqueue a chunk of operations, up to ``count`` in total. Return when a client began waiting for
-        it, or 0."""
+        """Generate and enqueue the next chunk of operations, without exceeding ``count`` for the phase.
+
+        Return the time since which clients have been waiting on an empty queue, or 0 if none is waiting.
+        """
         plan, queue = self._plan, self.queue
         try:
             queue.generate_block(

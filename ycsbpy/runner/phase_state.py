@@ -67,8 +67,10 @@ class PhaseState:
         in_engine: bool = False,
         origin_ns: int | None = None,
     ) -> None:
-        """Start the phase at ``origin_ns``, by default now. ``in_engine`` means that the native engine runs it and
-        forms the batches."""
+        """Start the phase at ``origin_ns``, by default now.
+
+        If ``in_engine`` is true, the native engine runs the clients, so the workload is not batched in Python.
+        """
         self.plan = plan
         self.workload = workload
         self.driver = driver
@@ -117,7 +119,7 @@ class PhaseState:
         return {db: names.get(db._tally, "") for db in running}  # noqa: SLF001  hidden from users
 
     def give_up(self, operation: Operation, due_ns: int) -> None:
-        """Record an operation that is too late to start, with the time that it has waited."""
+        """Record an operation as dropped because it is too far behind schedule, along with how long it waited."""
         now_ns = self.clock.now_ns()
         self.recorder.record_dropped(operation.kind, due_ns, now_ns)
         if operation.kind == OpKind.READ_MODIFY_WRITE:
@@ -144,8 +146,7 @@ def _snapshot_call_counts(tally: CallCounters) -> CallCounts:
 
 
 def _total_counters(tally: CallCounters) -> dict[str, Any]:
-    """Return an operation's counters, including the keys and bytes that its statements and commands counted
-    separately."""
+    """Return a scenario operation's counters, adding the key and byte counts that are kept per statement."""
     sums = dict(tally.sums)
     for name in ("keys_found", "keys_absent", "bytes_read", "bytes_written"):
         sums[name] += sum(getattr(counts, name) for counts in tally.statements.values())

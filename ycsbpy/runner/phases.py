@@ -56,7 +56,7 @@ if TYPE_CHECKING:
 __all__ = ["run_phase"]
 
 LATE_START_NS = 100_000_000
-"""A load generator that is ready this long after the common start has missed it."""
+"""The delay after the synchronized start time from which a load generator is reported as late."""
 
 
 async def run_phase(
@@ -118,7 +118,11 @@ async def check_clients_connect(
 async def _wait_for_start(
     start: CommonStart | None, plan: PhasePlan, clock: Clock, stop: StopSignal, engine: ReadyEngine | None
 ) -> tuple[int | None, int]:
-    """Wait for the common start. Return its time (``None`` to start now) and the nanoseconds by which it was missed."""
+    """Wait for the start time that all load generators share.
+
+    Return ``(start_ns, late_ns)``. ``start_ns`` is ``None`` if the phase should start now, and ``late_ns`` is 0 unless
+    this process missed the start.
+    """
     if start is None:
         return None, 0
     begins = partial(start.wait, plan, clock)
@@ -321,8 +325,10 @@ class _PhaseRun:
         return max(last_ended_ns, self._state.origin_ns + self._scheduled_ns())
 
     def _scheduled_ns(self) -> int:
-        """Return the duration until the schedule ended or the phase was stopped; 0 for an unpaced phase that was not
-        stopped."""
+        """Return how long the phase's schedule ran: until its end, or until the phase was stopped.
+
+        Return 0 if the phase had no target rate and was not stopped.
+        """
         plan, schedule = self._plan, self._dispenser.schedule
         if self._dispenser.stopped_ns:
             return self._dispenser.stopped_ns - self._state.origin_ns

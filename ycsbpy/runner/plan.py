@@ -29,7 +29,8 @@ class InsertRetryPolicy:
     limit: int = 0
     interval: float = 3.0
     backoff: tuple[float, ...] = ()
-    """For a load without a ``limit``: the pauses before the retries of transient errors. The last pause repeats."""
+    """The pauses in seconds before a load's retries of transient errors; the last pause repeats. Used only if ``limit``
+    is 0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,9 +80,10 @@ class PhasePlan:
     threads: int = 0
     """The native engine's thread count; 0 means automatic."""
     allows_workers: bool = True
-    """Whether workers could run the phase. Only the advice about a slow client depends on it."""
+    """Whether this phase could be split with ``--workers``. Used only to choose the advice when the client is the
+    bottleneck."""
     all_clients: int = 0
-    """The clients of all shards together; 0 if there are no other shards."""
+    """The total client count of all shards; 0 if the phase is not sharded."""
     steps: tuple[LoadStepSize, ...] = ()
     """The steps of a scenario's load. ``count`` is the sum of their records, and ``batch`` is the maximum batch
     size."""
@@ -90,9 +92,9 @@ class PhasePlan:
     begins_empty: bool = False
     """Whether the run starts without records, and so can only find those that it inserts."""
     max_outage: float | None = None
-    """The seconds without a success that end the phase, once any operation has succeeded.
+    """How many seconds without a successful operation end the phase, once at least one operation has succeeded.
 
-    It replaces ``give_up_after``, unless a load has had a permanent error.
+    This limit replaces ``give_up_after``, except in a load that has had a permanent error.
     """
 
     def summary(self, counts: PhaseCounts) -> Summary:

@@ -26,8 +26,8 @@ _RATE_PER_PROCESS = 1000
 _MIN_OPERATIONS_PER_PROCESS = 10_000
 _MIN_BATCHED_RECORDS_PER_PROCESS = 100_000
 _MIN_DURATION_S = 3.0
-"""In a phase shorter than this, starting more processes costs more time than it saves. The two minimums above have the
-same reason."""
+"""The shortest phase for which extra processes save more time than they take to start. The minimum operations and
+records per process exist for the same reason."""
 
 
 def max_processes() -> int:

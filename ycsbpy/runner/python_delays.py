@@ -40,23 +40,25 @@ _SAMPLE_INTERVAL_S = 0.02
 _MIN_DELAY_NS = 200_000_000
 _MAX_BLOCKED_FRACTION = 0.1
 _MAX_STALLED_FRACTION = 0.01
-"""The fraction of the time above which long stalls affect the 99th percentile."""
+"""The fraction of a phase for which Python may stall all clients before the stalls affect the 99th percentile."""
 _MAX_BUSY_FRACTION = 0.75
-"""The CPU utilization at which a thread counts as saturated. A response then waits about three times its processing
-time."""
+"""The CPU utilization at which the Python thread counts as saturated. At this level, a response queues for about three
+times as long as it takes to process."""
 _MAX_WAIT_FRACTION = 0.2
-"""If responses spend this fraction of their latency waiting for the thread, the CPU threshold is halved. Bursts cause
-such waits."""
+"""The fraction of latency spent waiting for the Python thread at which ``_MAX_BUSY_FRACTION`` is halved. Bursts of
+responses cause such waits even at moderate CPU use."""
 _HARMLESS_WAIT_FRACTION = 0.05
-"""If responses wait for less than this fraction of their latency, the thread keeps up. Its CPU use then comes from
-frequent wake-ups."""
+"""The fraction of latency spent waiting for the Python thread below which the thread is not reported as saturated. High
+CPU use then only comes from frequent wake-ups."""
 _MAX_GIL_BOUND_CPUS = 1.5
-"""Threads that together use more CPUs than this run mostly in a library that releases the GIL."""
+"""The most CPUs that GIL-bound client threads can use together. Higher use means that their library releases the
+GIL."""
 _MIN_GIL_WAIT_NS = 1_000_000
-"""A wake-up delay this long, beyond any wait for a CPU, indicates a wait for the GIL."""
+"""The wake-up delay from which the sampler thread is assumed to have waited for the GIL. Waits for a CPU are subtracted
+first."""
 _MIN_SAMPLES = 10
 _USER_CODE_CALLERS = ("ycsbpy.scenario.", "ycsbpy.runner.coroutines")
-"""The modules that call users' code."""
+"""The ycsbpy modules that call the user's code. They mark where that code begins in a stack sample."""
 
 
 class EventLoopWatch:
@@ -170,8 +172,8 @@ class GilContentionWatch:
 
 
 class GenerationLagWatch:
-    """Detects whether Python generates operations too slowly for the native engine. Enter it on the generating
-    thread."""
+    """Detects whether Python generates operations too slowly for the native engine. Use it as a context manager on the
+    generating thread."""
 
     def __init__(self, *, is_paced: bool) -> None:
         self._is_paced = is_paced

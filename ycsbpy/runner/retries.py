@@ -42,7 +42,7 @@ _FAILURE_OUTCOMES = (Outcome.FAILED, Outcome.UNKNOWN)
 
 
 class InsertRetries:
-    """Adds retries to the operations of a phase and counts them."""
+    """Wraps a phase's driver calls so that failed writes are retried, and counts the retries."""
 
     def __init__(self, plan: PhasePlan, workload: Workload, clock: Clock, deadline_ns: int | None = None) -> None:
         self._is_load = plan.phase == Phase.LOAD

@@ -44,7 +44,8 @@ STALL_THRESHOLD_NS = 2 * NS_PER_SECOND
 """After this time without a successful operation, the stores' reachability is checked."""
 
 LOW_RATE_MIN_FAILURES, LOW_RATE_MIN_MISSES, LOW_RATE_AFTER_NS = 3, 10, 3 * NS_PER_SECOND
-"""The lower failure and miss counts that stop a low-rate phase, and the time after which they apply."""
+"""Thresholds for stopping a broken phase that runs at a low rate: after ``LOW_RATE_AFTER_NS``, this many script errors
+or missing records are enough."""
 
 INTERRUPT_TIMEOUT_NS = 5 * NS_PER_SECOND
 """After Ctrl-C, operations in flight are abandoned if none succeeds for this long. Docker kills a container 10 s after
@@ -142,8 +143,11 @@ class PhaseMonitor:
             self._stop.request(reason)
 
     def _measure_stall(self, now_ns: int, ended: Accounting, begun: int) -> None:
-        """Measure the time in which operations were in flight or failed and none succeeded. Time without operations
-        does not count, because a low target leaves pauses."""
+        """Update the length of the current stall: the time in which operations were in flight or failed, but none
+        succeeded.
+
+        Idle time does not count, because a low target rate leaves gaps between operations.
+        """
         succeeded, errors = ended.ok + ended.not_found, ended.failed + ended.unknown
         if succeeded > self._succeeded:
             self._stalled_ns, self._last_success_ns, self._affected = 0, now_ns, 0

@@ -91,7 +91,7 @@ SUMMARY_PROBLEM_KINDS = (
     ProblemKind.SERVER_RESTARTED,
     ProblemKind.KEYS_EVICTED,
 )
-"""The kinds of the problems that ``find_problems`` finds in a summary."""
+"""The problem kinds that ``find_problems`` can derive from a phase's summary alone."""
 
 CACHE_MISSES_HINT = "for a cache that evicts, write -p allowmisses=100%"
 
@@ -111,11 +111,13 @@ _MISSING_GENERATOR_REASONS: dict[str, str] = {
     ProblemKind.ENDED_EARLY: "a shard that ended early did not send its share",
     ProblemKind.NOT_TOGETHER: "the shards did not run at the same time",
 }
-"""Problems of load generators, and how they explain a missed target."""
+"""The explanation of a missed target rate, for each problem that means a load generator did not send its part of the
+load."""
 
 MAX_LAG_FRACTION = 0.02
 MAX_LAG_NS = 100_000_000
-"""A target is missed if the phase exceeded its scheduled time by more than both of these."""
+"""How far a phase may fall behind schedule before its target rate counts as missed. The lag must also exceed
+``MAX_LAG_FRACTION`` of the phase."""
 
 _MAX_EXCEPTION_CHARS = 160
 
@@ -169,7 +171,8 @@ def find_script_errors(plan: PhasePlan, summary: Summary) -> list[Problem]:
 
 
 def _reported_counts(summary: Summary) -> Accounting:
-    """Return the counts without the operations of lost load generators, whose loss is a separate problem."""
+    """Return the outcome counts, excluding the unknown outcomes estimated for lost workers. A lost worker is reported
+    separately."""
     return replace(summary.accounting, unknown=sum(ended.unknown for ended in summary.by_kind.values()))
 
 
@@ -204,9 +207,9 @@ def missing_records_problem(
 
 
 def misses_of_empty_table(plan: PhasePlan, by_kind: Mapping[str, Accounting]) -> int:
-    """Return the number of misses if the table seems empty, and otherwise 0.
+    """Return the number of not-found results if they suggest that the table is empty, and otherwise 0.
 
-    Operations that cannot miss, such as blind updates, are ignored.
+    Operations that never return not-found, such as blind updates, are ignored.
     """
     missing = sum((ended for ended in by_kind.values() if ended.not_found), Accounting())
     return missing.not_found if plan.begins_empty or not missing.ok else 0
@@ -404,7 +407,7 @@ def drop_more_clients_advice(summary: Summary, reason: str) -> Summary:
 
 
 def reword_after_client_warning(missed: Problem, summary: Summary) -> Problem:
-    """Reword a missed target for a user who already saw the warning about too few clients during the run."""
+    """Reword a "target missed" problem so that it refers to the earlier warning about too few clients."""
     if missed.cause == ProblemCause.FEW_CLIENTS:
         reason = f"see the warning about the clients above{_busy_machine_suffix(summary)}"
         return missed_target_problem(summary, ProblemCause.FEW_CLIENTS, reason)
@@ -501,7 +504,10 @@ def _explain_missed_target(summary: Summary, late_ns: float) -> tuple[ProblemCau
 
 
 def _blame_clients_or_cluster(summary: Summary, latencies: Sequence[LatencyCounts]) -> tuple[ProblemCause, str]:
-    """Decide whether too few clients or the database caused a missed target. A diagnosis takes precedence."""
+    """Return the cause of a missed target rate, too few clients or a slow database, and an explanation.
+
+    The phase's diagnosis is used if there is one; otherwise the cause is estimated from the latencies.
+    """
     diagnosis = summary.diagnosis
     if diagnosis is not None and diagnosis.breakdowns and not diagnosis.is_short:
         advice = next((finding for finding in diagnosis.findings if finding.rule == FEW_CLIENTS), None)

@@ -26,7 +26,8 @@ class ScriptErrorWatch:
         self._in_flight = in_flight
         self._is_load = is_load
         self._awaited: dict[str, set[object]] = {}
-        """For each failing operation name, the calls that were in flight when it was first suspected."""
+        """For each always-failing operation, the calls that were in flight when its failures were first seen. These
+        calls could still succeed, so they must finish before the phase is stopped."""
 
     def should_stop(self, failures: Mapping[str, int], begun: int, min_failures: int) -> bool:
         """Whether there are enough script errors to stop the phase.

@@ -58,7 +58,8 @@ class StopSignal:
 
     @contextmanager
     def listening(self, listener: Callable[[], object]) -> Iterator[None]:
-        """Call ``listener`` at each request while the block runs, and at once if there was a request before."""
+        """Call ``listener`` on each stop request within the ``with`` block, and immediately if a stop was already
+        requested."""
         self._listeners.append(listener)
         try:
             if self.reason:

@@ -1,8 +1,9 @@
 """Loads a scenario's tables in batches of ``batch.size`` records. Each batch is one operation.
 
-On an SQL server a batch is also one transaction, which merges its inserts and records itself in the batch log. So
-``--resume`` writes no record twice, whatever keys the tables have. After conflicts, a batch is split into several
-transactions. When the runner retries a batch, the log also shows whether an unacknowledged commit took effect.
+On an SQL server, a batch is one transaction with multi-row inserts. The transaction also writes its record range to the
+*batch log*, which lists the committed records. ``--resume`` reads that log, so it writes no record twice, whatever keys
+the tables have. A retry reads the log to learn whether an unacknowledged commit took effect. After conflicts, a batch
+is split into several transactions.
 """
 # ruff: noqa: SLF001  these parts of Db are hidden from users
 
@@ -38,7 +39,7 @@ _SHRINK_AFTER_CONFLICT = 8
 _GROW_AFTER_TRANSACTIONS = 100
 """After this many transactions without a conflict, the transaction size doubles again."""
 _MAX_HALVINGS = 4
-"""Each retry of a batch halves the size of its transactions, in case they take longer than the timeout."""
+"""How often retries may halve a batch's transaction size. Smaller transactions help if the failure was a timeout."""
 
 
 def batch_size_for(recordcount: int) -> int:
@@ -90,16 +91,17 @@ class BatchLoader:
     size: int
     seed: int
     offset: int
-    """The offset from this step's record numbers to the numbers in the batch log."""
+    """The number of this step's first record within the whole load. The log of committed batches uses load-wide
+    numbers."""
     log: LoadLog | None
     before_batch: Callable[[], Awaitable[None]]
     _unfinished: dict[int, _BatchAttempts] = field(default_factory=dict)
     _since_conflict: int = 0
     max_transaction_records: int = field(init=False)
-    """The current limit on records per transaction.
+    """The current limit on records per transaction, shared by all clients.
 
-    Each conflict lowers it for all clients, because records that change the same rows can deadlock only if a
-    transaction has several of them.
+    Each conflict lowers the limit, because transactions that load fewer records are less likely to deadlock on shared
+    rows.
     """
 
     def __post_init__(self) -> None:
@@ -174,7 +176,7 @@ class BatchLoader:
         return count
 
     async def _finish(self, transaction: Any, records: range) -> None:
-        """Flush the buffered inserts, and complete the transaction's entry in the batch log."""
+        """Flush the buffered inserts, and write the transaction's record range to the log of committed batches."""
         await transaction.flush_inserts()
         if self.log is not None and not (await transaction.sql(*self.log.finish_entry(records))).changed:
             raise UsageError("a statement has rolled back a batch of the load; leave transactions to ycsbpy")
@@ -183,8 +185,12 @@ class BatchLoader:
         return range(first, min(first + self.size, self.records.stop))
 
     async def _read_settled_log(self, session: Any, log: LoadLog, first: int) -> LoadLog:
-        """Wait until the server has ended the failed transaction, and then read the batch log. That transaction has
-        locked the log entry of its ``first`` record, so inserting the same entry waits for its commit or rollback."""
+        """Wait until the server has committed or rolled back a failed transaction, then reload the log of committed
+        batches.
+
+        The failed transaction holds a lock on the log row for record ``first``. Inserting the same row therefore blocks
+        until that transaction has ended.
+        """
         transaction = session.begin()
         try:
             await transaction.sql(*log.begin_entry(self.offset + first))

@@ -1,7 +1,8 @@
-"""The order in which a load sends its batches, so that all stores of a cluster work from the start.
+"""Orders a load's batches so that writes reach all stores of a cluster from the start.
 
-In key order, all clients would write to the same Region. Instead, the batches are divided into contiguous stripes,
-which take turns. Each stripe is filled in key order, so the batch log needs only one range per stripe.
+In key order, all clients would write to the same Region. Instead, the key space is divided into contiguous ranges
+(stripes), which are loaded round-robin. Each stripe is filled in key order, so the log of committed batches needs only
+one range per stripe.
 """
 
 from __future__ import annotations
@@ -16,11 +17,12 @@ _GOLDEN_RATIO = 0.618
 
 
 class StripedOrder:
-    """A permutation of ``count`` batches that spreads a load over the key space. ``shards`` load generators take
-    batches in turn.
+    """A permutation of ``count`` batches that visits contiguous key ranges (stripes) round-robin, to spread a load's
+    writes.
 
-    With ``keeps_shards``, each batch stays with the load generator that has it in key order. Otherwise, each load
-    generator gets whole stripes, so that a slow one leaves no gaps in the stripes of the others.
+    ``shards`` is the number of load generators. With ``keeps_shards``, each one loads the same batches as it would in
+    key order. Otherwise each gets whole stripes, so that a slow load generator leaves no gaps in the stripes of the
+    others.
     """
 
     def __init__(self, count: int, shards: int, *, keeps_shards: bool) -> None:

@@ -99,8 +99,10 @@ class _BeforeDropDb(Db):
         return None
 
     def _skip_if_missing(self, error: StatementError) -> None:
-        """Ignore a missing-object error. Re-raise other errors, and any error inside a transaction, which the error has
-        aborted."""
+        """Ignore an error about a missing database object, and re-raise any other.
+
+        Inside a transaction every error is re-raised, because the transaction is already aborted.
+        """
         is_missing = error.result.error in _MISSING_OBJECT_ERRORS or _REDIS_MISSING_LIBRARY in error.result.detail
         if not is_missing or self._outer is not None:
             raise error

@@ -36,18 +36,18 @@ class BuiltinIdentity(NamedTuple):
     """The scenario's stable checksum. Change it if the generated requests change. Until 0.5.0, it was the file's
     checksum."""
     table_parameters: tuple[str, ...] = ()
-    """The parameters that the scenario's manifests have always contained.
+    """The load parameters that every release has stored in this scenario's table manifests.
 
-    Never add one: a table that was loaded before a parameter existed counts as loaded with its default, or with its
-    value in ``legacy_values``.
+    Do not add new parameters here. If a manifest lacks a newer parameter, its value in ``legacy_values`` or its default
+    is assumed.
     """
     legacy_checksum_0_4: str = ""
-    """The checksum in version 0.4.0, if that file differed but generated the same requests."""
+    """The scenario's checksum in version 0.4.0, if its source file differed but generated the same requests."""
     legacy_values: tuple[tuple[str, str], ...] = ()
-    """Parameters added later whose defaults change the load, each with the value that reproduces earlier releases."""
+    """The ``(parameter, value)`` pairs that reproduce the load of earlier releases, which lacked these parameters."""
     legacy_checksum_0_6: str = ""
-    """The checksum in version 0.6.0, if that version sent different statements. Its sweeps can be resumed, with a
-    warning."""
+    """The scenario's checksum in version 0.6.0, if it sent different statements then. Sweeps begun with 0.6.0 can be
+    resumed, with a warning."""
 
 
 BUILTIN_IDENTITIES = {

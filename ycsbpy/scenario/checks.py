@@ -75,7 +75,8 @@ class _EmptyTableError(Exception):
 async def _call_unless_empty(db: Db, check: Function) -> object:
     """Run a consistency check, but raise ``_EmptyTableError`` if it uses the key-value API on an empty table.
 
-    If the database also has SQL or commands, the check must run first to show which API it uses.
+    On databases that also offer SQL or commands, emptiness is tested after the check, once it is known which API the
+    check used.
     """
     if not db._table.has_sessions:  # noqa: SLF001  hidden from users
         await _require_keys(db)

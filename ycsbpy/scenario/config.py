@@ -63,7 +63,8 @@ class ScenarioConfig(LoadConfig):
         return load_scenario(self.source) if isinstance(self.source, Script) else self.source
 
     def _for_each_functions(self) -> list[Step]:
-        """Return the ``for_each`` functions of all ``after_load`` hooks, including those that yield no item."""
+        """Return the ``for_each=`` functions of all declared ``after_load`` hooks, even of hooks that this load
+        skips."""
         return [step._for_each for step in self._declared_scenario._after_load_steps.values() if step._for_each]  # noqa: SLF001  ours
 
     def adapt_scenario(self, scenario: Scenario) -> Scenario:
@@ -275,7 +276,7 @@ def _with_computed_weights(config: Config, scenario: Scenario) -> Config:
 
 
 def _with_computed_transactions(scenario: Scenario, config: Config) -> Scenario:
-    """Set the ``transaction`` of each operation for which it depends on parameters."""
+    """Return the scenario with each ``transaction=`` function evaluated for the configured parameters."""
     chosen = {
         name: replace(step, transaction=validate_transaction_mode(call_sync_step(function, scenario, config), name))
         for name, step in scenario.operations.items()

@@ -26,10 +26,10 @@ _GENERIC_ADVICE = "it needs PostgreSQL, MySQL, Redis or MongoDB"
 
 
 def advise_databases(script: Script | None, config: Config) -> str:
-    """Return advice that names the databases which support the scenario's first statement or command, with an example
-    command line.
+    """Suggest databases that can run the scenario, with an example command line.
 
-    Only a scenario from a file is inspected, because that needs a second copy of it.
+    The choice is based on the first statement or command in a dry run. The dry run needs a fresh import of the
+    scenario, so a scenario without a file gets generic advice.
     """
     if script is None:
         return _GENERIC_ADVICE

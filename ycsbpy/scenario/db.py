@@ -73,7 +73,7 @@ class TableHandle:
     database: str = ""
     is_dry_run: bool = False
     expected: frozenset[str] = frozenset()
-    """The names of the errors that do not count as failures of this step."""
+    """The error names from ``expect=``, which do not fail the operation."""
 
     def transaction_options(self, requested: bool | str) -> dict[str, object]:
         """Return the keyword arguments for beginning a transaction. ``requested`` is ``True``, ``"optimistic"``,
@@ -108,7 +108,8 @@ class Db(DbCalls):
     __slots__ = ()
     _table: TableHandle
     _failure: AccessError | None
-    """The first error of a database call. An expected error is stored only if it aborted the transaction."""
+    """The first error of this operation's database calls. An error listed in ``expect=`` is stored only if it aborted
+    the transaction."""
 
     @property
     def client(self) -> int:
@@ -215,7 +216,8 @@ class Db(DbCalls):
     # -- called by the native part
 
     def _record_call_site(self, locations: set[str], count: int) -> bool:
-        """Record the source location of a key-value call. Return whether to record the next call of this kind too."""
+        """Add the scenario's current source line to ``locations``. Return whether to keep sampling after ``count``
+        calls."""
         record_call_site(locations)
         return count < MAX_CALL_SITE_SAMPLES
 
@@ -347,7 +349,10 @@ def _count_expected(db: Db, error: BaseException) -> None:
 
 
 async def _forbid_rollback(work: Awaitable[ResultT]) -> ResultT:
-    """Run the body of a ``db.transaction`` that has no separate transaction. ``Rollback`` becomes a ``UsageError``."""
+    """Await the body of a ``db.transaction`` that cannot be rolled back, as in raw mode or within a load's batch.
+
+    Raises ``UsageError`` if the body raises ``Rollback``.
+    """
     try:
         return await work
     except Rollback:

@@ -68,8 +68,8 @@ class Step:
     writes: bool = False
     """Whether a ``before_run`` hook may write to the database."""
     weight_function: Step | None = None
-    """A function that computes the weight from the scenario's parameters. ``weight`` then holds its result for their
-    defaults."""
+    """A function that computes the operation's weight from the scenario's parameters. If set, ``weight`` is the weight
+    for the default parameter values."""
     _transaction_function: Step | None = None
     """A function that computes the transaction mode from the scenario's parameters."""
     _for_each: Step | None = None
@@ -161,7 +161,7 @@ class Scenario:
 
     @property
     def loads_in_blocks(self) -> bool:
-        """Whether the load writes records in batches, as it does for the tables of a schema."""
+        """Whether the load writes records in batches. True if the scenario declares both a schema and ``tables``."""
         return bool(self.schema_steps) and self._has_tables
 
     @property
@@ -263,7 +263,8 @@ class Scenario:
                 raise UsageError(f"{name} is a parameter or a function of before_run, so it cannot also be derived")
 
     def _argument_names(self, steps: Iterable[Step]) -> list[str]:
-        """Return the argument names of these steps, including the arguments of the derived values that they use."""
+        """Return the argument names of the given scenario functions, including the inputs of any ``derive`` values
+        among them."""
         names = [argument.name for step in steps for argument in step.arguments]
         if derived := [self._derived[name] for name in names if name in self._derived]:
             names += self._argument_names(derived)

@@ -139,8 +139,8 @@ def _example_lines(shown: list[tuple[SimulatedOperation, str]]) -> Iterator[str]
 
 
 def _example_operations(workload: Workload) -> Iterator[tuple[int, str]]:
-    """Yield the number and name of a run's first few operations, and of the first occurrence of every other
-    operation."""
+    """Yield ``(number, name)`` for the operations to show: the first few of the run, then one example of each remaining
+    kind."""
     missing = set(workload.operation_names(Phase.RUN))
     for number in range(_MAX_SEARCHED_OPERATIONS if missing else 0):
         name = workload.kind_names[workload.draw(Phase.RUN, number).kind]

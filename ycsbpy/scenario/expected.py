@@ -42,8 +42,8 @@ _NON_SERVER_ERRORS = frozenset(
         *("cancelled", "interrupted", "transaction_ended"),
     }
 )
-"""Errors that ``expect=`` cannot list, because no server returned them. The outcome alone cannot identify them: such a
-read counts as failed, not unknown."""
+"""Client-side errors, such as timeouts, which ``expect=`` may not list. They are listed by name because a read that
+times out has the same outcome, ``FAILED``, as a read that the server rejects."""
 
 
 class Rollback(Exception):  # noqa: N818  it is no error

@@ -47,8 +47,8 @@ def unmeasured_db(
 
 
 async def call_and_check(db: Db, function: Function, *arguments: object) -> Any:
-    """Call ``function(db, *arguments)`` and return its result. Also raises for database calls that failed silently or
-    were not awaited."""
+    """Call ``function(db, *arguments)`` and return its result. Raises an error if the function swallowed a failed
+    database call or did not await a call."""
     with detect_missing_awaits() as client:
         client.db = db
         result = await fail_on_inner_cancellation(function)(db, *arguments)
