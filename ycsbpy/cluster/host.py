@@ -143,8 +143,10 @@ class Host:
     # ---- the stages ----
 
     def _prepare_data(self, supervisor: ProcessSupervisor) -> tuple[Topology | None, Path]:
-        """Choose the data folder and read the topology of the last start. New folders are removed if the start
-        fails."""
+        """Create or reuse the playground's data folder. Return the previous run's topology (or None) and the folder.
+
+        Newly created folders are removed if the start fails.
+        """
         last = self._home.read_topology()
         if not self._keeps_data or (last is None and not self._home.data_dir.exists()):
             supervisor.remove_on_exit(self._home.path)
@@ -282,7 +284,8 @@ class Host:
         await stopping
 
     def _write_final_state(self, data_dir: Path) -> None:
-        """Write the final state for the next start, or remove the folder if nothing is kept."""
+        """Save the stopped playground's topology for a restart, or remove the state folder of a temporary
+        playground."""
         if not self._keeps_data or not self._home.path.exists():
             self._home.remove()
             return
@@ -375,13 +378,16 @@ class Host:
     # ---- internals ----
 
     def _keep_data(self) -> None:
-        """Cancel the removal of existing files at exit, if the playground is configured to keep its data."""
+        """Stop treating the data files as temporary, if the playground has a tag or its own data folder.
+
+        Until this call, new files are deleted at exit, so that a failed start leaves nothing behind.
+        """
         if self._keeps_data:
             self._supervisor.keep_files()
             self._supervisor.remove_on_exit(self._home.socket)
 
     def _publish_topology(self, data_dir: Path) -> None:
-        """Write the state files if the topology has changed."""
+        """Save the current list of processes to the state file and the data folder, if the list has changed."""
         assert self._backend is not None
         topology = replace(self._topology, instances=tuple(self._backend.instances()))
         if self._spec.monitor:
@@ -478,7 +484,8 @@ def _watch_stop_requests(
         on_parent_exit()
 
     def owner_pipe(fd: int) -> None:
-        """Handle input on the parent's pipe: EOF means that the parent exited, and a byte means detach."""
+        """Called when the parent's pipe is readable. EOF means that the parent exited; a byte means "keep running
+        without the parent"."""
         loop.remove_reader(fd)
         if os.read(fd, 1):
             watching.cancel()

@@ -26,8 +26,10 @@ MARKER_FILE = "playground.json"
 
 
 def read_marker(folder: Path) -> Topology | None:
-    """Read the marker file of a data folder. Returns ``None`` if there is none; raises ``ClusterError`` if it is
-    invalid, and ``UsageError`` if it is of a newer version."""
+    """Read the topology from a data folder's ``playground.json``, or return ``None`` if the file is missing.
+
+    Raises ``ClusterError`` if the file is invalid, and ``UsageError`` if a newer ycsbpy wrote it.
+    """
     try:
         stored = json.loads((folder / MARKER_FILE).read_text())
         FOLDER_FORMAT.check_version(stored, str(folder))
@@ -44,7 +46,7 @@ def read_marker(folder: Path) -> Topology | None:
 
 
 def write_marker(folder: Path, topology: Topology) -> None:
-    """Replace the marker file. Raises ``ClusterError`` if that fails."""
+    """Write the topology to a data folder's ``playground.json``. Raises ``ClusterError`` if that fails."""
     try:
         replace_file(folder / MARKER_FILE, json.dumps(FOLDER_FORMAT.version_field | topology.to_json()))
     except OSError as error:
@@ -52,7 +54,7 @@ def write_marker(folder: Path, topology: Topology) -> None:
 
 
 def add_store(folder: Path, store: Instance) -> None:
-    """Record a new store in the marker file before the store starts.
+    """Add a new store to a data folder's ``playground.json`` before the store starts.
 
     A restart then includes the store even if this start is cancelled. Does nothing if the cluster has never been ready.
     """

@@ -57,7 +57,10 @@ __all__ = [
 FOLDER_FORMAT = Format("playground folder")
 TAG_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 LOCK_TRIES, LOCK_PAUSE_S = 40, 0.05
-"""Retry settings for locking a playground. A liveness check holds the lock briefly, so an attempt can fail."""
+"""The number of attempts to lock a playground's folder, and the pause between them.
+
+Retries are needed because other processes take the lock briefly to test whether the playground is running.
+"""
 
 
 def playgrounds_root() -> Path:
@@ -81,7 +84,7 @@ def validate_tag(tag: str) -> str:
 
 
 def with_current_process(topology: Topology) -> Topology:
-    """Return the topology with this process as its owner."""
+    """Return a copy of the topology that records this process as the playground's host process."""
     pid = os.getpid()
     return replace(topology, pid=pid, start=reaper.start_time(pid), boot_id=boot_id(), started_at=time.time())
 

@@ -32,8 +32,10 @@ class Role(enum.StrEnum):
 
 
 class Phase(enum.StrEnum):
-    """The lifecycle phase of a playground. It is stale if the host process was killed; check with
-    ``Home.is_running``."""
+    """The lifecycle phase of a playground.
+
+    The stored phase is outdated if the host process was killed; check with ``PlaygroundDir.is_running``.
+    """
 
     STARTING = "starting"
     RUNNING = "running"
@@ -232,7 +234,7 @@ class Display:
 
 DataclassT = TypeVar("DataclassT")
 PRIMITIVE_TYPES = {"str": str, "int": int, "float": int | float, "bool": bool}
-"""Field types that are checked when a file is read."""
+"""Maps annotation names to Python types, for validating the fields of a playground's state file."""
 
 
 def _fields_as_dict(value: Any) -> dict[str, Any]:

@@ -126,7 +126,10 @@ async def run_jobs_under_faults(
 
 
 def with_check_results(checks: Iterable[Callable[[], str]], document: Document) -> Document:
-    """Run the checks and add their results to a run's report. An interrupted run is not checked."""
+    """Run the consistency checks after a chaos run, and add their results to its report.
+
+    An interrupted run is not checked.
+    """
     if not document.phases or document.phases[-1].stopped_by == INTERRUPT:
         return document
     faults = format_count(sum(event.kind == "fault" for event in document.events), "fault")
@@ -145,7 +148,10 @@ def with_check_results(checks: Iterable[Callable[[], str]], document: Document) 
 
 
 def _mark_replicas_recovered(document: Document) -> Document:
-    """Record in the report that replication has recovered, if replicas were still missing when the workload ended."""
+    """Update a chaos run's report after the final replication check has passed.
+
+    If replicas were still missing when the workload ended, the current time is recorded as their recovery time.
+    """
     *earlier, phase = document.phases
     if phase.recovery is None or not phase.recovery.replicas_missing:
         return document

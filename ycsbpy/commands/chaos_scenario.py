@@ -36,10 +36,10 @@ def with_scenario_checks(config: Config, wait_for_recovery: Callable[[], str], d
 
 
 def _run_scenario_checks(config: Config, document: Document) -> str:
-    """Run the scenario's data checks and return their summary.
+    """Run the scenario's data checks after a chaos run, and return their summary.
 
-    Raises ``RunError`` if an operation raised an exception, because faults only justify failed database calls. Also
-    raises it if an operation never succeeded, because checking untouched data proves nothing.
+    Raises ``RunError`` if the scenario's own code raised an exception, which injected faults should not cause. Also
+    raises it if an operation never succeeded, because the checks would then pass on untouched data.
     """
     proof, run = check_table("tikv", config), document.phases[-1]
     for error in run.errors:

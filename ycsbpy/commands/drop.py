@@ -32,8 +32,9 @@ def drop(
     notify: Notify = lambda _: None,
     confirm: Callable[[str], None] | None = None,
 ) -> Dropped:
-    """Delete the configured table. With ``all_keys``, include keys under its prefix that no benchmark seems to own.
+    """Delete the configured table.
 
+    With ``all_keys``, delete every key with the table's prefix, even keys that do not look like benchmark records.
     ``confirm`` receives the confirmation prompt, and may raise an exception to cancel. ``UsageError`` is only raised
     before anything is deleted. Raises ``ClusterError`` if the cluster is missing or fails; a retry deletes the rest.
     """

@@ -68,14 +68,20 @@ __all__ = ["RateSearch", "build_search_job", "capacity_job", "capacity_search", 
 
 _PROBE_SECONDS = 2
 _CLIENT_HEADROOM_FACTOR = 4
-"""The headroom factor over the client count needed at low load. Clients are cheap, and latency grows with load."""
+"""How many times more clients to start than the target rate would need at low-load latency.
+
+Latency grows with load, and spare clients are cheap.
+"""
 _MIN_CLIENTS, _MAX_CLIENTS, _MAX_THREADS = 64, 4096, 256
 _SATURATED_UTILIZATION, _MAX_SLOWDOWN_RATIO = 0.95, 1.2
 _SAME_RATE_RATIO = 1.005
 _WIDE_INTERVAL_RATIO = 1.12
 """The high/low ratio of the result's confidence interval above which a warning is issued."""
 _MAX_SLO_LATENCY_NS = NS_PER_SECOND
-"""The highest latency limit that a search supports. Under overload, queueing must exceed it within one short step."""
+"""The largest latency SLO that a capacity search accepts.
+
+Each rate runs for only a few seconds, too briefly for an overload to build up a longer queueing delay.
+"""
 _OVERRIDDEN_PROPERTIES = {
     **dict.fromkeys(("maxexecutiontime", "operationcount"), "--minutes limits its duration"),
     **dict.fromkeys(("target", "stages"), "--max-rate limits its rates"),
@@ -143,9 +149,9 @@ def capacity_search(
 
 
 def _without_result(document: Document) -> Document:
-    """Return the report for a search that completed no step.
+    """Return the report of a capacity search that ended before it had tested any rate.
 
-    The phases are removed, because their throughput could be mistaken for the result.
+    The measurements are removed, because their throughput could be mistaken for the capacity.
     """
     problems = document.headlines
     if document.exit_code == Interrupted.exit_code:
@@ -173,10 +179,10 @@ def validate_slos(slos: Sequence[Objective]) -> tuple[Objective, ...]:
 
 @dataclass(slots=True, eq=False)
 class _StepMeasurements:
-    """The measurements of one search step, at one target rate.
+    """The measurements of one capacity search step: a short run at one target rate.
 
-    ``violations`` counts the violations of each SLO. The step's initial settling period is excluded;
-    ``settling_counts`` has the counts at the end of that period.
+    ``violations`` counts the violations of each SLO. The step's first seconds are a warm-up and are excluded;
+    ``settling_counts`` has the counts at the end of the warm-up.
     """
 
     rate: float
@@ -211,8 +217,10 @@ class _StepMeasurements:
         return {slo: late for slo, late in pairs if late.late > (slo.allowed or 0) * late.total}
 
     def miss_reason(self, slos: Sequence[Objective], displayed_slo: Objective) -> str:
-        """Explain why the step missed its SLOs. Return "" if it met them, or if the displayed latency makes it
-        obvious."""
+        """Explain which SLO was missed at this rate, for the progress line.
+
+        Return "" if all SLOs were met, or if the latency already shown for ``displayed_slo`` exceeds its limit.
+        """
         reasons = []
         for slo, (late, total) in self.missed_slos(slos).items():
             count = f"{late:,} of {total:,} {'operations' if slo.kind == TOTAL else slo.kind}"
@@ -238,7 +246,7 @@ def _count_slo_violations(slos: Sequence[Objective], series: Mapping[str, Series
 
 
 class _StepCounter(NullObserver):
-    """Feeds a step's per-second counts to the capacity search, and stops the step once there is enough data."""
+    """Passes per-second SLO violation counts to the capacity search, and ends the step once the data suffice."""
 
     def __init__(self, step: SearchStep, search: CapacitySearch, slos: Sequence[Objective]) -> None:
         self.measurements = _StepMeasurements(step.rate, [SloMissCount(0, 0)] * len(slos))
@@ -250,9 +258,9 @@ class _StepCounter(NullObserver):
         """Do nothing: the counter does not need the phase's start time."""
 
     def window(self, start_ns: int, end_ns: int, series: Mapping[str, Series], inner: Mapping[str, Series]) -> None:
-        """Add a one-second measurement window to the current step.
+        """Called after each second of a search step, to count its SLO violations. Warm-up seconds are skipped.
 
-        A shorter final window is passed to the search only if it contains SLO violations.
+        A final window shorter than half a second is passed to the search only if it contains violations.
         """
         if (start_ns + end_ns) // 2 < self._begin_ns:
             return
@@ -267,7 +275,10 @@ class _StepCounter(NullObserver):
             self.stop.request("the search")
 
     def progress(self, progress: Progress) -> None:
-        """Save the running counts during the settling period, to subtract them later. Called after each ``window``."""
+        """Save the operation counts during the step's warm-up, so that they can be subtracted from its result.
+
+        Called after each ``window``.
+        """
         window = progress.window
         if window is not None and (window.start_ns + window.end_ns) // 2 < self._begin_ns:
             self.measurements.settling_counts = replace(progress.counts, elapsed_ns=window.end_ns)
@@ -284,7 +295,7 @@ class _ProgressOnlyObserver(NullObserver):
 
 
 class _StepRunner:
-    """Runs the initial probe and the fixed-rate steps of a capacity search."""
+    """Runs the phases of a capacity search: a short run at full speed, then one step per target rate."""
 
     def __init__(self, run: PhaseRunner, order: PhaseRequest, notify: Notify) -> None:
         plan, driver = order.plan, order.driver
@@ -317,7 +328,7 @@ class _StepRunner:
         return await self._run_phase(replace(self._order, plan=plan))
 
     async def run(self, step: SearchStep, counter: _StepCounter) -> Summary:
-        """Run a step until its end, or until the counter or the user stops it."""
+        """Run the workload at a search step's target rate. ``counter`` or the user may stop it early."""
         self._steps_started += 1
         seed = self._plan.arrival_seed
         self.clients = max(
@@ -391,7 +402,10 @@ class _StepRunner:
 
 
 class RateSearch:
-    """Runs a capacity search within a job. Calling it returns the summary of the step closest to the rate found."""
+    """Runs a capacity search in place of a job's measured phase.
+
+    Calling the object tests a series of target rates, and returns the summary of the one closest to the capacity.
+    """
 
     def __init__(
         self, slos: Sequence[Objective], seconds: float, notify: Notify, max_rate: float | None = None
@@ -453,7 +467,10 @@ class RateSearch:
         return result if limiting is None else replace(result, diagnosis=self._diagnosis(limiting))
 
     def _diagnosis(self, step: Summary) -> Diagnosis | None:
-        """Diagnose a step again, focusing on the operations that missed their SLOs. The step ran without the SLOs."""
+        """Redo a search step's bottleneck diagnosis, focusing on the operations that missed their SLOs.
+
+        The first diagnosis could not do so, because steps run without SLOs.
+        """
         known = step.diagnosis
         if known is None or not known.breakdowns:
             return known
@@ -461,7 +478,8 @@ class RateSearch:
         return diagnose_recorded(judged, known)
 
     def _slowest_failing_step(self, rate: float) -> Summary | None:
-        """Return the slowest step at or above ``rate`` that missed an SLO. That step reveals the bottleneck."""
+        """Return the step with the lowest target rate, from ``rate`` up, that missed an SLO, to diagnose the
+        bottleneck."""
         missed = [done for done in self._completed_steps if done[0].rate >= rate and not self._meets_slos(done[0])]
         return min(missed, key=lambda done: done[0].rate)[1] if missed else None
 
@@ -504,8 +522,8 @@ class RateSearch:
     def _curve_points(self, slo: int, nearest: _StepMeasurements) -> tuple[CapacityPoint, ...]:
         """Build the points of the latency-versus-rate curve, sorted by rate.
 
-        Steps with nearly the same rate and the same outcome are merged. The ``nearest`` step alone defines its point,
-        because the report also shows it as the run, and the metrics must match.
+        Steps with nearly the same rate and the same outcome are merged. ``nearest``, the step closest to the capacity,
+        is never merged, so that its point matches the metrics that the report shows for it.
         """
         joined: list[_StepMeasurements] = []
         for step, _ in sorted(self._completed_steps, key=lambda done: done[0].rate):
@@ -531,7 +549,7 @@ class RateSearch:
         )
 
     def _summarize_step(self, step: _StepMeasurements, full_summary: Summary, plan: PhasePlan) -> Summary:
-        """Summarize a step without its settling period, which ``full_summary`` includes.
+        """Summarize a search step without its warm-up seconds, which ``full_summary`` includes.
 
         The summary reports a problem if more operations failed than the user's ``plan`` allows.
         """
@@ -550,14 +568,18 @@ class RateSearch:
 
 
 def _displayed_slo(slos: Sequence[Objective], limiting: int = 0) -> Objective:
-    """Return the latency SLO to display: the limiting one, else the first. Matches ``Capacity.shown_objective``."""
+    """Choose the latency SLO to display: the one that limits the capacity, else the first.
+
+    The choice matches ``Capacity.shown_objective``.
+    """
     return next(each for each in (slos[limiting], *slos) if each.figure != "errors")
 
 
 def _with_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
-    """Add the script errors that the user's ``plan`` forbids to the probe's summary, replacing its warnings.
+    """Report bugs in the scenario script as fatal problems of the search's initial full-speed run.
 
-    The probe does not report them itself, because search phases tolerate all errors.
+    That run tolerates all errors, so the error limit of the user's ``plan`` is applied here. If it is exceeded, the
+    script errors replace the run's warnings.
     """
     if script_errors := find_script_errors(plan, probe):
         return replace(probe, problems=worst_first((*script_errors, *(one for one in probe.problems if one.exit_code))))

@@ -29,7 +29,10 @@ _REPORTS_PER_PROGRESS_MESSAGE = 50
 
 
 def make_html_report(names: Sequence[str], output: str, csv_file: str, notify: Notify) -> str:
-    """Write the HTML report and return its path. Killed runs are recovered first. Raises ``YcsbpyError``."""
+    """Build an HTML report from JSON reports or a folder, and return its path. Raises ``YcsbpyError``.
+
+    If a run was killed, its JSON report is first recovered from its journal file.
+    """
     names = [recover_report(name, notify) for name in dict.fromkeys(names or [""])]
     folder = Path(names[0]) if len(names) == 1 and os.path.isdir(names[0]) else None  # noqa: PTH112  it raises nothing
     if len(names) == 1 and folder is None and not csv_file:

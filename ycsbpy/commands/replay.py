@@ -166,7 +166,10 @@ def _fit_to_data_limits(store: TraceStore, config: Config, limits: DataLimits, d
 def _read_needed_operations(
     reader: TraceReader, limits: RunSettings | None, speed: float | None, notify: Notify
 ) -> Iterator[TraceRequest]:
-    """Yield only the trace operations that a run with these limits can reach, so that a trace may be of any length."""
+    """Yield a trace's operations, and stop once there are enough for the run's duration or operation count.
+
+    A short replay therefore does not read all of a huge trace.
+    """
     limit, last_at, beyond, notified_at = math.inf, math.inf, 0, time.monotonic()
     is_ending = False
     for count, request in enumerate(reader, 1):

@@ -150,7 +150,7 @@ def walk(
     loading: Callable[[], AbstractContextManager[Observer | None]] = nullcontext,
     progress: Callable[[Timeline, Verdict], None] = lambda _timeline, _verdict: None,
 ) -> Proof:
-    """Run all steps on a new cluster.
+    """Run TiKV's "Replication and Rebalancing" tutorial on a new cluster, and verify each step.
 
     A failed step does not raise an exception; see ``Proof.error``. ``notify`` receives messages, ``begins`` and
     ``done`` are called before and after each step, ``loading`` provides the observer of each load, and ``progress``

@@ -115,7 +115,7 @@ class Config:
     files: tuple[str, ...] = dataclasses.field(default=(), compare=False, repr=False, kw_only=True)
     """The files from which the configuration was read."""
     _unused: frozenset[str] = dataclasses.field(default=frozenset(), compare=False, repr=False, kw_only=True)
-    """The unknown properties that no ``${name}`` reference uses."""
+    """The unknown properties, except those that serve as variables through a ``${name}`` reference."""
 
     def value(self, name: str) -> Value | None:
         """Return the value of a property, or None if it is unset."""
@@ -183,7 +183,10 @@ class Config:
         return self.rank(name) is not Rank.DEFAULT
 
     def is_example(self, name: str) -> bool:
-        """Return whether the value comes from a built-in workload, whose sizes (1,000 records) are only examples."""
+        """Return whether the property was set by a built-in workload file.
+
+        The counts in those files, such as 1,000 records, are only examples, and not the user's choice.
+        """
         return self.rank(name) is Rank.FILE and bool(builtin_workload_of(self.origin(name)))
 
     def _total_load_count(self) -> int:
@@ -550,9 +553,9 @@ def _instantiate_wildcard(family: Property, item: _RawSetting) -> Property:
 
 
 def _has_secret(item: _RawSetting, entry: Property | None) -> bool:
-    """Return whether a ``${name}`` in the value could be literal text of a secret, and so must not be printed.
+    """Return whether a property's value holds a secret, so that messages must not quote its ``${name}`` references.
 
-    A value that consists of a single reference only names the secret, and is safe.
+    What looks like a reference may be part of a password. A value that is just one reference is safe to quote.
     """
     if [item.text] == [f"${{{name}}}" for name in find_references(item.text)]:
         return False

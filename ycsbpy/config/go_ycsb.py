@@ -54,7 +54,7 @@ _UNSET_IF_EMPTY = ("fieldlengthhistogram", "hdrhistogram.percentiles")
 
 
 def means_default(entry: Property, text: str) -> bool:
-    """Return whether go-ycsb treats this value as unset, so that the default applies.
+    """Return whether a property's text means "use the default", as an empty value does in go-ycsb.
 
     Empty addresses and names do not qualify, because a default could send a load to the wrong destination.
     """

@@ -71,7 +71,7 @@ _ACCOUNT_NAME = re.compile(r"\.(user|username|db|authdb|database|host)$|^databas
 _SCHEME_OR_DSN = re.compile(r"^\s*[\w+:.-]++://|@(?:tcp|unix)\(")
 _ENDS_INSIDE_URL_PATTERN = re.compile(r"://\S*\Z")
 _AT_HOST_PATTERN = re.compile(r"@(?!sha\d+:)(?:[\w.-]*+(?::[0-9]|/|\()|\[|(?:[0-9]+\.){3}[0-9])")
-"""Matches an ``@host`` part that proves the preceding ``user:password`` to be credentials."""
+"""Matches an ``@`` followed by an unmistakable server address, which shows that a password precedes it."""
 _IMAGE_TAG_OR_TIME_PATTERN = re.compile(
     r"[^@]*@sha\d+:|(?:[0-9]+/[^@:]*:)?(?:v?[0-9]+\.[0-9][\w.+-]*|latest|nightly)@|[0-5][0-9](?::[0-5][0-9])?@"
 )
@@ -101,7 +101,10 @@ _MIN_SUBSTRING_SECRET_LENGTH = 7
 
 _known_secrets: set[str] = set()
 _known_non_secrets: set[str] = set()
-"""Substrings of labels and keys that only resemble ``:password@``, and may appear unmasked in messages."""
+"""Text that looks like the password in ``user:password@host``, but came from a label or key prefix.
+
+Messages show such text unmasked.
+"""
 
 
 def is_secret(name: str, text: str = "") -> bool:

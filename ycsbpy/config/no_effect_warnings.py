@@ -1,4 +1,7 @@
-"""Warnings about settings that have no effect. Reports store the names, so that a sweep does not rank their values."""
+"""Warnings about settings that have no effect.
+
+Reports store the names of such settings, so that a sweep does not declare one of their values the best.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The origins of settings that affect the program's logic.
+"""Identifies where a setting came from, for code whose behaviour depends on the source.
 
 ``Config.origin`` returns a label for messages, such as ``workloada:12``. A label that code must recognise is a member
 of ``Origin`` or a ``FileOrigin``. Compare members with ``is`` and read fields, so that any label can be reworded.
@@ -39,7 +39,7 @@ class Origin(StrEnum):
 
 
 class FileOrigin(str):
-    """The label of a property file or of one of its lines, together with the identity of that file."""
+    """The origin of a setting from a property file: a label such as ``workloada:12``, plus the file's path."""
 
     __slots__ = ("builtin_workload", "path")
     path: str
@@ -53,7 +53,7 @@ class FileOrigin(str):
 
 
 def is_origin(origin: str, *members: Origin) -> bool:
-    """Return whether ``origin`` is one of the members. A string that only has the same text does not count."""
+    """Return whether a setting's origin is one of these ``Origin`` members, and not merely an equal string."""
     return isinstance(origin, Origin) and origin in members
 
 

@@ -68,7 +68,10 @@ def _pipe_identity(path: Path) -> object:
 
 @lru_cache(maxsize=16)
 def _read_once(path: Path, display_name: str, _identity: object) -> str:
-    """Read a pipe and cache its text, because a command reads its files twice: first only to find the driver."""
+    """Read a property file from a pipe, and cache the text.
+
+    A pipe can be read only once, but property files are parsed twice: first to find the driver, then in full.
+    """
     return read_text(path, _MAX_FILE_SIZE, display_name)
 
 

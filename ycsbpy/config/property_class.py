@@ -79,7 +79,7 @@ class Property:
     ignored: str = ""
     """Why the property has no effect; empty if it has one."""
     extensible: bool = False
-    """Whether ``load_config(extra=…)`` may add choices."""
+    """Whether a driver may redefine this property, for example to add choices (``load_config(extra=…)``)."""
     secret: bool = False
     """Whether the value is always masked. Names such as ``db.password`` imply this."""
     affects_result: bool = True

@@ -76,7 +76,10 @@ _JDBC_PREFIXES = ("db", "jdbc")
 
 
 class ForeignProperty(Property):
-    """A database property that only other tools have. It is rejected as unknown, with ``meaning`` as the hint."""
+    """A property that another tool's driver supports but ycsbpy's does not, declared only to improve the error.
+
+    Setting it fails as an unknown property, with ``meaning`` as the hint.
+    """
 
 
 def hint_for_property(name: str, table: Mapping[str, Property], extra: Sequence[Property]) -> str:
@@ -109,7 +112,10 @@ def hint_for_argument(name: str) -> str:
 
 
 def guess_property(name: str, table: Mapping[str, Property]) -> str:
-    """Return the property that ``name`` matches as a flag, as a synonym or ignoring separators; "" if there is none."""
+    """Guess which property an unknown name means, or return "".
+
+    The name may be the property's flag, a common synonym, or a spelling with other separators.
+    """
     effective = [entry for entry in table.values() if not entry.name.endswith(".*") and not entry.ignored]
     meanings = {word: meant for meant, synonyms in _PROPERTY_SYNONYMS.items() for word in synonyms}
     if "warehouses" in table:  # the size of TPC-C

@@ -112,7 +112,7 @@ class WorkloadSettings:
     maxkeylength: int = 0
     keylengthdistribution: str = "uniform"
     has_mix: bool = True
-    """Whether any operation proportion is above 0. Only a load may have none."""
+    """Whether any operation proportion is above 0. They may all be 0 for a load, but not for a run."""
 
     @classmethod
     def from_config(cls, config: Config) -> WorkloadSettings:

@@ -44,7 +44,8 @@ class Shard:
         return (total - self.index + self.count - 1) // self.count
 
     def global_numbers(self, first: int, count: int) -> range:
-        """Return the global numbers of ``count`` operations of this shard, starting at its local number ``first``."""
+        """Map ``count`` of this shard's operations, from its ``first`` on, to their sequence numbers in the whole
+        job."""
         return range(self.index + first * self.count, self.index + (first + count) * self.count, self.count)
 
 

@@ -338,8 +338,7 @@ class ProcessBackend(ABC):
         return ""
 
     def _never_joined(self, running: _ServerProcess) -> bool:
-        """Return whether PD confirms that the store is not registered. Otherwise, the store may already hold
-        replicas."""
+        """Return whether PD confirms that the store is not registered, so that its data are safe to delete."""
         if self._context.stopping.is_set():
             return False
         views = answer_or(PdHttp(self.endpoints).stores, None)

@@ -332,7 +332,10 @@ class TiupBackend:
             raise ClusterError(f"tiup does not respond: {getattr(error, 'reason', error)}") from None
 
     def _refresh(self) -> None:
-        """Update the list of processes from TiUP (pids) and PD (addresses), and register the pids with the reaper."""
+        """Update the list of processes from TiUP (pids) and PD (addresses).
+
+        New processes are registered with the supervisor, so that they are killed if this process dies.
+        """
         rows = parse_display(self._post(command_body("display")))
         views = {view.address: view for view in PdHttp(self._endpoints).stores()}
         known, instances = self._instances, dict[int, Instance]()
@@ -378,7 +381,10 @@ class TiupBackend:
 
 
 def _assign_remaining_addresses(instances: dict[int, Instance], views: Sequence[StoreView]) -> dict[int, Instance]:
-    """Assign the remaining addresses, in order of the store ids, to stores whose command line cannot be read."""
+    """Guess the addresses of TiKV processes whose command line cannot be read.
+
+    The stores that PD lists and no process has claimed are assigned to these processes in order of store id.
+    """
     taken = {instance.address for instance in instances.values()}
     left = iter(sorted((view for view in views if view.address not in taken), key=lambda view: view.id))
     for pid, instance in instances.items():
