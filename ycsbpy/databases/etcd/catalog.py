@@ -27,8 +27,8 @@ __all__ = ["MAX_TXN_BYTES", "MAX_TXN_REQUESTS", "EtcdCatalog", "split_batch"]
 Request = TypeVar("Request", bound="Message")
 
 MAX_TXN_REQUESTS = 127
-"""The maximum number of requests in one transaction. By default etcd allows 128, and a nested transaction counts its
-own request too."""
+"""The maximum number of requests in one transaction. etcd's default limit is 128, and one is reserved for the request
+inside a nested transaction."""
 MAX_TXN_BYTES = 1_400_000
 """The maximum size of one transaction. By default, etcd rejects requests above 1.5 MiB."""
 _PAGE_KEYS = 5000

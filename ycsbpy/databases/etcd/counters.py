@@ -51,7 +51,8 @@ _MAX_RESPONSE_BYTES = 16 << 20
 _VERSION_METRIC = re.compile(r'^etcd_server_version\{(server_version)="([\w.-]{1,40})"', re.MULTILINE)
 _WAL_BYTES_METRIC = "etcd_disk_wal_write_bytes_total"
 _STARTUP_SYNCS, _SEGMENT_BYTES = 2, 64_000_000
-"""Even with ``--unsafe-no-fsync``, a member syncs twice when it creates its WAL, and once for each new segment."""
+"""The number of syncs when a member creates its WAL, and the size of a WAL segment. Even with ``--unsafe-no-fsync``, a
+member makes these startup syncs, and one more for each new segment."""
 _MAX_INCONCLUSIVE_PUTS = 4
 _EARLY_ACK_VERSIONS = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.[0-4])\b")
 """Matches versions before 3.4.21 and 3.5.5, in which a single-member cluster acknowledges a write before its fsync has

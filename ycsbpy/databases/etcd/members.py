@@ -59,7 +59,8 @@ _NOT_APPLIED_CODES = {
 }
 _UNAVAILABLE_ERRORS = ("etcdserver: no leader", "etcdserver: rpc not supported for learner")
 _RECONNECT_ERRORS = (*_UNAVAILABLE_ERRORS, "etcdserver: request timed out")
-"""Errors that call for reconnecting. A member that is cut off from its peers fails most calls with the timeout."""
+"""Error messages after which the driver reconnects. The timeout is included because it is the usual error from a member
+that is cut off from its peers."""
 _NOT_APPLIED_ERRORS = (*_UNAVAILABLE_ERRORS, "etcdserver: too many requests", "grpc: received message larger than max")
 """Error messages which prove that a write was not applied.
 
@@ -145,7 +146,8 @@ class EtcdConnector(Connector[Channel]):
     def __init__(
         self, host: str, port: int, tls: TlsContext | None, credentials: grpc.ChannelCredentials | None, config: Config
     ) -> None:
-        """``tls`` is for the native engine and ``credentials`` for grpcio. Both use the same certificate files."""
+        """Set up the connector. ``tls`` configures TLS for the native engine, and ``credentials`` for grpcio, both from
+        the same certificate files."""
         self.host, self.port, self.tls = host, port, tls
         self.address = format_address(host, port)
         self.server_label = f"etcd at {self.address}"

@@ -32,7 +32,8 @@ if TYPE_CHECKING:
 __all__ = ["EtcdAdapter"]
 
 _MIN_CLIENTS_PER_THREAD = 256
-"""The minimum number of clients per thread. Their calls share system calls, so fewer need more CPU per operation."""
+"""The minimum number of clients per engine thread. A thread's clients share system calls, so a thread with fewer
+clients uses more CPU per operation."""
 
 
 class EtcdAdapter(ServerAdapter):
@@ -73,7 +74,8 @@ class EtcdAdapter(ServerAdapter):
         return member.address, member.tls is not None, token, round(member.seconds * 1000), *needs_login
 
     def classify_error(self, code: str, message: str) -> Result | None:
-        """Convert a gRPC error to a result. ``code`` holds the status name and the message, because both matter."""
+        """Convert a gRPC error from the engine to a ``Result``. ``code`` is the gRPC status name followed by the
+        message, because the outcome depends on both."""
         return classify_status(grpc.StatusCode[code.partition(" ")[0]], message)
 
     def handle_query(self, topic: str, args: Sequence[bytes]) -> CodecArgs:

@@ -40,7 +40,8 @@ if TYPE_CHECKING:
 __all__ = ["EtcdAccess"]
 
 _SHARED_LEASE_S = 1
-"""Puts with the same TTL share a lease within this interval. The lease lasts for the TTL plus this interval."""
+"""How long an etcd lease is reused for further puts with the same TTL. The lease is granted for the TTL plus this time,
+so that no key expires early."""
 _NO_LIMIT = 2**62
 _COMPACTED_ERROR = "etcdserver: mvcc: required revision has been compacted"
 _ADVICE_BY_ERROR = {
@@ -144,7 +145,7 @@ class EtcdAccess(AutoCommit):
         self._is_raw = config.text("tikv.type") == "raw"
         self._allows_stale_reads = config.boolean("etcd.serializable_reads")
         self._leases: dict[int, _Lease] = {}
-        """The current shared lease for each TTL."""
+        """The etcd lease that new puts reuse, for each TTL in seconds."""
 
     @property
     def _may_be_stale(self) -> bool:
@@ -224,10 +225,12 @@ class _Transaction(BufferedTransaction):
         self._revision = 0
         self._first_read_lock = asyncio.Lock()
         self._mod_revisions: dict[bytes, int] = {}
-        """The revision of each key that was read; 0 for an absent one."""
+        """The ``mod_revision`` of each key read so far, or 0 for a missing key. The commit compares these revisions to
+        detect conflicts."""
 
     async def _read_at_snapshot(self, read: Callable[[int], Awaitable[_ReadResponse]]) -> dict[bytes, bytes]:
-        """Call ``read`` with the snapshot's revision. The first read determines the revision, so other reads wait."""
+        """Call ``read`` with the revision of the transaction's snapshot. The transaction's first read fixes that
+        revision, so concurrent reads wait for the first."""
         found = None
         async with self._first_read_lock:
             if not self._revision:

@@ -22,11 +22,12 @@ if TYPE_CHECKING:
 __all__ = ["MongoAbandonedCall"]
 
 _TRANSIENT_CODES = (6, 7, 50, 89, 133, 202, 262, 9001, 11601)
-"""The codes of transient errors: timeouts, interruptions, and servers that a router cannot reach. Any other code counts
-as a rejection, because hosted services have their own codes."""
+"""The error codes after which ``killSessions`` may be retried: timeouts, interruptions, and servers that a router
+cannot reach. Any other code counts as a permanent rejection, because hosted services have their own codes."""
 _PING_TIMEOUT_S = 1.0
 _VERIFY_DELAY_S = 0.05
-"""The delay before verifying a kill. A server that was frozen may start the command only after the kill."""
+"""The delay between ``killSessions`` and the check that the session has ended. A server that was frozen may start the
+abandoned command only after the kill."""
 
 
 class MongoAbandonedCall(AbandonedCall):
@@ -41,7 +42,8 @@ class MongoAbandonedCall(AbandonedCall):
         self.server_label, self._client, self._session = address, client, session
 
     def __eq__(self, other: object) -> bool:
-        """Compare by session, because a transaction can be abandoned twice: with its command, and when it ends."""
+        """Compare by session ID, to avoid killing a session twice. A transaction can be abandoned both when its command
+        is cancelled and when it ends."""
         return isinstance(other, MongoAbandonedCall) and self._session == other._session
 
     def __hash__(self) -> int:
@@ -69,7 +71,8 @@ class MongoAbandonedCall(AbandonedCall):
         return not response["cursor"]["firstBatch"]
 
     async def _check_reachable(self) -> None:
-        """Raise ``ConnectionRefusedError`` if all servers are gone. PyMongo would wait for one."""
+        """Raise ``ConnectionRefusedError`` if all servers refuse connections, instead of letting PyMongo wait for a
+        server."""
         with suppress(TimeoutError, ConnectionFailure):
             async with asyncio.timeout(_PING_TIMEOUT_S):
                 await self._client.admin.command("ping")

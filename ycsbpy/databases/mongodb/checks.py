@@ -124,7 +124,8 @@ def check_writable(hello: Document, copies: object, collections: Iterable[Docume
 
 
 def requires_secondaries(copies: object) -> bool:
-    """Return whether a write concern's ``w`` requires replica set members that may not exist."""
+    """Return whether a write concern's ``w`` is above 1 or a custom name, and so needs secondaries that may not
+    exist."""
     return copies not in (None, 1, "majority")
 
 
@@ -155,9 +156,10 @@ def check_privileges(intent: JobIntent, database: str, privileges: Iterable[Docu
 
 
 def _required_privileges(intent: JobIntent) -> set[str]:
-    """Return the privilege actions that a job needs on its table.
+    """Return the MongoDB privilege actions, such as ``find``, that a job needs on its table.
 
-    A workload that does not declare its operations may use only some, so no privileges are required for them.
+    A workload that does not declare its operations appears to use all of them. It may use only some, so its operations
+    add no required privileges.
     """
     actions = set()
     if not intent.operations.issuperset(_PRIVILEGES_BY_OPERATION):

@@ -114,7 +114,8 @@ NOT_PRIMARY_CODES = {
     13435: "not_primary_no_secondary_ok",
     13436: "not_primary_or_secondary",
 }
-"""The error codes of a member that is no longer the primary, with their names, which per-statement errors omit."""
+"""Maps the error codes that mean "no longer the primary" to their names. The names are needed because ``writeErrors``
+entries contain only the code."""
 
 
 def classify_server_error(error: Mapping[str, Any]) -> Result:
@@ -183,7 +184,8 @@ class MongoConnector(Connector[AsyncClientSession]):
         return hasattr(self.client.options.pool_options, "_ssl_context")
 
     def pymongo_tls(self) -> SSLContext | None:
-        """Return PyMongo's TLS context, or ``None`` without TLS. Many options imply TLS, so PyMongo decides."""
+        """Return PyMongo's TLS context, or ``None`` without TLS. This is more reliable than parsing the URL, where many
+        options imply TLS."""
         pool_options: Any = self.client.options.pool_options
         context: SSLContext | None = pool_options._ssl_context  # noqa: SLF001  no public attribute tells it
         return context

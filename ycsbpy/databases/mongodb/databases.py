@@ -42,7 +42,8 @@ METADATA_COLLECTION = "ycsbpy.tables"
 
 
 class TableDatabase(NamedTuple):
-    """The MongoDB database that contains a table, with handles for two kinds of reads."""
+    """The MongoDB database that contains a table, with one PyMongo handle for the workload and one that always reads
+    from the primary."""
 
     name: str
     for_workload: AsyncDatabase[Document]

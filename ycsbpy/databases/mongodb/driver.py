@@ -316,8 +316,11 @@ class MongoDriver(Driver):
         return results | dict.fromkeys(set(accepted) - {document["_id"] for document in documents}, NOT_FOUND_RESULT)
 
     async def _delete(self, table: str, rows: Mapping[str, Row]) -> dict[str, Result]:
-        """Delete records. The server reports only a count, so the first records are assumed to be the missing ones, as
-        in the SQL drivers."""
+        """Delete records, and return a result for each key.
+
+        The server reports only how many it deleted. If N were missing, the first N keys are reported as not found, as
+        in the SQL drivers.
+        """
         results, deleted = await self._write("delete", table, {name: {"q": {"_id": name}, "limit": 1} for name in rows})
         accepted = [name for name, result in results.items() if result is OK_RESULT]
         return results | dict.fromkeys(accepted[: max(0, len(accepted) - deleted)], NOT_FOUND_RESULT)

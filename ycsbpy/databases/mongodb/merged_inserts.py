@@ -23,7 +23,8 @@ _MAX_BYTES, _MAX_DOCUMENTS = 8 * 2**20, 50_000
 
 @dataclass(frozen=True, slots=True)
 class MergedInsert:
-    """The buffered inserts from one source line of a scenario into one collection. Errors are reported at that line."""
+    """An ``insert`` command that combines the documents which one source line of a scenario wrote to one collection.
+    Errors are reported at that source line."""
 
     first_command: Command
     line: tuple[str, int]

@@ -52,7 +52,7 @@ _SUPPORTED_URL_OPTIONS = re.compile(
     "|tlsDisableOCSPEndpointCheck|tlsInsecure|uuidRepresentation|w|waitQueue.*|wTimeoutMS",
     re.IGNORECASE,
 )
-"""The URL options that the engine supports with any value, or that do not affect commands."""
+"""Matches the names of URL options that never prevent using the native engine, whatever their value."""
 _SUPPORTED_OPTION_VALUES = {"authmechanism": MECHANISMS, "readpreference": ("primary",), "loadbalanced": ("false",)}
 _WIRE_VERSION_OF_4_2 = 8
 

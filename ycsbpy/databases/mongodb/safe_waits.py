@@ -20,7 +20,8 @@ __all__ = ["make_waits_safe_to_cancel"]
 
 
 def make_waits_safe_to_cancel() -> None:
-    """Prevent the deadlock by replacing PyMongo's ``wait_for``. This affects all PyMongo clients in the process."""
+    """Patch PyMongo's ``wait_for`` on Python 3.11, where cancelling a call can deadlock the client. This affects all
+    PyMongo clients in the process."""
     if sys.version_info < (3, 12):
         vars(pymongo.lock)["wait_for"] = _wait_in_same_task
 

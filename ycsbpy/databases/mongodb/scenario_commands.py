@@ -121,7 +121,8 @@ class Command(NamedTuple):
 
     @property
     def is_multi_write(self) -> bool:
-        """Whether the command can fail after changing some documents, without the server counting those changes."""
+        """Whether the command may write many documents. If it fails midway, the server does not report how many it
+        changed."""
         if self.name == "update":
             return any(statement.get("multi") for statement in _documents_in(self.document, "updates"))
         if self.name == "delete":

@@ -124,7 +124,7 @@ class MongoSessions(SessionFactory):
 
 
 class _MongoSession(Session):
-    """Sends the commands of one operation. Each command commits by itself."""
+    """Sends the MongoDB commands of one scenario operation, in autocommit mode."""
 
     is_transaction = False
     _has_committed = False
@@ -419,9 +419,9 @@ async def _immediate_response(response: Document) -> Document:
 
 
 def _document_ids(insert: Command) -> list[object]:
-    """Return the ``_id`` of each document in an insert, or an empty list if any is missing.
+    """Return the ``_id`` of each document in an insert, or an empty list if any document has none.
 
-    A load that repeats records rejects inserts without ``_id`` before they get here.
+    When a resumed load resends records, inserts without ``_id`` have already been rejected.
     """
     try:
         return [document["_id"] for document in insert.document["documents"]]

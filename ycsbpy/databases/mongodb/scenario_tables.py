@@ -59,9 +59,10 @@ class MongoTables(ScenarioTableManager):
         }
 
     async def verified_tables(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
-        """Return the collections whose current identity matches the one recorded in the metadata.
+        """Return the collections that the scenario is known to have created: their current identity (UUID) matches the
+        one in the metadata.
 
-        Version 0.4.0 recorded an empty identity for views and time series.
+        An empty recorded identity matches any view or time series, because version 0.4.0 recorded none for them.
         """
         return [
             name

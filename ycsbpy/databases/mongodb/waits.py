@@ -22,7 +22,8 @@ _SAMPLE_INTERVAL_S = 0.4
 _METADATA_COLLECTION = "ycsbpy.tables"
 _TXN_END_COMMANDS = ("commitTransaction", "abortTransaction")
 _COMMAND_BY_OP = {"update": "update", "remove": "delete", "insert": "insert"}
-"""The command name for each type of write. For writes, ``$currentOp`` shows one statement instead of the command."""
+"""Maps the ``op`` field of ``$currentOp`` to a write command's name. For writes, ``$currentOp`` shows only one
+statement, without that name."""
 
 
 def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> ActivitySampler:
@@ -111,7 +112,8 @@ def _parse_sample(response: Document, *, waits_for_replicas: bool) -> list[Sessi
 
 
 def _command_label(name: str, collection: str, fields: Document) -> str:
-    """Return a sampled command's label, which is a prefix of ``Command.text``.
+    """Return a label for a ``$currentOp`` entry, such as ``find account by _id``. The label is a prefix of the
+    command's label in reports (``Command.text``).
 
     While a write waits for its write concern, the server may omit the collection.
     """

@@ -36,7 +36,8 @@ def is_router(hello: Document) -> bool:
 
 
 async def detect_durability(run_command: RunAdminCommand, hello: Document, concern: Document, database: str) -> Setup:
-    """Determine the syncs and replicas that a write with this write concern waits for, as far as the server reports."""
+    """Determine whether a write with this write concern waits for a disk sync, and for how many replicas. Anything that
+    the server does not report stays unknown."""
     if "setName" not in hello and not is_router(hello):
         return Setup(
             _single_server_syncs(hello, concern),
@@ -65,7 +66,8 @@ async def detect_durability(run_command: RunAdminCommand, hello: Document, conce
 
 
 def _requests_sync(concern: Document) -> bool | None:
-    """Return whether the write concern requests a journal sync. ``fsync`` gives ``None``: it depends on the version."""
+    """Return whether the write concern requests a journal sync. Return ``None`` for the ``fsync`` option, whose effect
+    depends on the server version."""
     if concern.get("j"):
         return True
     return None if concern.get("fsync") else False
@@ -85,7 +87,8 @@ def _single_server_syncs(hello: Document, concern: Document) -> bool | None:
 
 
 def _majority_durability(setup: Setup, concern: Document, config: Document) -> Setup:
-    """Fill in the syncs and acknowledged copies for ``w=majority``.
+    """Return ``setup`` completed for ``w=majority``: whether a write waits for a disk sync, and how many members must
+    acknowledge it.
 
     ``journal=false`` has no effect if the replica set has ``writeConcernMajorityJournalDefault`` enabled.
     """

@@ -114,8 +114,11 @@ class RedisCatalog(Catalog):
                 yield list(dict.fromkeys(keys))
 
     async def _read_rows(self, prefix: bytes, keys: Sequence[bytes]) -> Mapping[bytes, Row | None]:
-        """Read records stored as hashes or strings. A key with a further slash belongs to another table, such as
-        ``a/b``."""
+        """Read records that are stored as hashes or JSON strings.
+
+        Other values map to ``None``. So does a key with an extra slash, which belongs to another table, such as ``a/b``
+        instead of ``a``.
+        """
         rows: dict[bytes, Row | None] = {}
         keyprefix = self._keyprefix.encode(errors="surrogateescape")
         kinds = dict(

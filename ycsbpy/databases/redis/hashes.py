@@ -27,12 +27,12 @@ if TYPE_CHECKING:
 __all__ = ["HashLayout", "parse_hash_reply"]
 
 _CHECKED_UPDATES_AFTER_MISS = 1000
-"""The number of updates after a miss that first check whether their record exists.
+"""How many updates check that their record exists before writing, after an update has found a record missing.
 
-Without the check, readers could see an accidentally created record before it is deleted again.
+Without the check, ``HSET`` would create the missing record, and readers could see it before it is deleted again.
 """
 _UNDO_WINDOW_S = 0.2
-"""The time that another client may need to delete a record which its update created by accident."""
+"""How long to wait for another client to delete a record that it created by updating a missing key with ``HSET``."""
 _MAX_UNDO_ATTEMPTS = 3
 _MAX_UNDO_DEADLINES = 10_000
 _POLL_INTERVAL_S = 0.002
@@ -51,11 +51,13 @@ class HashLayout(RecordLayout):
     def __init__(self, router: Router, fields: FieldOrder, names: Sequence[str]) -> None:
         super().__init__(router, fields, names)
         self._expects_existing_record = True
-        """Whether the last insert replaced a record. If so, the next inserts send ``HKEYS`` in the same round trip."""
+        """Whether the next insert probably replaces a record. If so, the insert pipelines an ``HKEYS`` to find old
+        fields to delete."""
         self._checked_updates_left = 0
         self._has_partial_records = False
         self._undo_deadlines: dict[bytes, float] = {}
-        """The keys whose update was undone, with the time until which other clients may still be undoing theirs."""
+        """For each key that an update created by accident: the time until which other clients may still be deleting the
+        fields that they added."""
 
     def read_command(self, key: bytes, fields: Sequence[str] | None) -> bytes:
         return encode_command((b"HMGET", key, *fields) if fields else (b"HGETALL", key))

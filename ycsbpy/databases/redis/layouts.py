@@ -30,7 +30,8 @@ def metadata_key(table: str) -> bytes:
 
 
 def count_or_failure(reply: Any) -> int | Result:
-    """Validate a write's integer reply. Failures pass through; other replies, such as ``QUEUED``, become unknown."""
+    """Return a write's reply if it is an integer or a failure ``Result``. For any other reply, such as ``QUEUED``,
+    return a ``Result`` with an unknown outcome."""
     return reply if type(reply) in (int, Result) else UNCONFIRMED_WRITE
 
 

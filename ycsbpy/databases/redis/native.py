@@ -46,9 +46,9 @@ class RedisAdapter(ServerAdapter):
         self._is_hash = config.text("redis.datatype") == "hash"
         self._lock = threading.Lock()
         self._addresses: list[Address] = []
-        """The node address of each pool."""
+        """The Redis node's address for each of the engine's connection pools, by pool index."""
         self._active_pools: set[int] = set()
-        """The pools of the masters, and of the nodes to which they have redirected calls."""
+        """The indexes of the connection pools in use: one for each master, and one for each target of a redirect."""
         self._ranges: list[int] = []
         self._update_slot_ranges()
 
@@ -148,7 +148,7 @@ class RedisAdapter(ServerAdapter):
 
 
 async def log_in(wire: Wire, connector: RedisConnector) -> None:
-    """Connect the wire to the connector's server, and log in. Raises ``ClusterError``."""
+    """Open a native engine connection to the connector's server, and log in. Raises ``ClusterError``."""
     host, port = connector.node
     try:
         await wire.connect((host, port) if port else host)

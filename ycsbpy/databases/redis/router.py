@@ -37,7 +37,8 @@ REPLICA_ERRORS = ("readonly", "masterdown")
 _SLOTS = 16384
 _REFRESH_PAUSE_S = 0.5
 _MIN_CLIENTS = 8
-"""The number of clients assumed outside a phase, for example in ``verify data``."""
+"""The number of clients for which connection pools are sized when no load or run is active, for example in ``verify
+data``."""
 _ASKING = encode_command(("ASKING",))
 _FAILURE_TYPES = (ReplyError, Result)
 _REDIRECT = re.compile(r"(?P<kind>MOVED|ASK) (?P<slot>[0-9]{1,5}) (?P<node>\S+)")

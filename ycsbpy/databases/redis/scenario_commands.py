@@ -40,7 +40,7 @@ _WITH_SUBCOMMANDS = ("CLIENT", "CONFIG", "FUNCTION", "SCRIPT")
 _STREAM_READS = ("XREAD", "XREADGROUP")
 """The stream reads, which block only with the option ``BLOCK``."""
 _POSITION_COMMANDS = ("ZRANK", "ZREVRANK", "LPOS", "BITPOS")
-"""Reads that return a position, so that a reply of 0 is a hit."""
+"""Read commands that return an index or rank. For these, a reply of 0 means "found", not "missing"."""
 _KEYLESS_READ_COMMANDS = frozenset(
     {"MULTI", "EXEC", "PING", "ECHO", "TIME", "INFO", "ROLE", "CONFIG GET", "SCRIPT EXISTS", "FUNCTION LIST"}
     | {"CLIENT ID", "CLIENT INFO", "CLIENT LIST", "CLUSTER INFO", "CLUSTER KEYSLOT", "MEMORY STATS", "SLOWLOG GET"}
@@ -115,7 +115,8 @@ class CommandInfo:
 
 
 class CommandTable:
-    """The server's command descriptions from ``COMMAND``. Without them, all but the common reads count as writes."""
+    """A lookup table of Redis commands, filled from the server's ``COMMAND`` reply. If that reply is unavailable, every
+    command except well-known reads is assumed to write."""
 
     def __init__(self) -> None:
         self.was_read = False
@@ -194,7 +195,8 @@ def check_multi(names: Sequence[str]) -> None:
 
 
 async def _fetch_commands(server: Server) -> Sequence[Any]:
-    """Fetch the reply to ``COMMAND``, or an empty list. Uses a separate connection, because twemproxy closes it."""
+    """Fetch the reply to ``COMMAND``, or an empty list on failure. Uses a temporary connection, because twemproxy
+    disconnects on this command."""
     with suppress(ClusterError, OSError, ReplyError):
         connection = await server.connector.connect_with_timeout()
         try:
@@ -227,7 +229,8 @@ def _uppercase_name(arg: object) -> str:
 
 
 def _guess_info(name: str) -> CommandInfo:
-    """Guess the properties of a command that the server has not listed. A wrong key only costs a cluster redirect."""
+    """Guess the properties of a command that ``COMMAND`` did not list. Guessing the key's position wrongly only costs a
+    cluster redirect."""
     if name in _SCRIPT_COMMANDS:
         return CommandInfo(name, only_reads=name.endswith("_RO"), key_index=3, key_count_index=2)
     if name in _KEYLESS_READ_COMMANDS:

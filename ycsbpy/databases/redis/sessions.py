@@ -80,7 +80,7 @@ class _CommandType:
 
 @dataclass(slots=True)
 class _PipelinePart:
-    """Commands that go to one server together."""
+    """The commands of a pipeline that are sent to one server as a unit."""
 
     server: Server
     commands: Sequence[_CommandType]
@@ -168,7 +168,7 @@ class RedisSessions(SessionFactory):
 
 
 class RedisSession(Session):
-    """Sends the commands of one operation."""
+    """Sends the Redis commands of one scenario operation."""
 
     def __init__(self, sessions: RedisSessions, connections: ConnectionSet, *, is_exclusive: bool) -> None:
         self._sessions, self._connections, self._owns_connections = sessions, connections, is_exclusive
