@@ -76,7 +76,8 @@ class AccessError(Exception):
     ends_transaction = True
     """Whether the transaction must be rolled back after this error."""
     is_counted = False
-    """Whether this error has been counted as an outcome that the scenario expects."""
+    """Whether the statistics already include this error as one that the scenario expects (``expect=``). This prevents
+    counting it twice."""
 
     def __init__(self, outcome: int, error: str, detail: str = "") -> None:
         super().__init__(outcome, error, detail)
@@ -175,8 +176,8 @@ class Access(KeyValueCalls, Protocol):
         """Begin a transaction. Nothing is sent yet."""
 
     def for_operation_kind(self, kind: int) -> Access:
-        """Return a view of this table whose call timings, if the driver collects any, are attributed to the given
-        operation kind."""
+        """Return a view of this table for one type of scenario operation, so that the driver can time each type's calls
+        separately."""
         return self
 
 

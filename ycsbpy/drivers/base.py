@@ -181,11 +181,12 @@ class Driver(DriverBase):
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
     ) -> Result:
-        """Read records, and update them with the fields that ``change`` returns for their rows. ``change`` raises
-        ``ValueError`` if it cannot use a row.
+        """Read several records, and update them with the fields that the callback ``change`` computes from their rows.
+        The callback raises ``ValueError`` if it cannot use a row.
 
-        A driver with transactions does all of this in one. Otherwise, other clients may write in between, and
-        ``UNKNOWN`` may mean that a part was written."""
+        A driver with transactions does this in one transaction. Otherwise, other clients may write in between, and
+        ``UNKNOWN`` may mean that only some records were written.
+        """
         reads = [await self.read(table, key, None) for key in keys]
         for read in reads:
             if read.outcome is not Outcome.OK:

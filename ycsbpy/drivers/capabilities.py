@@ -45,8 +45,8 @@ _DRIVER_FLAG_TYPES = {
     "any_loop": int,
     "data_limits": DataLimits,
 }
-"""The ``Capabilities`` fields that are also driver attributes, with the type that each attribute must have. The first
-three accept any value, as in the first release."""
+"""The flags that a driver can declare as class attributes, each with its required type. An attribute of another type is
+ignored. ``object`` accepts any value, for compatibility with early plugins."""
 
 _TIKV_CATALOG = "ycsbpy.databases.tikv.catalog:TikvCatalog"
 _TIKV_DATABASE = "ycsbpy.databases.tikv.database:TikvDatabase"
@@ -109,8 +109,8 @@ class Watcher(Protocol):
         """Stop the background work that ``begin`` started. This is called even if the phase has failed."""
 
     async def end(self, summary: Summary) -> Summary:
-        """Take the final reading, and return the summary with the servers' settings and counters in a ``diagnosis``
-        that has no findings yet."""
+        """Read the servers' counters after the phase, and return the summary with their settings and counter deltas
+        attached for later diagnosis."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -138,8 +138,7 @@ class Capabilities:
     has_access: bool = False
     expects_clients: bool = False
     finds_unreachable: bool = False
-    """Whether the driver implements ``unreachable_stores``. The three flags above do the same for ``catalog``,
-    ``access`` and ``expect_clients``."""
+    """Whether the driver overrides ``unreachable_stores``."""
 
     address: Callable[[Any], str] | None = None
     """Returns the address that the driver would connect to, without secrets. The driver need not be open."""
@@ -149,12 +148,13 @@ class Capabilities:
     """Returns an ``insert`` function that takes a time to live as its last argument, if the driver's settings allow
     one."""
     replaces_records: Callable[[Any, str], bool] | None = None
-    """Returns whether an insert into a table overwrites a record with the same key. Only set if that is not always
-    so."""
+    """Returns whether an insert into a table overwrites a record with the same key. ``None`` if inserts always
+    overwrite."""
     check_job: Callable[[Any, JobIntent], None] | None = None
-    """Raises ``UsageError`` for a job that cannot work. The driver is not open."""
+    """A hook that validates a job before the driver connects, and raises ``UsageError`` if the job cannot work."""
     check_server: Callable[[Any, JobIntent], Awaitable[None]] | None = None
-    """Raises ``UsageError`` if the server cannot run the job. The driver is open, but the hook must not write."""
+    """A hook that validates a job against the connected server, and raises ``UsageError`` if the job cannot work. It
+    must not write."""
     check_command: Callable[[Any, tuple[object, ...]], list[str] | None] | None = None
     """Validates the arguments of ``db.command`` or ``db.sql`` in a dry run. For a script, it returns the statements."""
     scenario_tables: Callable[[Any], ScenarioTableManager] | None = None

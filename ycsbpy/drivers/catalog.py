@@ -27,7 +27,8 @@ class Selection(Protocol):
     all_keys: bool
     """Whether to delete the whole table, even data that no benchmark wrote (``--all-keys``)."""
     start: bytes
-    """The prefix of the keys to pass to ``choose``. It is empty unless ``keyprefix`` contains a colon."""
+    """The key prefix that a drop must scan for records to delete. It is empty, meaning the whole table, unless
+    ``keyprefix`` contains a colon."""
 
     async def choose(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
@@ -39,15 +40,15 @@ class Selection(Protocol):
         """
 
     def check_fields(self, names: Iterable[str]) -> None:
-        """Call ``refuse`` unless the column names are those of a benchmark table. Use this before dropping a whole
-        table."""
+        """Raise ``UsageError`` unless the column names are those of a benchmark table, or ``all_keys`` is set. Call
+        this before dropping a whole table."""
 
     async def check_records(
         self, keys: Sequence[bytes], rows: Callable[[Sequence[bytes]], Awaitable[Mapping[bytes, Row | None]]]
     ) -> None:
-        """Call ``refuse`` unless a benchmark wrote this page of records.
+        """Raise ``UsageError`` unless a benchmark wrote the records with these keys, or ``all_keys`` is set.
 
-        Use this before dropping a whole schemaless table. The arguments are the same as for ``choose``.
+        Call this before dropping a whole schemaless table. ``rows`` reads records, as in ``choose``.
         """
 
     def refuse(self, reason: str) -> None:

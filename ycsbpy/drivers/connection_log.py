@@ -31,10 +31,11 @@ class ConnectionLog:
         """Callbacks for any sign of a restart or failover, after which the server may have lost writes."""
         self.no_reconnect_reason = ""
         self.pooler_with_settings = ""
-        """The label of a connection pooler through which a scenario's ``on_connect`` has changed session settings."""
+        """The label of the server, if it is a connection pooler and the scenario has an ``on_connect`` hook. The report
+        then warns that session settings may not persist."""
         self.setting_before_run = ""
-        """A statement sent by ``before_run`` that changes a session setting, and therefore does not affect the
-        clients."""
+        """A statement with which the ``before_run`` hook changed a session setting. The report warns about it, because
+        the clients use other connections."""
         self.cache_warning: Problem | None = None
         """A warning that the run's statements will not fit the prepared statement cache. Set while the clients
         connect."""

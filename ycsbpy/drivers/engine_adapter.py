@@ -60,14 +60,17 @@ class RecordConstraints:
     text_values: bool = False
     """Whether values must be UTF-8 without NUL."""
     unsupported_batch_reason: Callable[[Sequence[Operation]], str] = lambda _: ""
-    """Returns why the engine cannot send a batch, phrased to follow "operation 7", or an empty string."""
+    """Returns why the native engine cannot send a batch, or an empty string if it can. The text completes a message
+    that begins with "operation N"."""
     are_statements: bool = False
-    """Whether the queue holds ``SqlCall`` tuples instead of ``Operation`` objects."""
+    """Whether the operations passed to the native engine are SQL statements (``SqlCall``) instead of YCSB ``Operation``
+    objects."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SingleStatementOperation:
-    """A scenario operation that consists of one SQL statement, so that the engine can run it if it is the only one."""
+    """A scenario operation that consists of one SQL statement. If a run has no other operation, the native engine can
+    send it instead of Python clients."""
 
     name: str
     kind: int
@@ -75,7 +78,7 @@ class SingleStatementOperation:
     source_location: str
     """The source location of the statement, such as ``oltp.py:12``."""
     events_without_rows: Mapping[str, int]
-    """The ``db.count`` events to record if the statement finds no row."""
+    """The increments of the scenario's custom counters (``db.count``) for each execution that finds no row."""
     failure_without_rows: Result | None
     max_retries: int
     """The maximum number of retries after conflicts."""

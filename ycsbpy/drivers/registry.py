@@ -62,8 +62,8 @@ _TIKV_DRIVERS = {"raw": ("native", "tikv-client", "python"), "txn": ("native", "
 """The drivers that ``tikv.driver=auto`` tries, fastest first. tikv-client is not tried for transactions: it always uses
 two-phase commit, and fails if another transaction holds a lock for long."""
 _DROPDATA = dataclasses.replace(PROPERTY_TABLE["dropdata"], meaning="Drop the table before a load.", ignored="")
-"""The ``dropdata`` property for databases other than TiKV. go-ycsb ignores it on TiKV, so existing scripts may set it
-there without intending a drop."""
+"""The definition of the ``dropdata`` property for databases other than TiKV. On TiKV the property is ignored, as in
+go-ycsb, because existing scripts may set it without intending a drop."""
 
 
 class DriverChoice(NamedTuple):

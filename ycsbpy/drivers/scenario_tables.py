@@ -56,7 +56,7 @@ class DatabaseObject(NamedTuple):
     table: str = ""
     """The table or extension whose drop also drops this object, such as an index's table."""
     parent: str = ""
-    """The ``reference`` of the table or extension that this object belongs to."""
+    """The SQL name (``reference``) of the table or extension that this object belongs to."""
 
     def __str__(self) -> str:
         return f"the {self.kind} {self.reference}"
@@ -78,7 +78,7 @@ class OwnedObjects(NamedTuple):
     objects: Sequence[DatabaseObject]
     """The objects that the scenario owns in addition to ``tables=``."""
     replaceable: Sequence[DatabaseObject]
-    """The objects in ``HookPermissions.replaceable`` that still exist."""
+    """The existing objects that the scenario's statements may replace, but that ``ycsbpy drop`` leaves alone."""
     created_by_before_run: Sequence[DatabaseObject] = ()
     """The objects that this call of ``before_run`` has created. They belong to the user."""
 
@@ -108,12 +108,14 @@ class HookPermissions:
     objects: Sequence[DatabaseObject]
     """The other objects that the scenario has created, according to its metadata."""
     replaceable: Sequence[DatabaseObject]
-    """The objects that the scenario has created but does not own. Only the scenario's statements may remove them."""
+    """The objects that the scenario has created but does not own, such as those from ``before_run``. The scenario's
+    statements may remove them, but ``ycsbpy drop`` leaves them alone."""
     notify: Callable[[str], None]
     unowned_table_ids: Collection[str] = ()
     """The server's internal ids of all tables that existed before the hook ran and do not belong to the scenario."""
     colliding_tables: set[str] = field(default_factory=set)
-    """The user's existing tables that the scenario has tried to create, and therefore wrongly treats as its own."""
+    """The user's existing tables that have the same name as a table that the scenario tried to create. Writes to them
+    are rejected as accidental."""
     is_trusted: bool = False
     """Whether the statements may also remove the user's objects. This is never true in a load."""
     advice: str = ""
@@ -149,8 +151,8 @@ class SchemaGuard:
         self.permissions = permissions
 
     async def find_colliding_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
-        """Search source code strings for a write to a table in ``HookPermissions.colliding_tables``. Return its
-        description, or an empty string."""
+        """Search the SQL strings of a scenario's source code for a write to a user's table that the scenario mistakes
+        for its own. Return a description of the write, or an empty string."""
         return ""
 
     async def owned_objects(self, *, has_failed: bool) -> OwnedObjects:
@@ -159,7 +161,7 @@ class SchemaGuard:
 
 
 CURRENT_GUARD: ContextVar[SchemaGuard | None] = ContextVar("guard", default=None)
-"""The guard of the running schema hook, which sessions use to check their statements."""
+"""The ``SchemaGuard`` that validates the statements of the scenario hook that is currently running, if any."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -172,13 +174,14 @@ class LoadLog:
     loaded: Sequence[range]
     """The committed ranges of record numbers, sorted, with adjacent ranges merged."""
     has_partial_batch: bool
-    """Whether the log has an unfinished entry, because a load statement committed in the middle of a batch."""
+    """Whether a batch was only partly committed, because one of its statements committed the transaction early."""
     begin_entry: Callable[[int], tuple[str, Sequence[object]]]
     finish_entry: Callable[[range], tuple[str, Sequence[object]]]
-    """Builds a batch's last statement and its parameters. ``begin_entry`` builds the first."""
+    """Builds the SQL and parameters that log a batch as complete, sent last in the batch's transaction. ``begin_entry``
+    builds the statement that is sent first."""
     reload: Callable[[], Awaitable[LoadLog]]
     compact: Callable[[], Awaitable[None]]
-    """Merges adjacent entries in the database, which keeps the log small."""
+    """Shrinks the stored log by merging adjacent record ranges."""
 
     def missing(self, records: range) -> list[range]:
         """Return the subranges of ``records`` that no committed batch covers."""
@@ -211,12 +214,13 @@ class ScenarioTableManager(ABC):
         """
 
     async def verified_tables(self, recorded: Mapping[str, str], present: Mapping[str, str]) -> list[str]:
-        """Return the tables whose current identity matches the identity recorded in the metadata."""
+        """Return the tables that have not been dropped and recreated since the scenario recorded them. Both mappings
+        hold each table's identity, such as its OID."""
         return [name for name, identity in present.items() if recorded.get(name) == identity]
 
     def stable_identity(self, identity: str) -> str:
-        """Return the part of a table's identity that survives a rebuild. ``verified_tables`` accepts it as a recorded
-        identity."""
+        """Return the part of a table's identity string that stays the same when ``ALTER`` or ``TRUNCATE`` rebuilds the
+        table. ``verified_tables`` accepts it in place of the whole identity."""
         return identity
 
     async def table_ids(self) -> set[str]:
@@ -224,8 +228,8 @@ class ScenarioTableManager(ABC):
         return set()
 
     def table_id_of(self, identity: str) -> str:
-        """Extract the internal table id from an identity; empty if unknown. The id survives a rename, and differs in a
-        copy."""
+        """Extract the server's internal table id from a string returned by ``identities``; empty if unknown. The id
+        survives a rename, and differs in a copy of the table."""
         return ""
 
     async def database_name(self) -> str:
@@ -265,8 +269,8 @@ class ScenarioTableManager(ABC):
         return {}
 
     async def shadowed_table_names(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
-        """Return the table names that resolve to different tables on the clients' connections than on other
-        connections."""
+        """Return the table names that resolve to different tables on the clients' connections than on ycsbpy's admin
+        connection, for example because ``on_connect`` changes the search path."""
         return []
 
     @abstractmethod
@@ -307,7 +311,8 @@ class ScenarioTableManager(ABC):
         """Drop the key-value table. Call ``has_key_table`` first."""
 
     async def why_not_durable(self, names: Sequence[str]) -> str:
-        """Return why these tables could disagree with the load log after a crash or rollback; empty if they cannot."""
+        """Return why a crash or rollback could leave these tables inconsistent with the log of committed load batches,
+        as with an unlogged table. Return an empty string if it cannot."""
         return ""
 
     async def is_sharded(self) -> bool:
@@ -320,7 +325,8 @@ class ScenarioTableManager(ABC):
         """Return a predicate that tests whether a statement or command is idempotent."""
 
     async def load_log(self, table: str) -> LoadLog | None:
-        """Return the load log stored under ``table``, or ``None`` if the database keeps no load logs."""
+        """Return the log of committed batches from which a load of ``table`` resumes, or ``None`` if the database keeps
+        no such log."""
         return None
 
     async def clear_load_log(self, table: str) -> None:  # noqa: B027  optional

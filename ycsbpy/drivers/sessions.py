@@ -70,7 +70,8 @@ class StatementError(AccessError):
 class StatementTally(dict[str, StatementCounter]):
     """Per-statement statistics for one operation kind, keyed by statement text.
 
-    Statements beyond the first 200 share one entry. For this limit, the same statement on numbered tables counts once.
+    After 200 distinct statements, all further ones are counted together. Statements that differ only in a table's
+    number, such as ``sbtest1`` and ``sbtest2``, count once towards this limit.
     """
 
     def __init__(self) -> None:

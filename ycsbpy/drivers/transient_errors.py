@@ -44,5 +44,8 @@ TRANSIENT_ERRORS = ALWAYS_RETRIED_ERRORS | {
     "no_timestamp", "pd_error", "pd_unreachable", "recovery_in_progress", "region_error", "store_not_match",
     "store_silent", "store_unreachable", "txn_aborted",
 }  # fmt: skip
-"""The errors that are retried once an operation has succeeded. Before that, the additional errors point to a wrong
-address or setting, such as a replica, rather than to an outage."""
+"""The errors that a load retries once one of its operations has succeeded.
+
+Until then, only ``ALWAYS_RETRIED_ERRORS`` are retried, because an error such as "read only" at the start indicates a
+wrong address or setting rather than an outage.
+"""

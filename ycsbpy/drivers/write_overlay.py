@@ -78,9 +78,10 @@ class _SortedWrites(NamedTuple):
 
 
 class WriteOverlay:
-    """The values that override a transaction's snapshot. Scan time is independent of the number of values.
+    """A transaction's uncommitted writes, which its reads and scans see in place of the snapshot's values.
 
-    The keys are sorted at the first scan, so a transaction without scans does not pay for sorting.
+    A scan's cost does not depend on the number of writes. The keys are sorted at the first scan, so a transaction
+    without scans does not pay for sorting.
     """
 
     def __init__(self) -> None:
@@ -108,8 +109,8 @@ class WriteOverlay:
         reverse: bool,
         keys_only: bool,
     ) -> Pairs:
-        """Scan the snapshot through ``stored``, and merge in the transaction's writes. See ``Calls.scan`` for the
-        arguments."""
+        """Scan the snapshot with the function ``stored``, and merge in the transaction's writes. The other arguments
+        are those of ``KeyValueCalls.scan``."""
         if not self.values:
             return await stored(start, end, count, reverse=reverse, keys_only=keys_only)
         present, deleted = self._present_and_deleted_keys()

@@ -28,8 +28,8 @@ _CLIENT_ADDRESS_QUERY = "SELECT host FROM information_schema.processlist WHERE i
 CLUSTER_SESSION_IDENTITY_QUERY = (
     f"SELECT CONCAT_WS(x'0a', {SESSION_IDENTITY_SQL}, ({_CLIENT_ADDRESS_QUERY}), ({_NODE_IDS_QUERY})) LIMIT 1"
 )
-"""The query for a session's cluster-wide identity. It needs PD, so cancelling connections do not use it: they must work
-while PD is down."""
+"""The query that identifies a session across the whole TiDB cluster. It needs PD, so the connections that send ``KILL``
+do not run it: cancelling must work while PD is down."""
 
 _NODE_PROCESSLIST, _CLUSTER_PROCESSLIST = "processlist", "cluster_processlist"
 _NODE_ID_SHIFT = 21

@@ -34,8 +34,8 @@ class KeyClustering:
         return _CLUSTERED_CLAUSE if self.wants_clustered else ""
 
     def applied_to(self, design: TableDesign, definition: str) -> TableDesign:
-        """Return ``design`` extended by the key's clustering, and by whether ``tidb.cluster_index`` requires recreating
-        the table."""
+        """Return ``design`` with the primary key's clustering added, as read from the ``CREATE TABLE`` text
+        ``definition``. If the key may contradict ``tidb.cluster_index``, also mark the table for recreation."""
         if _CLUSTERED_CLAUSE in definition:
             design = replace(design, default_features=(_CLUSTERED,))
         may_differ = NONCLUSTERED in design.custom_features if self.wants_clustered else not design.custom_features

@@ -8,8 +8,8 @@ __all__ = ["ERROR_NAMES", "NOT_APPLIED_CODES", "failure_name"]
 
 ERROR_NAMES = {8121: NOT_ALLOWED, 9007: "write_conflict"}
 NOT_APPLIED_CODES = frozenset({8002, 8004, 8005, 8022, 8025, 8028, 8121, 9007})
-"""The error codes for write conflicts, size limits, schema changes and missing privileges. They prove a failure even
-behind a proxy that hides the server's type."""
+"""TiDB's error codes for write conflicts, size limits, schema changes and missing privileges. They prove that a write
+was not applied, even if a proxy hides that the server is TiDB."""
 _TIDB_ONLY_FAILURES = {
     8027: "schema_out_of_date",
     8113: "schema_changed",
@@ -19,14 +19,18 @@ _TIDB_ONLY_FAILURES = {
     9004: "resolve_lock_timeout",
     9005: "region_unavailable",
 }
-"""The error codes that prove a failure only if the server is TiDB, which closes the connection when a commit's outcome
-is unknown. ProxySQL uses some of these codes for ambiguous errors."""
+"""The names of the error codes that prove a write was not applied, but only if the server is known to be TiDB.
+
+TiDB closes the connection instead of sending an error when a commit's outcome is unknown. ProxySQL uses some of the
+same codes for writes that may have been applied.
+"""
 _DROPPED_TABLE_MESSAGE = "Schema change caused error: [schema:1146]"
 """The message prefix of error 8113 if the table was dropped after the statement was prepared."""
 
 
 def failure_name(number: int, message: str) -> str:
-    """Return the name of an error that proves a failure on TiDB specifically, or an empty string for other errors."""
+    """Return the name of a TiDB-specific error that proves a write was not applied, or an empty string for other
+    errors."""
     if number not in _TIDB_ONLY_FAILURES:
         return ""
     return NO_TABLE if message.startswith(_DROPPED_TABLE_MESSAGE) else _TIDB_ONLY_FAILURES[number]

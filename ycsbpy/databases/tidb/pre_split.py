@@ -103,7 +103,8 @@ async def _split_scenario(job: Job, driver: MysqlDriver, key_ranges: Mapping[str
 
 
 def _key_at(index: int, limits: Sequence[int]) -> str:
-    """Return the key with this index in key order, as SQL. Each column goes from 1 to its limit."""
+    """Return the ``index``-th composite primary key in key order, as an SQL tuple. Each key column ranges from 1 to its
+    value in ``limits``."""
     values: list[str] = []
     for limit in reversed(limits):
         index, value = divmod(index, limit)
@@ -112,7 +113,8 @@ def _key_at(index: int, limits: Sequence[int]) -> str:
 
 
 async def _split(driver: MysqlDriver, splits_by_table: Mapping[str, Sequence[str]], planned: int) -> str:
-    """Apply the splits to their tables. TiDB waits only for the last table, so PD distributes all at once."""
+    """Run the ``SPLIT TABLE`` statements, and return a one-line summary. Only the last table's statements wait for PD
+    to scatter the Regions, so all tables are scattered concurrently."""
     tables, statements = list(splits_by_table), []
     what = "the table" if len(tables) == 1 else f"the {len(tables)} tables"
     for table, splits in splits_by_table.items():
