@@ -42,7 +42,7 @@ class BasicAcknowledgedCounter {
     BasicAcknowledgedCounter(const BasicAcknowledgedCounter&) = delete;
     BasicAcknowledgedCounter& operator=(const BasicAcknowledgedCounter&) = delete;
 
-    /// Return the next offset.
+    /// Allocate the offset of the next insert.
     std::uint64_t issue() noexcept { return _issued.fetch_add(1, std::memory_order_relaxed); }
 
     [[nodiscard]] std::uint64_t issued() const noexcept { return _issued.load(std::memory_order_relaxed); }
@@ -97,7 +97,8 @@ class BasicAcknowledgedCounter {
         return (word / kWords) % 2 == 0;
     }
 
-    /// Whether a word's slot in the ring is free: all offsets of the word one lap earlier must have completed.
+    /// Whether the ring has a free slot for this word of 64 completion bits. The slot is free once all inserts that
+    /// used it in the previous lap have completed.
     [[nodiscard]] bool fits_in_ring(std::uint64_t word) const noexcept { return word < _prefix.load() / 64 + kWords; }
 
     void set_completed(std::uint64_t word, std::uint64_t bits) noexcept {

@@ -16,7 +16,8 @@ namespace ycsbpy {
 /// An exponential distribution truncated to [0, n). Caches the constant that depends on n.
 class TruncatedExponential {
   public:
-    /// `fraction` of the requests go to the newest `newest` records; 0 < share < 1, newest > 0.
+    /// Create a distribution in which `fraction` of the requests go to the `newest` most recent records; 0 < fraction <
+    /// 1, newest > 0.
     TruncatedExponential(double fraction, double newest) noexcept : _rate(-portable::log(1 - fraction) / newest) {}
 
     /// Convert one random word to an offset in [0, n); n > 0.

@@ -119,8 +119,9 @@ class KeyChooser {
         });
     }
 
-    /// The number of popularity ranks that are shuffled. With a custom exponent, the top ranks are kept for the loaded
-    /// records: a steep distribution would lose its shape if they went to records that are not inserted yet.
+    /// The number of Zipf ranks that are shuffled to scatter the hot keys. With a custom exponent, only the loaded
+    /// records are shuffled: a steep distribution would lose its shape if its top ranks went to records that are not
+    /// inserted yet.
     [[nodiscard]] std::uint64_t permuted_ranks() const noexcept {
         return _exact_zipf.exponent() == kTheta ? _slots.count() : std::max<std::uint64_t>(1, _loaded);
     }
@@ -132,7 +133,8 @@ class KeyChooser {
         }
     }
 
-    /// Sample slots until one has a live record. After `kMaxAttempts` attempts, map the last slot to a live record.
+    /// Choose a record by sampling `PopularitySlots` until a slot maps to an existing record. After `kMaxAttempts`
+    /// attempts, take the last slot modulo the number of records.
     template <class SampleSlot>
     [[nodiscard]] std::uint64_t sample_until_live(LiveKeys::Range live, SampleSlot&& sample_slot) const noexcept {
         std::uint64_t slot = 0;

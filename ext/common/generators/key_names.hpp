@@ -97,8 +97,8 @@ class Digits {
     }
 
   private:
-    /// Eight bytes, starting `lead` bits into `first`. Uses registers, because a load that spans two recent stores is
-    /// slow.
+    /// Extract 64 bits from two adjacent words, starting `lead` bits into `first`. Uses shifts, because a memory load
+    /// that spans two recent stores is slow.
     [[nodiscard]] static constexpr std::uint64_t shift_across(std::uint64_t first, std::uint64_t next,
                                                               unsigned lead) noexcept {
         return (first >> lead) | ((next << 1) << (63 - lead));
@@ -121,7 +121,7 @@ class KeyNames {
         std::copy_n(_prefix.begin(), std::min(_prefix.size(), kShortPrefixBytes), _short_prefix.begin());
     }
 
-    /// Number of bytes that `write` may overwrite. The key may be shorter.
+    /// The buffer size that `write` needs. The key may be shorter.
     [[nodiscard]] std::size_t room() const noexcept {
         return std::max(_prefix.size(), kShortPrefixBytes) + _padding + decimal::kBufferBytes;
     }

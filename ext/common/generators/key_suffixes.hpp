@@ -20,7 +20,7 @@ class KeySuffixes {
         _zipf.set_ranks(_max - _min + 1);
     }
 
-    /// Number of bytes that `append` may overwrite after the key.
+    /// The buffer space that `append` needs after the key.
     [[nodiscard]] std::size_t room() const noexcept { return _max + sizeof(std::uint64_t); }
 
     [[nodiscard]] bool needs_suffix(std::uint64_t record) const noexcept { return _max != 0 || is_absent(record); }

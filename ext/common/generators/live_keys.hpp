@@ -19,7 +19,7 @@ namespace ycsbpy {
 
 class LiveKeys {
   public:
-    /// Positions front ≤ p < limit are live.
+    /// The positions [front, limit) of the records that currently exist.
     struct Range {
         std::uint64_t front;
         std::uint64_t limit;
@@ -114,7 +114,7 @@ class LiveKeys {
     }
 
   private:
-    /// The first loaded record after a gap.
+    /// The first loaded record after a range of skipped records (`WorkloadSpec::gaps`).
     struct AfterGap {
         std::uint64_t position;
         std::uint64_t record;

@@ -14,13 +14,14 @@
 
 namespace ycsbpy {
 
-/// The values match `ycsbpy.ops.OpKind`.
+/// The kind of a YCSB operation. The values match `ycsbpy.ops.OpKind`.
 enum class OpKind : std::uint8_t { read = 0, update = 1, insert = 2, scan = 3, read_modify_write = 4, remove = 5 };
 
 inline constexpr std::size_t kOpKinds = 6;
 inline constexpr std::int32_t kAllFields = -1;
 
-/// A flag in a record number. It selects a key that sorts next to the record's key and is never written.
+/// A flag in a record number that makes a read miss on purpose. It selects a key that sorts next to the record's key
+/// and is never written.
 inline constexpr std::uint64_t kAbsentKeyFlag = std::uint64_t{1} << 63;
 [[nodiscard]] constexpr bool is_absent(std::uint64_t record) noexcept {
     return record >= kAbsentKeyFlag;

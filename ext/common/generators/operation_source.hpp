@@ -119,8 +119,8 @@ class OperationSource {
         return op.is_external ? op.external_key() : std::string_view(room, write_key(op.record, room));
     }
 
-    /// Write exactly `plan.length` bytes and return their end. The key is used only with `dataintegrity`.
-    /// A call for each field would add 4 % to the instructions of a load.
+    /// Write a field's value (exactly `plan.length` bytes) and return its end. The key is used only with
+    /// `dataintegrity`. Always inlined, because a call for each field would add 4 % to the instructions of a load.
     [[gnu::always_inline]] char* write_value(const Operation& op, const ValuePlan& plan, std::string_view key,
                                              char* out) const noexcept {
         if (op.is_external) {
@@ -147,7 +147,7 @@ class OperationSource {
         return size;
     }
 
-    /// Write exactly `row_size(op)` bytes and return their end.
+    /// Encode the operation's values as a row of exactly `row_size(op)` bytes, and return its end.
     char* write_row(const Operation& op, std::string_view key, char* out) const noexcept {
         if (op.values.empty()) {
             *out++ = row::kEmptyRow;

@@ -46,13 +46,14 @@ class PopularitySlots {
   private:
     static constexpr std::uint64_t kMaxSlotsPerRecord = 10;
 
-    /// The number of extra slots. YCSB's zipfian distribution has one, which is needed to make the same records
-    /// popular.
+    /// The number of slots to add for compatibility. YCSB's zipfian key space is one larger than its record count, and
+    /// matching that size makes the same records popular.
     [[nodiscard]] static std::uint64_t extra_slots(const WorkloadSpec& spec) noexcept {
         return spec.requestdistribution == RequestDistribution::zipfian ? 1 : 0;
     }
 
-    /// Twice the average number of inserts, like YCSB, but at most `kMaxSlotsPerRecord - 1` per loaded record.
+    /// The number of slots to reserve for the run's inserts: twice the expected inserts, as in YCSB, but at most
+    /// `kMaxSlotsPerRecord - 1` per loaded record.
     [[nodiscard]] static std::uint64_t expected_inserts(const WorkloadSpec& spec) noexcept {
         const double proportion = spec.proportions[static_cast<std::size_t>(OpKind::insert)];
         const double expected = static_cast<double>(spec.operationcount) * proportion * 2;

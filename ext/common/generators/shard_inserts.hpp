@@ -46,8 +46,8 @@ class ShardInserts {
         return block.global_number + (local - block.local);
     }
 
-    /// How many of this shard's inserts from `local` on are known to have consecutive numbers. Call
-    /// `global_number(own)` first.
+    /// Count this shard's inserts from `local` on that are known to have consecutive global numbers. Call
+    /// `global_number(local)` first.
     [[nodiscard]] std::uint64_t consecutive_from(std::uint64_t local) {
         if (_shards == 1) {
             return ~std::uint64_t{0};
@@ -75,7 +75,8 @@ class ShardInserts {
     }
 
   private:
-    /// The first insert of this shard in a block of operations. Blocks without such an insert are left out.
+    /// The local and global number of this shard's first insert in a block of operations. Blocks in which the shard
+    /// inserts nothing are not stored.
     struct Block {
         std::uint64_t local;
         std::uint64_t global_number;
@@ -85,7 +86,7 @@ class ShardInserts {
     /// blocks in the first chunk; each further chunk has twice as many
     static constexpr std::size_t kFirstChunk = 64;
 
-    /// Count the inserts of further blocks until they include the shard-local insert `local`.
+    /// Extend the mapping of insert numbers until it covers the shard-local insert `local`.
     void count_until(std::uint64_t local) {
         const std::lock_guard lock(_mutex);
         while (_counted.load(std::memory_order_relaxed) <= local) {

@@ -60,8 +60,9 @@ inline char* fill_deterministic(std::string_view key, std::string_view field, ch
     return end;
 }
 
-/// Whether a value is what `fill_deterministic` writes. `scratch` is scratch space of the expected length. With
-/// go-ycsb's keys, the first release of ycsbpy wrote Java YCSB's values, so those are accepted too.
+/// Whether a value passes the `dataintegrity` check, i.e. equals the output of `fill_deterministic`. `scratch` must
+/// have the expected length. With go-ycsb's keys, the first release of ycsbpy wrote Java YCSB's values, so those pass
+/// too.
 [[nodiscard]] inline bool is_deterministic(std::string_view value, std::string_view key, std::string_view field,
                                            std::string& scratch, bool as_go_ycsb) noexcept {
     fill_deterministic(key, field, scratch.data(), scratch.size(), as_go_ycsb);

@@ -19,7 +19,7 @@
 
 namespace ycsbpy::integrity {
 
-/// Identifies one write.
+/// The header that is embedded in a row to identify the write that produced it.
 struct Stamp {
     std::uint64_t writer = 0;  ///< a random number for each command that writes
     std::uint64_t record = 0;
@@ -30,7 +30,7 @@ struct Stamp {
 
 inline constexpr std::size_t kStampSize = 32;
 
-/// The sequence number of a write: the number of its operation and the phase, so that it is unique for its writer.
+/// Combine an operation's number and its phase into a write id that is unique within one ycsbpy command.
 [[nodiscard]] constexpr std::uint64_t write_number(std::uint64_t operation, Domain domain) noexcept {
     return operation << 2 | static_cast<std::uint64_t>(domain);
 }

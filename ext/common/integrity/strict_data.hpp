@@ -18,8 +18,7 @@
 
 namespace ycsbpy::integrity {
 
-/// A record whose content is wrong, or one that several writes may have written last. In the second case, `expected` is
-/// empty.
+/// A record that failed verification, or whose last write is ambiguous. `expected` is empty in the ambiguous case.
 struct Finding {
     std::string key;
     std::uint64_t region = 0;
@@ -51,12 +50,12 @@ class StrictData {
     /// Allow records from this number on to be missing, unless a write log contains them.
     void set_loaded_end(std::uint64_t record) noexcept { _loaded_end = record; }
 
-    /// Put the stamp of a write into its row, which must be complete.
+    /// Embed the write's id and a checksum in a fully encoded row.
     void stamp(std::uint64_t record, std::uint64_t number, char* row, std::size_t size) const {
         write_stamp({_writer, record, number}, row, size);
     }
 
-    /// Check the value of a record, which is null if there is none.
+    /// Verify a value that was read against its checksum and the write logs. `value` is null if the record is missing.
     [[nodiscard]] Difference check(std::uint64_t record, const std::string_view* value) const {
         std::optional<Stamp> read;
         if (value != nullptr) {

@@ -26,7 +26,7 @@ inline constexpr int kTimeShift = 13;  // 8.192 µs
 inline constexpr std::uint64_t kTimeLimit = (std::uint64_t{1} << 40) - 1;
 inline constexpr std::uint64_t kNeverEnds = std::numeric_limits<std::uint64_t>::max();
 
-/// The acknowledged write of a record that began last, in 16 bytes. `number` is 0 if there is none.
+/// The most recently started of a record's acknowledged writes, packed into 16 bytes. `number` is 0 if there is none.
 class LastWrite {
   public:
     LastWrite() = default;
@@ -67,10 +67,10 @@ static_assert(sizeof(LogHeader) == 64);
 /// The in-memory log of the writes that may determine each record's final value. Thread-safe.
 class WriteLog {
   public:
-    /// No record before `first` will be written. `origin_ns` is the current time of `loop::now_ns`.
+    /// Create an empty log for the records from `first` on. `origin_ns` is the current time of `loop::now_ns`.
     WriteLog(std::uint64_t first, std::int64_t origin_ns) : _first(first), _origin_ns(origin_ns) {}
 
-    /// Add a write that may have taken effect between two times.
+    /// Log a write with its start and end times. An unacknowledged write may take effect at any later time.
     void add(std::uint64_t record, std::uint64_t number, std::int64_t began_ns, std::int64_t ended_ns,
              bool is_acknowledged) {
         const std::uint64_t index = record - _first;

@@ -174,7 +174,8 @@ class Schedule {
         return segment.planned + elapsed * (segment.rate + segment.slope * elapsed / 2);
     }
 
-    /// The time by which `planned` operations are planned. During a pause, this is the end of the pause.
+    /// The time at which the integral of the target rate reaches `planned` operations. If the rate is 0 there, return
+    /// the end of that pause.
     [[nodiscard]] std::int64_t time_of_planned_ns(double planned) const noexcept {
         std::size_t i = 0;
         while (i + 1 < _segments.size() && _segments[i + 1].planned <= planned) {
@@ -199,8 +200,8 @@ class Schedule {
 
     // ---- Poisson arrivals
 
-    /// A part of a second: the whole second, or a half of another part. `id` is 1 for the second, and 2 * id and
-    /// 2 * id + 1 for the halves of a part.
+    /// A slice of one second of Poisson arrivals, made by repeated halving. `id` is 1 for the whole second, and the
+    /// halves of a slice are 2 * id and 2 * id + 1.
     struct SecondPart {
         std::uint64_t first;  ///< number of its first operation
         std::uint64_t count;
@@ -218,8 +219,8 @@ class Schedule {
         return _due[number - _first];
     }
 
-    /// Cache the due times of the part of a second that contains this operation. Returns false if the operation does
-    /// not exist.
+    /// Cache the Poisson arrival times of an operation and its neighbours. Returns false if the operation is beyond the
+    /// end of the schedule.
     [[nodiscard]] bool find(std::uint64_t number) {
         if (number < _first || number >= _second_end) {
             while (_before_second.back() <= number) {

@@ -143,7 +143,7 @@ class Packed {
 
 }  // namespace coarse
 
-/// A mutable low-resolution histogram. It takes 4 KiB, so store finished histograms with `pack`.
+/// A mutable low-resolution histogram. It takes 4 KiB, so serialise finished histograms with `pack` to save memory.
 class CoarseCounts {
   public:
     void record(std::uint64_t value) noexcept {

@@ -57,7 +57,7 @@ class SampleQueue {
     /// Whether recording threads should wait for the writer.
     [[nodiscard]] bool is_full() const noexcept { return _full.load(std::memory_order_relaxed); }
 
-    /// Wait until the queue has room, but at most `kMaxWait`.
+    /// Wait until the queue has free space, but at most `kMaxWait`.
     void wait_for_room() {
         const auto before = std::chrono::steady_clock::now();
         std::unique_lock lock(_mutex);

@@ -21,7 +21,7 @@
 
 namespace ycsbpy::kvproto {
 
-/// Field numbers in the oneof, which are the same in requests and responses.
+/// The TiKV commands, numbered as in the `cmd` oneof of BatchCommands requests and responses.
 enum class Command : std::uint32_t {
     kv_get = 1,
     kv_scan = 2,
@@ -103,7 +103,7 @@ inline char* write_key_command(char* out, std::string_view context, const SplitK
     return key.write(write_bytes_head(out, 2, key.size()));
 }
 
-/// Get or delete one key.
+/// Append a RawGet or RawDelete of one key.
 [[gnu::flatten]] inline void raw_get_or_delete(http2::Buffer& batch, Command command, std::string_view context,
                                                const SplitKey& key, const RawOptions& options = {}) {
     const std::size_t size =
@@ -182,7 +182,7 @@ void raw_batch_put(http2::Buffer& batch, std::string_view context, std::size_t c
     }
 }
 
-/// Append the ids of all commands, in the order of the commands.
+/// Finish a BatchCommandsRequest by appending the ids of its commands, in order.
 inline void close(http2::Buffer& batch, const std::vector<std::uint64_t>& ids) {
     std::size_t size = 0;
     for (const std::uint64_t id : ids) {

@@ -17,7 +17,7 @@ struct ContextSpec {
     bool is_retry = false;
     std::uint64_t api_version = 0;
     std::uint64_t keyspace_id = 0;
-    bool is_replica_read = false;  ///< a follower may answer, after it has asked the leader for a read index
+    bool is_replica_read = false;  ///< a follower may serve the read, after fetching a read index from the leader
 };
 
 /// Encode a kvrpcpb.Context.

@@ -24,7 +24,7 @@ struct LockOptions {
 
 namespace commands {
 
-/// Lock `count` keys of one Region. The store waits for other locks as long as it is configured to.
+/// Append a PessimisticLock request for `count` keys of one Region. The store's default lock wait timeout applies.
 template <class KeyAt>
 void kv_lock(http2::Buffer& batch, std::string_view context, const LockOptions& locking, std::size_t count,
              KeyAt&& key_at) {
@@ -65,7 +65,7 @@ inline void kv_unlock(http2::Buffer& batch, std::string_view context, std::uint6
     }
 }
 
-/// Let the lock of a transaction's primary key last until `lock_ttl_ms` after its start.
+/// Append a TxnHeartBeat, which extends the primary lock to `lock_ttl_ms` after the transaction's start.
 inline void kv_heart_beat(http2::Buffer& batch, std::string_view context, std::string_view primary,
                           std::uint64_t start_ts, std::uint64_t lock_ttl_ms) {
     const std::size_t size = bytes_field_size(1, context.size()) + bytes_field_size(2, primary.size()) +
@@ -76,8 +76,8 @@ inline void kv_heart_beat(http2::Buffer& batch, std::string_view context, std::s
 
 }  // namespace commands
 
-/// Set `value` and `exists` of each `row_at(i)` from a PessimisticLockResponse. Returns false unless it has both for
-/// exactly `count` keys.
+/// Decode the values in a PessimisticLockResponse into `value` and `exists` of each `row_at(i)`. Returns false unless
+/// the response has exactly `count` values and not-found flags.
 template <class RowAt>
 [[nodiscard]] bool read_locked_values(std::string_view body, std::size_t count, RowAt&& row_at) {
     std::size_t values = 0;

@@ -112,8 +112,8 @@ template <class OnPair>
 /// Decodes batches. Reuse the object to avoid allocations.
 class BatchReader {
   public:
-    /// Call `on_response(id, answer)` for each response. Returns false if the message is invalid or the numbers of ids
-    /// and responses differ. `on_response` may already have been called for some responses then.
+    /// Decode a BatchCommandsResponse, and call `on_response(id, response)` for each command. Returns false if the
+    /// message is invalid or the numbers of ids and responses differ, possibly after some calls.
     template <class OnResponse>
     [[nodiscard]] bool read(std::string_view message, OnResponse&& on_response) {
         if (!collect(message)) {

@@ -161,7 +161,7 @@ enum class KeyErrorKind : std::uint8_t {
     txn_lock_not_found = 12,
 };
 
-/// Names of the errors that end an operation.
+/// The error name to report for each `KeyErrorKind`.
 inline constexpr std::array<std::string_view, 13> kKeyErrorNames{
     "key_error",   "locked",      "txn_aborted",       "txn_aborted",   "write_conflict",
     "key_exists",  "deadlock",    "commit_ts_expired", "txn_not_found", "commit_ts_too_large",
@@ -195,7 +195,7 @@ struct KeyError {
     return reader.good() && lock.good();
 }
 
-/// The result of a successful kvrpcpb.PrewriteResponse. If both are 0, the keys have locks and must be committed.
+/// The result of a successful prewrite. If both timestamps are 0, the transaction needs a normal two-phase commit.
 struct PrewriteResult {
     std::uint64_t min_commit_ts = 0;     ///< async commit
     std::uint64_t one_pc_commit_ts = 0;  ///< already committed

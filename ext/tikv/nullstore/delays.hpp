@@ -12,7 +12,7 @@
 
 namespace ycsbpy::nullstore {
 
-/// Parameters in nanoseconds. If all are 0, the store responds immediately. `spike_probability` is from 0 to 1.
+/// The parameters of a fake store's simulated service time. If all are 0, the store responds immediately.
 struct Delay {
     std::int64_t floor_ns = 0;
     std::int64_t mean_ns = 0;  ///< mean of the exponential part

@@ -125,7 +125,7 @@ class CannedResponses {
         kvproto::write_number_field(body.data() + before, field, commit_ts);
     }
 
-    /// Append as many pairs as a scan asks for. Each has the lowest key of the range.
+    /// Append a fake scan result with the requested number of pairs. Each pair has the lowest key of the range.
     void add_scanned(std::string_view request, std::string& body) const {
         const std::uint32_t lowest =
             read_number_field(request, 6) != 0 ? 7 : 2;  // the end of a reverse scan, or the start

@@ -51,8 +51,8 @@ class CommonPrefix {
     std::uint32_t _size = 0;
 };
 
-/// How many of the sorted keys are less than or equal to `key`. `start` is their common prefix, `heads` has their
-/// heads, and `keys.key_at(i)` returns the key with index `i`.
+/// Count the sorted keys that are less than or equal to `key`. `start` is their common prefix, `heads` has each key's
+/// next eight bytes, and `keys.key_at(i)` returns the complete key `i`.
 template <class Keys>
 [[nodiscard]] std::size_t count_up_to(std::string_view key, const CommonPrefix& start,
                                       std::span<const std::uint64_t> heads, const Keys& keys) {

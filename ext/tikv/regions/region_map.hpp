@@ -41,7 +41,8 @@ struct Replica {
     std::uint64_t store_id;
 };
 
-/// A Region and its leader. A request reads only the first cache line. The keys are stored elsewhere.
+/// A cached Region and its leader. The fields that route a request fit in the first cache line. The boundary keys are
+/// stored in the `RegionLeaf`.
 struct alignas(64) CachedRegion {
     std::uint64_t store_id = 0;  ///< store of the leader
     std::uint64_t revision = 0;  ///< changes with each update of this entry
@@ -57,7 +58,7 @@ struct alignas(64) CachedRegion {
     std::uint32_t start_size = 0;
     std::uint32_t replicas = 0;  ///< number of replicas, including the leader; 0 unless the map keeps replicas
 
-    /// Set where the keys and the context are stored. Their sizes must be set already.
+    /// Point this Region at the buffer with its boundary keys and encoded context. Their sizes must be set already.
     void set_text(const char* from) noexcept {
         text = from;
         if (context_size <= short_context.size()) {
@@ -165,8 +166,7 @@ class RegionSnapshot {
         return region;
     }
 
-    /// Find the Regions of several keys. Each step is done for a group of keys before the next step, so that the group
-    /// waits for memory only once per step.
+    /// Find the Regions of several keys. The lookups are interleaved, so that their CPU cache misses overlap.
     void find(std::span<const std::string_view> keys, std::span<const CachedRegion*> regions) const {
         std::ranges::fill(regions, nullptr);
         for (std::size_t from = 0; from < keys.size() && !_leaves.empty(); from += kLookupBatchSize) {
@@ -323,7 +323,7 @@ class RegionMap {
         });
     }
 
-    /// The key ranges of the Regions that `forget` has removed since the last call.
+    /// Return the key ranges of the Regions that were evicted from the cache since the last call.
     std::vector<KeyRange> take_invalidated() {
         const std::lock_guard lock(_write_mutex);
         return std::exchange(_invalidated, {});
@@ -502,8 +502,8 @@ class RegionMap {
         return has_changed;
     }
 
-    /// Call `change(regions, place)` with a copy of the leaf that holds the key's Region, and publish the result. Does
-    /// nothing and returns false if the cached Region no longer has this revision.
+    /// Modify the cached Region that holds a key: call `change(regions, index)` on a copy of its leaf, and publish the
+    /// copy. Does nothing and returns false if the Region no longer has this revision.
     template <class Change>
     bool edit(std::string_view key, std::uint64_t revision, Change&& change) {
         const std::lock_guard lock(_write_mutex);
@@ -535,8 +535,8 @@ class RegionMap {
         publish(std::make_shared<RegionSnapshot>(std::move(leaves), addresses_including(regions)));
     }
 
-    /// The addresses of stores, with an empty entry for each new store that leads one of these Regions, or has a
-    /// replica that is kept.
+    /// Return the map of store addresses, with an empty address added for each new store that has a leader or a cached
+    /// replica of these Regions.
     [[nodiscard]] std::shared_ptr<const RegionSnapshot::Addresses> addresses_including(
         std::span<const CachedRegion> regions) const {
         std::shared_ptr<const RegionSnapshot::Addresses> all = _latest->addresses();

@@ -1,4 +1,5 @@
-// Decides what an error proves about a write and what to do next. The rules are those of databases/tikv/errors.py.
+// Classifies TiKV errors: whether the write may have been applied, and how to retry. The rules match
+// databases/tikv/errors.py.
 #pragma once
 
 #include <algorithm>

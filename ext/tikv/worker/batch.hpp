@@ -24,9 +24,9 @@ namespace ycsbpy::engine {
 inline constexpr std::size_t kMaxRequestRows = 512;
 inline constexpr std::size_t kMaxRequestBytes = std::size_t{1} << 20;
 
-/// How many of a part's first rows fit in one request: rows of the given Region, up to the limits above. Rows with the
-/// same key stay together, because their order matters. `value_size(i)` is what row i adds to the request in addition
-/// to its key.
+/// Count the leading rows of a sub-batch that fit in one request: they must be in `region`, and within the request's
+/// row and byte limits. Rows with the same key stay together, because their order matters. `value_size(i)` is the size
+/// of row i without its key.
 template <class ValueSize>
 [[nodiscard]] std::size_t rows_that_fit(const Batch& batch, const std::vector<std::uint32_t>& part,
                                         std::string_view prefix, const tikv::CachedRegion& region,

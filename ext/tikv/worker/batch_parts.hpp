@@ -1,7 +1,7 @@
-// How a worker handles batches: it divides them into parts, and processes the responses to the parts.
+// Splits batches into parts (sub-batches whose rows are in one Region), and processes their responses.
 //
-// A part is represented by a `ClientContext` of the worker, so it shares the code for timeouts, retries and finding
-// Regions. Only its requests and responses differ. The operation ends when its last part has ended.
+// Each part is represented by a `Client` of the worker, so it shares the code for timeouts, retries and Region lookups.
+// Only its requests and responses differ. The operation ends when its last part has ended.
 #pragma once
 
 #include <algorithm>
@@ -28,14 +28,14 @@ class BatchParts {
   protected:
     [[nodiscard]] Batch& batch_of(const Client& part) { return *self()._clients[part.owner].batch; }
 
-    /// Start a batch as a single part with all rows. It is split by Region when it is sent.
+    /// Queue a request for all rows of a batch. The request is split by Region when it is sent.
     void begin_parts(Client& client, std::uint32_t index) {
         _all_rows.resize(client.batch->count);
         std::iota(_all_rows.begin(), _all_rows.end(), 0U);
         begin_part(client, index, self().first_stage(client.op.kind), _all_rows);
     }
 
-    /// Start a part of a batch with these rows. `split_batch_part` splits it by Region when it is sent.
+    /// Queue a request for the given rows of a batch. The request is split by Region when it is sent.
     void begin_part(Client& client, std::uint32_t index, Stage stage, const std::vector<std::uint32_t>& rows) {
         client.wait = Wait::parts;
         ++client.turn;
@@ -90,7 +90,7 @@ class BatchParts {
         return number;
     }
 
-    /// Process the response to a part's read. Rows that exist continue to the next stage, if there is one.
+    /// Process the response to a batch get for one Region. For an update, the rows that exist go on to be written.
     void on_part_read(Client& part, std::uint32_t index, const kvproto::Response& response, std::int64_t now) {
         Batch& batch = batch_of(part);
         BatchGetValues found;
@@ -122,7 +122,7 @@ class BatchParts {
                (self()._plan.transactions.enabled && part.op.kind != OpKind::read);
     }
 
-    /// If several rows of a part update the same record, apply each update to the result of the previous one.
+    /// If a batch updates the same record several times, apply each update to the result of the previous one.
     void chain_same_key_updates(const Client& part, Batch& batch) {
         for (std::size_t i = 1; i < part.rows.size(); ++i) {
             BatchRow& row = batch.rows[part.rows[i]];
@@ -133,7 +133,7 @@ class BatchParts {
         }
     }
 
-    /// Check one row that was read. Returns false if its outcome is final.
+    /// Verify one row of a batch get. Returns false if the row is missing or invalid, after setting its outcome.
     bool check_batch_row(const Client& part, Batch& batch, std::uint32_t number, const std::string_view* value) {
         BatchRow& row = batch.rows[number];
         if (const auto problem = self().verify_read(row.op, part.stage, row.key, value); !problem.error.empty()) {

@@ -14,12 +14,12 @@
 
 namespace ycsbpy::engine {
 
-/// How many rows the next request of a scan asks for.
+/// The row limit for the next request of a scan.
 [[nodiscard]] inline std::uint64_t scan_page_limit(const Call& call) noexcept {
     return std::min<std::uint64_t>(call.limit - call.count, kMaxScanPageRows);
 }
 
-/// Where the next request of a scan begins. It ends at `call.bound`.
+/// The start key for the next request of a scan. The request ends at `call.bound`.
 [[nodiscard]] inline kvproto::SplitKey scan_start_key(const Call& call) noexcept {
     return {call.is_reverse ? call.end : call.start, {}};
 }

@@ -102,7 +102,7 @@ class CallChannel {
     /// A file descriptor that is readable while calls are queued.
     [[nodiscard]] int fd() const noexcept { return _waker.fd(); }
 
-    /// Hand over the calls, and empty the vector.
+    /// Queue the calls for the other thread and wake it. Clears `calls`.
     void put(std::vector<Call*>& calls) {
         if (calls.empty()) {
             return;

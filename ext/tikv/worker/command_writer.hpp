@@ -49,7 +49,7 @@ class CommandWriter {
         }
     }
 
-    /// Write the request of one part of a batch.
+    /// Encode a raw batch get, put or delete for the rows of a batch that are in one Region.
     void write_part(const Client& part, const Batch& batch, http2::Buffer& out, std::string_view context) const {
         const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };
         const auto key = [&](std::size_t i) { return kvproto::SplitKey{_plan.key_prefix, row(i).key}; };
@@ -76,8 +76,8 @@ class CommandWriter {
         write_updated_row(update, client.op, client.key, reserve(update.size()));
     }
 
-    /// Call `write(value_size, write_value)` with functions for the new values of a part's rows. `write_value(i, out)`
-    /// writes `value_size(i)` bytes and returns their end.
+    /// Supply the new values of a sub-batch to a request encoder, by calling `write(value_size, write_value)`.
+    /// `write_value(i, out)` writes the `value_size(i)` bytes of row i and returns their end.
     template <class Write>
     void write_values(const Client& part, const Batch& batch, Write&& write) const {
         const auto row = [&](std::size_t i) -> const BatchRow& { return batch.rows[part.rows[i]]; };
@@ -105,7 +105,7 @@ class CommandWriter {
         return made;
     }
 
-    /// Approximate number of bytes that a row adds to a part's request in addition to its key.
+    /// Estimate the bytes that a row's value adds to a batch request; 0 unless the request writes values.
     [[nodiscard]] static std::size_t value_size(const Client& part, const BatchRow& row) noexcept {
         if (part.stage != Stage::write) {
             return 0;

@@ -188,8 +188,8 @@ class Connections {
         bool is_dirty = false;
     };
 
-    /// How many commands go to one connection before the next is used: its share of the clients, so that all
-    /// connections are used if there are many clients, but at least `kMinCommandsPerMessage`.
+    /// How many commands to batch on one connection before using the next. This is the number of clients per
+    /// connection, so that many clients use all connections, but at least `kMinCommandsPerMessage`.
     [[nodiscard]] static std::size_t commands_per_message(std::uint32_t pool_size, std::uint64_t clients) noexcept {
         return static_cast<std::size_t>(std::max(kMinCommandsPerMessage, clients / pool_size));
     }

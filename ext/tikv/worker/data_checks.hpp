@@ -52,7 +52,7 @@ class DataChecks {
         return make_wrong_data_error(record_violation(key, missing_record_message(spec)));
     }
 
-    /// Log the writes of an operation that has ended.
+    /// Add a finished operation's writes to the log that `dataintegrity=strict` verifies.
     void log_writes(const Client& client, Outcome outcome) const {
         if (self()._plan.strict == nullptr || client.op.kind == OpKind::read || client.op.kind == OpKind::scan) {
             return;

@@ -35,8 +35,8 @@ OperationSource unused_source() {
 struct Engine::Impl {
     Impl(Plan plan, const OperationSource& drawn) : source(drawn), shared(limit_threads(std::move(plan))) {}
 
-    /// Create the workers and divide clients and connections among them. The number of stores must be known: there are
-    /// fewer threads if each would have few clients for each store, and fewer connections if too few files may be open.
+    /// Create the workers, and divide the clients and connections among them. The stores must be known already. Threads
+    /// are reduced until each has enough clients per store, and connections until they fit the open-file limit.
     void make_workers() {
         Plan& p = shared.plan;
         const std::uint64_t stores = std::max<std::uint64_t>(1, shared.regions.latest().first->addresses()->size());

@@ -33,7 +33,7 @@ class Engine final : public PhaseEngine {
     /// Whether the engine was compiled with TLS.
     [[nodiscard]] static bool has_tls() noexcept;
 
-    // ---- the control plane: call these from one thread, before and during the phase
+    // ---- for the control plane (the Python code that queries PD): call from one thread, before and during the phase
 
     /// Add the Regions in a response from PD to the map; see `kvproto::read_regions_with_leaders`. Throws
     /// std::invalid_argument if the response cannot be decoded.

@@ -1,5 +1,5 @@
-// A uniform sample of the keys that requests were sent for. Whenever it is full, a random half is dropped, and only
-// half as many of the following requests are taken. So most requests only count down.
+// Keeps a uniform sample of the requested keys. Whenever the sample is full, a random half is dropped and the sampling
+// rate is halved. So most requests only decrement a counter.
 #pragma once
 
 #include <algorithm>
@@ -30,7 +30,7 @@ class KeySample {
         }
     }
 
-    /// Add this sample to that of other threads, and start a new one.
+    /// Merge this thread's sampled keys into `all`, and start a new sample.
     void move_to(KeySample& all) {
         downsample(all._sampling_interval);
         all.downsample(_sampling_interval);

@@ -37,9 +37,8 @@ class PdQueryQueue {
         }
     }
 
-    /// Queue a query for a store's address and the current leaders of its Regions. It is repeated until the store
-    /// responds (`store_responded`) or `kSuspectStoreQueryNs` has passed, because PD learns of new leaders with a
-    /// delay.
+    /// Poll PD about a store that may be down, for its address and the current leaders of its Regions. PD sees new
+    /// leaders with a delay, so polling continues until the store responds or `kSuspectStoreQueryNs` has passed.
     void suspect_store(std::uint64_t store_id) {
         const std::lock_guard lock(_mutex);
         QueryState& query = _stores[store_id];

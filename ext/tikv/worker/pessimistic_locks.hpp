@@ -94,7 +94,8 @@ class PessimisticLocks {
         self().start_background_client(end, std::move(keys));
     }
 
-    /// Send a heartbeat in the background. The primary's lock decides how long all locks last.
+    /// Extend a transaction's locks with a background heartbeat. Only the primary lock needs it, because its TTL
+    /// applies to all.
     void renew_locks(const CallTransaction& given, std::int64_t now) {
         Transaction beat;
         beat.start_ts = given.start_ts;

@@ -45,8 +45,8 @@ struct Plan : PhasePlan {
     ReplicaRead replica_read = ReplicaRead::leader;
     integrity::StrictData* strict = nullptr;  ///< for `dataintegrity=strict`; null: off
     loop::TlsFiles tls;
-    /// If not null, one thread serves these calls until it is stopped. Then the clients are in Python, and there is no
-    /// key prefix.
+    /// The queue of key-value calls from Python clients, or null. If set, one thread serves these calls until it is
+    /// stopped, and there is no key prefix.
     std::shared_ptr<CallQueue> calls;
 };
 

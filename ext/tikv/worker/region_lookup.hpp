@@ -1,4 +1,4 @@
-// How a worker finds the Regions of its keys: it asks PD for unknown Regions and learns from Region errors.
+// Finds the Regions of a worker's keys: queries PD for unknown Regions, and updates the cache from Region errors.
 #pragma once
 
 #include <algorithm>
@@ -22,7 +22,7 @@ namespace ycsbpy::engine {
 template <class Worker>
 class RegionLookup {
   protected:
-    /// Ask PD for the Regions in the unknown key range around a key.
+    /// Query PD for the Regions in the uncached key range around a key.
     void query_regions_around(std::string_view key) {
         tikv::KeyRange gap = self()._regions.snapshot()->gap_around(key);
         const tikv::KeyRange table = table_range_of(key);
@@ -31,7 +31,7 @@ class RegionLookup {
         self()._shared.pd_queries.query_range(std::move(gap));
     }
 
-    /// Ask PD again for the Region that holds a key. The cached Region stays in use until PD answers.
+    /// Query PD again for the Region that holds a key. The cached Region stays in use until PD responds.
     void refresh_region(std::string_view key) {
         if (const tikv::CachedRegion* const region = self()._regions.find(key); region != nullptr) {
             self()._shared.pd_queries.query_range({std::string(region->start()), std::string(region->end())});

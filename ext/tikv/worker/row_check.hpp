@@ -14,7 +14,7 @@
 
 namespace ycsbpy::engine {
 
-/// Why a value cannot be decoded as a row; empty if it can. `layout` is kept from row to row.
+/// Return why a value cannot be decoded as a row; empty if it can. `layout` caches the field offsets between calls.
 [[nodiscard]] inline std::string row_decode_error(std::string_view value, RowLayout& layout) {
     try {
         layout.read(value);

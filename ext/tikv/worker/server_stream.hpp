@@ -62,8 +62,8 @@ class ServerStream {
     /// `check_responses`.
     [[nodiscard]] std::int64_t stalled_since_ns() const noexcept { return _stalled_since_ns; }
 
-    /// Whether requests have been in flight for at least a second without any data received. If the connection is
-    /// ready, this includes the time for the answer to a PING.
+    /// Whether the connection is stalled: requests have been in flight for a second without any data received. An
+    /// established connection gets another half second to respond to a PING.
     [[nodiscard]] bool is_late(std::int64_t now) const noexcept {
         return _stalled_since_ns != 0 && now - _stalled_since_ns >= (_is_ready ? kStallNs : kBusyPingAfterNs);
     }
@@ -195,7 +195,7 @@ class ServerStream {
         _stream = _http2.open(head_of(path), 0);
     }
 
-    /// Send a message, which must stay unchanged until `released` is called with this tag.
+    /// Send a message on the gRPC stream. Its buffer must stay unchanged until `released` is called with this tag.
     void send(http2::Bytes message, std::uint64_t tag) {
         if (!_http2.send(_stream, message, tag)) {
             released(tag, http2::Sent::nothing);
@@ -237,11 +237,11 @@ class ServerStream {
     virtual void ready() = 0;
     /// Pass the pending requests to `send`. Called just before the socket is written.
     virtual void prepare() = 0;
-    /// Process a message. Returns false if it is invalid.
+    /// Called for each gRPC message from the server. Returns false if the message is invalid.
     [[nodiscard]] virtual bool received(std::string_view message) = 0;
     /// Called when the buffer of a message passed to `send` can be reused.
     virtual void released(std::uint64_t tag, http2::Sent sent) = 0;
-    /// Whether nobody waits for a response.
+    /// Whether no client is waiting for a response on this connection.
     [[nodiscard]] virtual bool is_idle() const noexcept = 0;
 
     /// Called when a unary call has ended. The response is valid only if the status is OK.
@@ -329,7 +329,8 @@ class ServerStream {
         }
     }
 
-    /// Connect to the next address; `problem` says why the last one failed.
+    /// Connect to the host's next address. If none is left, the connection fails with `problem`, the last attempt's
+    /// error.
     void dial_next(std::string problem) {
         while (_tried != _endpoints.size()) {
             loop::Fd fd = loop::connect_to(_endpoints[_tried++]);

@@ -50,7 +50,7 @@ struct PdQueryResult {
     }
 };
 
-/// Queue of messages from the control plane to one thread.
+/// Delivers the results of PD queries and lock resolution from Python to one engine thread.
 class Inbox {
   public:
     void put(std::shared_ptr<const PdQueryResult> completed) {

@@ -41,7 +41,7 @@ class StoreConnection final : public ServerStream {
 
     /// Record that a raw write succeeded at time `now`.
     void write_succeeded(std::int64_t now) noexcept { _written_ns = now; }
-    /// Whether a raw write has succeeded in the last seconds.
+    /// Whether a raw write has succeeded within `kWriteStallNs`, which shows that the store's disk is not hung.
     [[nodiscard]] bool has_recent_write(std::int64_t now) const noexcept { return now - _written_ns < kWriteStallNs; }
 
     // ---- commands

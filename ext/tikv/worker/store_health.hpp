@@ -71,7 +71,7 @@ class StoreHealthTracker {
         return now >= _health.at(store_id).retry_ns;
     }
 
-    /// The stores to which it is time to reconnect: those that are unreachable, and those that `lost` reports.
+    /// The unreachable or stalled stores whose reconnect backoff has expired.
     [[nodiscard]] std::vector<std::uint64_t> to_retry(std::int64_t now) const {
         std::vector<std::uint64_t> due;
         for (const auto& [store_id, health] : _health) {
@@ -97,7 +97,8 @@ class StoreHealthTracker {
     /// Count one more operation that waits for a store that is unreachable.
     void count_waiting(std::uint64_t store_id) { ++_health.at(store_id).affected; }
 
-    /// Start a new count of waiting operations. Operations that moved to another leader still count as affected.
+    /// Reset each store's count of waiting operations before the connections are polled again. Operations that moved to
+    /// another leader still count as affected by the stall.
     void reset_waiting_counts() {
         for (auto& [store_id, health] : _health) {
             health.counted = std::exchange(health.waiting, 0);

@@ -71,7 +71,7 @@ class TimeBreakdown {
         }
     }
 
-    /// Append the sums that are not 0, and start from zero.
+    /// Append the non-zero components of the latency breakdown to `rows`, and reset them.
     void move_to(std::vector<TimeBreakdownRow>& rows) {
         for (std::uint32_t kind = 0; kind != _kinds.size(); ++kind) {
             const Sums sums = std::exchange(_kinds[kind], {});

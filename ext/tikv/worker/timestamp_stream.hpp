@@ -13,7 +13,7 @@
 
 namespace ycsbpy::engine {
 
-/// A TSO stream to PD. It passes responses to `received` of its `Owner`, which is `TsoClient`.
+/// A gRPC stream to PD's timestamp oracle (TSO). It passes responses to its `Owner`, the thread's `Timestamps`.
 template <class Owner>
 class TimestampStream final : public ServerStream {
   public:
@@ -25,7 +25,7 @@ class TimestampStream final : public ServerStream {
     [[nodiscard]] std::size_t in_flight() const noexcept override { return _is_in_flight ? 1 : 0; }
     [[nodiscard]] static bool has_underfull_batch(std::size_t) noexcept { return true; }
 
-    /// Request timestamps. The previous request must have been answered.
+    /// Request timestamps. No other request may be in flight.
     void request_timestamps(std::uint64_t cluster_id, std::uint64_t count) {
         const std::string request = kvproto::encode_tso_request(cluster_id, count);
         _request.clear();

@@ -1,11 +1,11 @@
-// Gets timestamps from PD for the clients of one thread.
+// Fetches timestamps from PD for the clients of one thread.
 //
-// One request is in flight at a time, and serves all clients that wait when it is sent. A client that begins to wait
-// later is served by the next one. So a timestamp is always newer than everything that had ended when the client asked
-// for it; `transactions.hpp` depends on this.
+// One request is in flight at a time, and serves all clients that are waiting when it is sent. Later clients are served
+// by the next request. So a timestamp is always newer than everything that had ended when the client requested it;
+// `transactions.hpp` depends on this.
 //
-// If the connection is lost or PD does not answer, the control plane looks for PD's leader, and the request is
-// repeated. The clients wait until then, or until the time limit of their operations.
+// If the connection is lost or PD does not respond, Python looks up PD's leader again, and the request is retried. The
+// clients wait until then, or until their operations time out.
 #pragma once
 
 #include <algorithm>
@@ -37,7 +37,8 @@ class Timestamps {
           _connections(*this, reactor, shared.resolver, 1, 1, shared.tls.get(), kFirstId),
           _rng(SplitMix64{kGoldenGamma, kGoldenGamma}) {}
 
-    /// Queue a client's request for a timestamp. The result is ignored if the client's `turn` has changed by then.
+    /// Queue a client's request for a timestamp. `turn` is the version of the client's state; the result is ignored if
+    /// the state has changed, for example by a timeout.
     void enqueue(std::uint32_t client, std::uint64_t turn) { _waiting.push_back({client, turn}); }
 
     /// Connect to PD before the first timestamp is needed.
@@ -53,7 +54,7 @@ class Timestamps {
         _connections.socket_event(static_cast<std::uint32_t>(id - kFirstId), events);
     }
 
-    /// Send a request if clients wait and none is in flight.
+    /// Send a timestamp request to PD, if clients are waiting and no request is in flight.
     void flush(std::int64_t now) {
         request(now);
         while (_connections.flush()) {
@@ -61,7 +62,7 @@ class Timestamps {
         }
     }
 
-    /// When `flush` must be called next, although no event occurs; -1: not at all.
+    /// When to call `flush` to retry a timestamp request; -1 if no request is waiting to be sent.
     [[nodiscard]] std::int64_t next_try_ns() const noexcept {
         return _in_flight.empty() && !_waiting.empty() ? _next_try_ns : -1;
     }

@@ -21,7 +21,7 @@
 
 namespace ycsbpy::engine {
 
-/// The state of one client's transaction. All parts of a batch share it.
+/// The state of one client's transaction, shared by its requests to all Regions.
 struct Transaction {
     std::uint64_t start_ts = 0;
     std::uint64_t commit_ts = 0;
@@ -80,7 +80,8 @@ class TransactionWriter {
         }
     }
 
-    /// Write a read or a prewrite of one part of a batch. `start_ns` is when the batch began.
+    /// Encode a batch get or a prewrite for the rows of a batch that are in one Region. `start_ns` is when the batch
+    /// began.
     void write_part(const Client& part, const Batch& batch, Transaction& txn, std::int64_t start_ns, http2::Buffer& out,
                     std::string_view region_context) {
         const std::string_view context = context_with_resolved_locks(region_context, txn);

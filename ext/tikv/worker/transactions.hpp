@@ -157,7 +157,8 @@ class Transactions {
 
     // ---- the end of operations and of the steps of a batch
 
-    /// Start a batch's next step after all its parts have finished. Returns false if there is no further step.
+    /// Advance a batch's transaction to its prewrite or commit, once all Regions have responded. Returns false if there
+    /// is no further step.
     [[nodiscard]] bool continue_batch(Client& client, std::uint32_t index) {
         Batch& batch = *client.batch;
         Transaction& txn = *client.transaction;
@@ -492,7 +493,7 @@ class Transactions {
     }
 
     /// Handle a key that another transaction has locked. Most locks last only milliseconds, so retry a few times before
-    /// the control plane resolves the lock.
+    /// calling on the Python lock resolver.
     void on_key_locked(Client& client, std::uint32_t index, const kvproto::KeyError& error, std::int64_t now) {
         record_lock_conflict(client);
         if (transaction_of(client).start_ts ==
@@ -547,8 +548,8 @@ class Transactions {
         self().issue(index);
     }
 
-    /// Have the control plane resolve whether the transaction was committed. The operation gets a fresh timeout, so it
-    /// stays last in the order of deadlines.
+    /// Have the Python lock resolver determine whether the transaction was committed. The operation gets a full new
+    /// timeout, which keeps the list of running operations sorted by deadline.
     void resolve_status(Client& client, std::uint32_t index, std::string_view error, std::string_view detail,
                         std::int64_t now) {
         Transaction& txn = *client.transaction;

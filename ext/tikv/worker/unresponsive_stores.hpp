@@ -92,7 +92,7 @@ class UnresponsiveStores {
         }
     }
 
-    /// The store that leads the client's Region is unreachable: try to reconnect, and ask PD for a new leader.
+    /// Handle a request whose Region leader is unreachable: try to reconnect, query PD for a new leader, and back off.
     void wait_for_store(Client& client, std::uint32_t index, const std::string& address) {
         const std::int64_t now = loop::now_ns();
         if (client.last_error.empty()) {
@@ -135,7 +135,7 @@ class UnresponsiveStores {
             const bool has_moved = region != nullptr && region->store_id != client.store_id;
             if (has_moved && !is_stalled && !self().may_send_twice(client) &&
                 self()._connections.has_recent_write(client.store_id, now)) {
-                continue;  // a store also answers the writes that it proposed before it lost the leadership
+                continue;  // a store still responds to the writes that it proposed before it lost the leadership
             }
             if (is_stalled || has_moved) {  // all Regions of the store may have new leaders
                 self()._shared.pd_queries.suspect_store(client.store_id);

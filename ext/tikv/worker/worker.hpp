@@ -42,7 +42,8 @@
 
 namespace ycsbpy::engine {
 
-/// One thread of the TiKV engine. `_clients` holds the workload's clients, then batch parts and background clients.
+/// One thread of the TiKV engine. `_clients` holds the workload's clients, followed by internal clients for per-Region
+/// sub-batches and background commits.
 class Worker final : public ClientLoop<Worker, Client, Shared>,
                      private BatchParts<Worker>,
                      private DataChecks<Worker>,
@@ -164,7 +165,7 @@ class Worker final : public ClientLoop<Worker, Client, Shared>,
     static constexpr std::uint64_t kInboxEventId = ~std::uint64_t{0};
     static constexpr std::uint64_t kCallsEventId = kInboxEventId - 1;
     static constexpr std::int64_t kBackgroundCommitWaitNs =
-        2'000'000'000;  ///< at the end, the wait for the next background commit
+        2'000'000'000;  ///< at shutdown, the maximum wait for the next background commit to finish
 
     // ---- the loop
 
