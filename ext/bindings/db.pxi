@@ -325,8 +325,8 @@ cdef class _CountedCall(_DelegatingCoroutine):
 @cython.no_gc
 @cython.freelist(8)
 cdef class _MergedInsert:
-    """The awaitable for an insert whose row a load has buffered. It never blocks, so it is cheaper than a
-    `_CountedCall`."""
+    """The awaitable that `db.sql` returns when a load buffers the row for a bulk insert. It completes at once, so it is
+    cheaper than a `_CountedCall`."""
 
     cdef DbCalls db  # None once the call was awaited
 

@@ -97,7 +97,7 @@ cdef class OperationQueue:
                 return
 
     cdef add_statement(self, tuple call):
-        """Add the arguments of `db.sql`, in the form that `ext/servers/sql/single_statements.hpp` reads."""
+        """Add an SQL statement and its parameters to the block, encoded for `ext/servers/sql/single_statements.hpp`."""
         cdef int64_t integer
         cdef Py_ssize_t position
         self._block.add_row(OpKind.update, utf8_of(call[0]), 0, 0)

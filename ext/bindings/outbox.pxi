@@ -41,7 +41,8 @@ cdef class Outbox:
         self.send_held()
 
     cdef send_held(self):
-        """Send the held statements. Their timeouts start only now, because a client may have blocked the event loop."""
+        """Send the buffered statements. Their timeouts start only now, because a client may have blocked the event
+        loop."""
         cdef SqlChannel channel
         cdef int64_t now = now_ns()
         held, self.held = self.held, []

@@ -19,7 +19,7 @@ cdef extern from "Python.h":
     void PyObject_GC_UnTrack(void*)
 
 
-cdef enum:  # `Effect` in ycsbpy/databases/sql/statements/parsing.py
+cdef enum:  # `StatementEffect` in ycsbpy/databases/sql/statements/parsing.py
     READS
     WRITES
     CONTROLS_TRANSACTION
@@ -144,7 +144,8 @@ cdef class SqlChannel(Channel):
         self.close()
 
     cdef begin(self, SqlRequest request):
-        """Send a request, or fail it if it must not be sent."""
+        """Send a statement, or fail it if it was cancelled, its transaction has failed or ended, or the connection is
+        closed."""
         cdef StatementCodec* codec = self.codec.get()
         cdef SqlStatement statement = request.statement
         if request.guard is not None and request.guard.failure is not None:

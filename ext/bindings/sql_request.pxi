@@ -15,7 +15,7 @@ from ycsbpy.wording import format_count as _counted
 cdef object datetime = _datetime
 
 
-cdef enum:  # `Kind` in ycsbpy/databases/sql/statements/values.py
+cdef enum:  # `ValueKind` in ycsbpy/databases/sql/statements/values.py
     KIND_NULL
     KIND_BOOLEAN
     KIND_INTEGER

@@ -481,7 +481,7 @@ cdef class ReadResultDecoder:
         return self.make_found_result(row)
 
     cdef object make_found_result(self, dict row):
-        """Return ``found._replace(row=row)``, without the cost of Python calls and temporary tuples."""
+        """Build the result of a successful read. This is a fast ``found._replace(row=row)``."""
         cdef Py_ssize_t position, size = len(self._found)
         result = PyType_GenericAlloc(<PyTypeObject*> self._result_type, size)
         for position in range(size):

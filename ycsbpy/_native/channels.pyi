@@ -21,8 +21,8 @@ class StatementCounter:
     keys_absent: int
     bytes_read: int
     bytes_written: int
-    """The bytes written by the command. The key and byte counters are added to the operation's ``CallCounts``. The
-    Redis session sets them, because ``Db`` cannot interpret Redis replies."""
+    """The bytes that a Redis command wrote. The Redis session counts keys and bytes here, because ``Db`` cannot
+    interpret Redis replies. They are later added to the operation's ``CallCounts``."""
     def record_call(self, ns: int, has_failed: bool) -> None: ...
 
 class Channel:
@@ -117,8 +117,8 @@ class SqlChannel(Channel):
     has_committed: bool
     """Whether a statement on this connection may have committed a change."""
     has_prepared: bool
-    """Whether statements were already prepared on this connection, so that later phases skip it. Set by the caller of
-    ``prepare``."""
+    """Whether statements were already prepared on this connection, so that later phases need not prepare them again.
+    Set by the caller of ``prepare``."""
 
     def __init__(
         self,
@@ -236,7 +236,8 @@ class InsertBuffer:
     def __init__(self, inserts: dict[str, Any], max_bytes: int) -> None: ...
     @property
     def current_record_rows(self) -> list[tuple[Any, tuple[object, ...]]]:
-        """The current record's (insert, values) pairs, which are not in a batch yet. The caller may change the list."""
+        """The (insert, values) pairs buffered for the record being loaded, not yet in a batch. The list may be
+        modified."""
 
     @property
     def is_full(self) -> bool: ...
@@ -253,7 +254,7 @@ class InsertBuffer:
         """Discard the buffered batches, and make ``try_add`` reject further rows."""
 
     def end_record(self) -> None:
-        """Put the rows of the current record into batches."""
+        """Finish loading one record: add each of its buffered rows to a batch for the row's ``INSERT`` statement."""
 
     def take_batches(self) -> list[InsertBatch]:
         """Remove and return all batches, in the order in which they must be sent."""

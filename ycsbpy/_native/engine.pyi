@@ -39,7 +39,7 @@ class OperationQueue:
 
     @property
     def count(self) -> int:
-        """How many operations were added."""
+        """The number of operations added to the queue so far."""
 
     @property
     def unsupported_reason(self) -> str:
@@ -53,13 +53,17 @@ class OperationQueue:
         """The operation that was not added because the engine cannot run it."""
 
     def generate_block(self, draw: Callable[[Any, int], Any], phase: int, numbers: range, are_batches: bool) -> None:
-        """Generate operations with ``draw`` for the leading ``numbers``, for about a millisecond or up to 64 KiB.
+        """Generate the next block of operations by calling ``draw`` for each of the ``numbers``.
 
-        A batch is a list of operations. If ``draw`` raises, the exception propagates and earlier operations are kept.
+        Stops early after about a millisecond or 64 KiB. With ``are_batches``, ``draw`` returns lists of operations. If
+        ``draw`` raises, the exception propagates and earlier operations are kept.
         """
 
     def put_block(self) -> int:
-        """Hand the added operations to the engine. Return when a client began to wait for them, or 0 if none waits."""
+        """Pass the generated block of operations to the engine.
+
+        Return the time since which a client has been waiting for operations, or 0 if no client is waiting.
+        """
 
     def close(self) -> None:
         """Signal that no more operations follow, so that the clients stop after the last one."""
@@ -70,7 +74,7 @@ class OperationQueue:
 
     def free_space_fd(self) -> int: ...
     def is_used_up(self) -> bool:
-        """Return whether a client has requested an operation beyond the last one."""
+        """Return whether the queue is exhausted: a client has requested an operation beyond the last one."""
 
     def key_waits(self) -> int:
         """Return how many operations were delayed by an earlier operation on the same key."""
@@ -199,9 +203,12 @@ class Engine(PhaseEngine):
         **general: Any,
     ) -> None: ...
     def update_regions(self, response: bytes, field: int) -> tuple[int, bytes]:
-        """Add the Regions in a response from PD. ``field`` is the number of the field that has them: 4 in a
-        ``ScanRegionsResponse``, 2 in a ``BatchScanRegionsResponse``. Returns the number of Regions, and the end key of
-        the last one as PD encodes it. Raises ``ValueError`` if the response is invalid."""
+        """Update the engine's Region cache from a serialised PD response.
+
+        ``field`` is the protobuf field with the Regions: 4 in a ``ScanRegionsResponse``, 2 in a
+        ``BatchScanRegionsResponse``. Returns the number of Regions, and the last one's end key as PD encodes it. Raises
+        ``ValueError`` if the response is invalid.
+        """
 
     def set_address(self, store_id: int, address: str) -> None:
         """Set the address of a store. An empty address removes it."""
@@ -245,10 +252,10 @@ class Engine(PhaseEngine):
         commit_ts: int = 0,
         problem: str = "",
     ) -> None:
-        """Report the result of a request from ``take_lock_query`` to the engine.
+        """Report the result of resolving a lock or a transaction's outcome, as requested by ``take_lock_query``.
 
-        ``state`` is a ``LockState``, or ``None`` if resolving failed with the error ``problem``. If the request had no
-        lock, any ``state`` means that the transaction was resolved with this ``commit_ts``.
+        ``state`` is a ``LockState``, or ``None`` if resolving failed with the error ``problem``. For a transaction's
+        outcome, any ``LockState`` means success, and ``commit_ts`` is 0 if the transaction was rolled back.
         """
 
     def lost_stores(self) -> list[tuple[int, str, int, int]]:
@@ -328,10 +335,11 @@ class ServerEngine(PhaseEngine):
 
     def lost_fd(self) -> int:
         """Return a file descriptor that becomes readable when a connection is lost."""
+        """Return the slot ids of the connections that were lost since the last call."""
 
     def take_lost(self) -> list[int]: ...
     def take_unanswered(self) -> list[tuple[int, int]]:
-        """Return (ticket, socket or -1) for each connection that was closed with a request still in flight.
+        """Return (slot id, socket or -1) for each connection that was closed with a request still in flight.
 
         The caller must close the socket. A connection appears here before it appears in ``take_lost``, and also after a
         forced stop.

@@ -6,16 +6,16 @@ from ycsbpy._native.recording import Recorder
 
 @final
 class NullStores:
-    """Servers for TiKV's raw and transactional commands, alone or in batches. Each of the ``stores`` listens on a free
-    port of 127.0.0.1.
+    """Fake TiKV stores that accept raw and transactional commands. Each listens on a free port of 127.0.0.1.
 
     Every read returns ``value``. Every write succeeds, but nothing is stored. Connections are closed after
-    ``drop_after`` responses (0: never). ``delay`` is (constant, mean, probability, rare), with times in nanoseconds: it
-    delays responses to batches by the constant time, plus an exponentially distributed time with this mean, plus the
-    rare time with this probability. If there are ``workers``, they serve this many commands at the same time, and
-    others wait.
+    ``drop_after`` responses (0: never).
 
-    Raises ``OSError`` if it cannot listen.
+    ``delay`` simulates the service time of batched commands, in nanoseconds. It is (constant delay, mean of an
+    additional exponential delay, probability of a spike, length of a spike). ``workers`` limits how many commands are
+    served at the same time (0: no limit).
+
+    Raises ``OSError`` if a store cannot listen.
     """
 
     def __init__(

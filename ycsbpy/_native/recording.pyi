@@ -64,8 +64,10 @@ class LatencyCounts:
     def saturated(self) -> int: ...
 
 def add_sparse(counters: Buffer, sparse: bytes) -> None:
-    """Add a result of ``LatencyCounts.sparse`` to ``COUNTS_LEN`` unsigned 64-bit counters. The time depends only on the
-    number of counters that are not 0."""
+    """Add a histogram serialised by ``LatencyCounts.sparse`` to an array of ``COUNTS_LEN`` unsigned 64-bit counters.
+
+    The cost depends only on the number of non-empty buckets.
+    """
 
 @final
 class CoarseCounts:
@@ -129,8 +131,10 @@ class SampleQueue:
         """The header line of the CSV file."""
 
     def take(self, wait_ns: int) -> bytes | None:
-        """Take all samples as CSV lines. Waits up to ``wait_ns`` for enough of them. Returns ``None`` if the queue is
-        closed and empty."""
+        """Remove all queued samples, and return them as CSV lines.
+
+        Waits up to ``wait_ns`` for samples to accumulate. Returns ``None`` if the queue is closed and empty.
+        """
 
     def close(self) -> None:
         """Close the queue when no more samples will be recorded."""
@@ -141,8 +145,11 @@ class SampleQueue:
 
 @final
 class Recorder:
-    """Records the service times of one event loop or thread by kind and outcome of the operation, and with ``response``
-    also the response times. It has no locks: call `take` from the same thread, or while that thread is stopped."""
+    """Records the latencies of one event loop or thread, by kind of operation and outcome.
+
+    It records service times and, with ``response``, also response times. It has no locks: call `take` from the same
+    thread, or while that thread is stopped.
+    """
 
     def __init__(self, kinds: int, outcomes: int, *, response: bool, samples: SampleQueue | None = None) -> None: ...
     def record(self, kind: int, outcome: int, intended_ns: int, start_ns: int, end_ns: int) -> None:

@@ -162,7 +162,7 @@ class OperationSource:
 
     @property
     def limit(self) -> int:
-        """The exclusive upper bound of the record positions that operations can choose.
+        """The number of loaded records plus `finished_inserts`. Operations choose record positions below this bound.
 
         See ``ext/common/generators/drawing.md``, section 4.
         """
@@ -181,10 +181,12 @@ class OperationSource:
         """Return the key of a record, without the table's prefix."""
 
     def digest(self, domain: int, first: int, count: int, row: bool = False) -> int:
-        """Draw `count` operations without creating Python objects and return a 64-bit digest of all their bytes. With
-        `row`, values are encoded as rows, as in the native driver. Inserts are acknowledged immediately. Releases the
-        GIL. The sum of the digests of parts, modulo 2^64, is the digest of the whole. For the definition, see
-        ``ext/common/generators/digest.hpp``."""
+        """Generate `count` operations natively, and return a 64-bit digest of their bytes.
+
+        With `row`, values are encoded as rows, as in the native driver. Inserts are acknowledged immediately. Releases
+        the GIL. The digests of subranges add up, modulo 2^64, to the digest of the whole range. For the definition, see
+        ``ext/common/generators/digest.hpp``.
+        """
 
 @final
 class DrawSource:
@@ -309,7 +311,8 @@ class Schedule:
         """The end of the last stage; ``NEVER_NS`` for a constant rate."""
 
 STAMP_SIZE: Final[int]
-"""The size of the integrity stamp in a row, in bytes. Each row's first field must be at least this long."""
+"""The bytes of write id and checksum that ``dataintegrity=strict`` embeds in each row. The row's first field must be at
+least this long."""
 
 @final
 class StrictData:
@@ -381,10 +384,14 @@ class DispenserBase:
         """Return the time at which an operation may start, or ``None`` if it is dropped for being late."""
 
     def begin(self, now_ns: int) -> bool:
-        """Return whether an operation that was taken may begin now. If True, the caller must start it."""
+        """Count an operation as started and return True, or return False if the phase is stopped or past its deadline.
+
+        After True, the caller must start the operation.
+        """
 
     def stop(self, reason: str, now_ns: int) -> None:
-        """Let no more operations begin. Only the first reason is kept. No-op if no operation is left."""
+        """Stop the phase, so that no more operations begin. Does nothing if it is already stopped or no operation is
+        left."""
 
 def bind_driver_methods(
     table: str,
@@ -417,8 +424,8 @@ class ClientLoop:
     """The loop in which each coroutine client takes, executes and records operations.
 
     ``shared`` is the ``PhaseState``. ``not_started`` is the result of an operation that was generated but never sent. A
-    subclass provides ``_validate_result(answer)`` to convert return values of other types, and
-    ``_result_of_error(kind, error)`` to convert exceptions.
+    subclass provides ``_validate_result`` to convert return values of other types, and ``_result_of_error`` to convert
+    exceptions.
     """
 
     ended_ns: Final[int]
@@ -454,9 +461,10 @@ class CallCounters:
     events: Final[dict[str, int]]
     expected: Final[dict[str, int]]
     statements: Mapping[str, Any]
-    """The counters (``channels.Statement``) of each statement, by its text."""
+    """The ``StatementCounter`` of each SQL statement or Redis command, by its text."""
     key_calls: Final[dict[str, Any]]
-    """The counters of each key-value method: ``count``, ``failed``, ``sum_ns``, ``max_ns`` and ``places``."""
+    """The counters of each key-value method: ``count``, ``failed``, ``sum_ns``, ``max_ns`` and ``places`` (call
+    sites)."""
     def count_retried_statement(self, backoff_ns: int) -> None: ...
 
 @final
@@ -492,7 +500,7 @@ class OperationCaller:
 class RecordLoadLoop:
     """Calls a scenario's load function for each record of a non-empty batch, within the batch's transaction.
 
-    It stops early after ``blocks.most_in_transaction`` records. Awaiting it returns the number of records loaded.
+    It stops early after ``blocks.max_transaction_records`` records. Awaiting it returns the number of records loaded.
     """
 
     def __init__(self, db: DbCalls, function: object, source: DrawSource, records: range, blocks: object) -> None: ...
@@ -521,7 +529,7 @@ class DbCalls:
         """Read several keys, and return those that exist with their values."""
 
     def put(self, key: bytes, value: bytes, *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
-        """Write a key. Raw data expire after ``ttl`` seconds; the default is ``tikv.ttl``."""
+        """Write a key. On TiKV's raw API, the key expires after ``ttl`` seconds; the default is ``tikv.ttl``."""
 
     def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> Coroutine[Any, Any, None]:
         """Write several keys. With raw data, this is not atomic."""
