@@ -28,7 +28,8 @@ __all__ = ["breakdown_of", "compute_breakdowns", "stages_of_request"]
 LatencyParts = dict[str, float]
 
 _TOLERANCE = 1.25
-"""The factor by which a mean from store metrics may exceed the client's, because the two cover different periods."""
+"""The maximum plausible ratio of a store's mean latency to the client's. It is above 1 because the two are measured
+over different periods."""
 _METRICS_LAG_S = 1.2
 """The delay before TiKV's metrics include a sample. A busy thread publishes once a second; an idle one does not."""
 _OUTCOME_SUFFIXES = ["" if outcome is Outcome.OK else f"-{outcome.name}" for outcome in Outcome]
@@ -77,7 +78,8 @@ def _with_network(whole: Breakdown, all_round_trips_ns: float) -> Breakdown:
 
 
 def breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]) -> Breakdown:
-    """Return the latency breakdown of one operation type. If it is not in ``known``, its call time stays undivided."""
+    """Return the latency breakdown of one operation type from ``known``. If it is missing, build a coarse one in which
+    all database time is a single component."""
     if found := next((each for each in known if each.operation == name), None):
         return found
     whole = _compute_breakdown(name, _series(summary, name), {}, {}, _time_outside_calls(summary, name))
@@ -163,7 +165,8 @@ def _store_stages(kind: str, store: Store, used: Collection[str]) -> LatencyPart
     )
 
     def mean(timer: str) -> float:
-        """Return a timer's mean, or 0 if it exceeds the request's mean and so must include other requests."""
+        """Return the mean duration of a store stage in nanoseconds. Return 0 if the stage seems slower than the whole
+        request, because its metric then includes other request types."""
         return store.mean_ns(timer) if store.mean_ns(timer) <= _TOLERANCE * store.mean_ns(kind) else 0.0
 
     def per_call(timer: str) -> float:
@@ -181,7 +184,8 @@ def _store_stages(kind: str, store: Store, used: Collection[str]) -> LatencyPart
 
 
 def _has_fresh_metrics(store: Store, used: Collection[str]) -> bool:
-    """Return whether a store's timers are free of samples from an earlier run: no more calls timed than received."""
+    """Return whether a store's latency metrics cover only this run. If the store timed more requests than it received,
+    some samples come from an earlier run."""
     received = store.figures.get("requests", 0.0) + _METRICS_LAG_S * store.rate("requests")
     return not received or sum(map(store.count, used)) <= received + 20
 
@@ -221,11 +225,12 @@ def _scaled(parts: Mapping[str, float], factor: float) -> LatencyParts:
 
 
 def _shrink_to_fit(parts: Mapping[str, float], whole: float) -> LatencyParts:
-    """Scale the parts down so that their sum does not exceed ``whole``."""
+    """Scale latency components down proportionally, so that their sum does not exceed ``whole``."""
     return _scaled(parts, min(1.0, whole / (sum(ns for ns in parts.values() if ns > 0) or 1)))
 
 
 def _fit_to_total(parts: Mapping[str, float], whole: float, rest: str) -> LatencyParts:
-    """Make the parts add up to ``whole``: scale them down, or add the remainder to the part named ``rest``."""
+    """Make latency components add up to ``whole``: scale them down, or add the remainder to the component named by
+    ``rest``."""
     fitted = _shrink_to_fit(parts, whole)
     return fitted | {rest: fitted.get(rest, 0.0) + max(0.0, whole - sum(fitted.values()))}

@@ -35,9 +35,11 @@ _MAX_LABEL_CHARS = 40
 class CallProfile(NamedTuple):
     """The aggregated timings of one statement or command within one operation type.
 
-    ``ns`` is the statement's part of ``operation_ns``, the total time of all ``operations`` of this type. It is less
-    than the sum of the calls' durations if they overlapped. ``texts`` lists the statements of a group on numbered
-    tables, or only ``text``. Outside scenarios, a whole operation counts as one call with an empty text.
+    ``operations`` counts the operations of this type, and ``operation_ns`` is their total time. ``ns`` is the time
+    attributed to the statement, which is less than the sum of its durations if calls overlapped.
+
+    Statements that differ only in a table's number (``sbtest1``, ``sbtest2``) share a profile, and ``texts`` lists
+    them. Outside scenarios, a whole operation counts as one call with an empty text.
     """
 
     operation: str

@@ -50,7 +50,8 @@ _ROW_CODEC = RowCodec(["first"], any_names=True)
 class TikvCatalog(Catalog):
     """Manages tables and their metadata through any TiKV driver.
 
-    If the driver's scans return no keys, only the metadata entries that ``known_names`` names are found.
+    Some drivers' scans return rows without keys, so metadata entries cannot be listed. The catalog then reads only the
+    entries whose names ``known_names`` returns.
     """
 
     def __init__(
@@ -151,8 +152,8 @@ class TikvCatalog(Catalog):
         return result
 
     def _raise_on_failure(self, result: Result) -> Result:
-        """Return ``result``, or raise ``ClusterError`` if the call failed, so that it is not taken for a missing
-        record."""
+        """Return ``result``, or raise ``ClusterError`` if the call failed. A failed read must not be mistaken for a
+        missing record."""
         if result.outcome in (Outcome.OK, Outcome.NOT_FOUND):
             return result
         # An API V2 cluster accepts V1 at open if the table's name begins like TiDB's keys, so check again here.

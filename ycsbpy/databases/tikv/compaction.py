@@ -35,12 +35,13 @@ _DATA_PREFIX = b"z"
 _MIN_COMPACTION_BYTES = 10_000_000
 """The minimum table size that justifies a compaction, which also flushes the stores' memtables."""
 _TOMBSTONE_COST_BYTES = 1000
-"""The minimum size assumed for a deleted key when deciding on a compaction, because every tombstone slows down
-scans."""
+"""The minimum size that each deleted key counts for when deciding whether to compact. Tombstones slow down scans even
+if the deleted values were small."""
 _NOTIFY_AFTER_S = 1.0
 _SIGNIFICANT_SPACE_FRACTION = 0.1
 _STORE_REPORT_WAIT_S, _DISK_MEASURE_INTERVAL_S = 12, 60
-"""The time to wait for a store's report to PD (sent every 10 s), and for its next disk measurement in some versions."""
+"""The time to wait for a store's heartbeat to PD (sent every 10 s), and the interval at which some TiKV versions
+measure their disk usage."""
 
 
 async def reclaim_space(

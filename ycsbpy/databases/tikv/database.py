@@ -51,8 +51,8 @@ class TikvDatabase(Database):
         given: Driver | SyncDriver | None = None,
         settings: TikvSettings | None = None,
     ) -> None:
-        """If the ``given`` driver has TiKV settings, they override the properties, which may name another cluster or
-        none."""
+        """Resolve the TiKV settings. Those of a user-supplied driver (``given``) override the properties, which may
+        name another cluster or none."""
         super().__init__(choice, config, given)
         if given is not None and has_attribute_of_type(given, "settings", TikvSettings):
             settings = given.settings  # type: ignore[union-attr]
@@ -222,8 +222,10 @@ class TikvDatabase(Database):
 
 
 def _split_table_at_colon(config: Config) -> Config:
-    """Rewrite go-ycsb's table ``a:b`` as table ``a`` with ``b:`` before the ``keyprefix``, which gives the same
-    keys."""
+    """Return a configuration whose table name has no colon, so that a go-ycsb table such as ``a:b`` can be dropped.
+
+    The table becomes ``a``, and ``b:`` is prepended to ``keyprefix``. The stored keys are the same.
+    """
     outer, colon, inner = config.text("table").partition(":")
     if not colon:
         return config

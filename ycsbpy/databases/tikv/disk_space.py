@@ -34,8 +34,8 @@ __all__ = ["DiskWatch", "check_free_space", "watch_disks"]
 
 POLL_S = 1.0
 _SMALL_LOAD_FRACTION = 0.1
-"""The fraction of usable disk space below which a load is small. A small load may use half of that space, even on an
-almost full disk."""
+"""A load counts as small if it needs less than this fraction of the usable disk space. A small load is allowed even on
+an almost full disk, where it may use half of the usable space."""
 _LOOKAHEAD_S = 12
 """How far ahead disk usage is predicted. A store reports to PD every ten seconds."""
 _DISK_MEASURE_INTERVAL_S = 60
@@ -132,7 +132,8 @@ class DiskWatch(NullObserver):
 
 
 async def check_free_space(guard: ClusterGuard, tikv: TikvSettings) -> None:
-    """Reject the command if most stores are too full to write. If fewer are full, the others take over as leaders."""
+    """Reject the command if most stores are too full to accept writes. A minority of full stores is tolerated, because
+    leadership moves to the other stores."""
     if guard.cluster.is_embedded:
         return
     with closing(guard.directory()) as directory:

@@ -52,7 +52,8 @@ if TYPE_CHECKING:
 __all__ = ["OPEN_SECONDS", "RETRY_SECONDS", "TikvDriver"]
 
 OPEN_SECONDS = 10.0
-"""The timeout of ``open``, unless it is waiting for a leader election."""
+"""The timeout for connecting to the cluster. While waiting for a leader election, ``tikv.timeout`` applies if it is
+longer."""
 
 RETRY_SECONDS = 5.0
 """How long ``open`` retries after a transient failure."""
@@ -111,7 +112,7 @@ class TikvDriver(Driver):
     """The client library's package name, shown in the report."""
 
     def __init__(self, settings: TikvSettings, fields: Sequence[str], table: str, clock: Clock | None = None) -> None:
-        """Raises ``PropertyError`` if the table's name cannot be used in TiKV's keys."""
+        """Create an unconnected driver. Raises ``PropertyError`` if the table's name cannot be used in TiKV's keys."""
         table_prefix(table)
         self.settings = settings
         self.field_names = fields
@@ -142,7 +143,7 @@ class TikvDriver(Driver):
 
     @classmethod
     def refusals(cls, settings: TikvSettings) -> Mapping[str, str]:
-        """Map each property that this driver does not support to the reason and an alternative."""
+        """Return the settings that this driver cannot honour, as a map from property name to error message."""
         refused = {}
         if settings.keyspace != DEFAULT_KEYSPACE and settings.apiversion != "V2":
             refused["tikv.keyspace"] = "there are keyspaces only in API V2; write tikv.apiversion=V2"
@@ -165,7 +166,8 @@ class TikvDriver(Driver):
 
     @abstractmethod
     def failure(self, error: Exception) -> Failure:
-        """Convert an exception of the library, or a ``TimeoutError``, to the failure of the last attempt."""
+        """Classify a client library exception, or a ``TimeoutError``, as a ``Failure``. Only the call's last attempt is
+        described."""
 
     # -- the Driver interface
 
@@ -465,5 +467,6 @@ async def _result_of_write(call: Awaitable[None]) -> Result:
 
 
 def _results_of_failed_write(results: Sequence[Result], error: AccessError) -> list[Result]:
-    """Replace each successful result by the write's error. Records that were not written keep their results."""
+    """Return a batch's results after its write failed: each success becomes ``error``. Records that were excluded from
+    the write, such as missing ones, keep their results."""
     return [error.result._replace(row=result.row) if result.outcome is _OK else result for result in results]

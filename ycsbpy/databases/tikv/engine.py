@@ -63,8 +63,8 @@ class CallEngine:
         self._thread.start()
 
     async def close(self, *, at_once: bool = False) -> None:
-        """Stop the engine after the calls in flight, waiting briefly for background commits. ``at_once`` interrupts
-        both."""
+        """Stop the engine once the calls in flight have finished, and wait briefly for background commits. With
+        ``at_once``, do not wait for either."""
         self._caller.flush()
         self._engine.stop(at_once=at_once)
         await asyncio.to_thread(self._thread.join)

@@ -51,7 +51,7 @@ class ApplyGuarantee(enum.IntEnum):
     """How certainly an error shows that a write was not applied."""
 
     NOTHING = 0
-    """The write may have been applied, or may still be applied."""
+    """No guarantee: the write may have been applied, or may still be applied."""
     NOT_APPLIED = 1
     """The attempt was never sent, or was refused and will not be applied."""
     REQUEST_REFUSED = 2
@@ -59,7 +59,8 @@ class ApplyGuarantee(enum.IntEnum):
 
 
 class Failure(NamedTuple):
-    """The error of one attempt: a stable name, what it proves about a write, and the original message."""
+    """The error of one request attempt: a stable name, whether a write may have been applied, and the original
+    message."""
 
     name: str
     guarantee: ApplyGuarantee
@@ -67,7 +68,8 @@ class Failure(NamedTuple):
 
 
 LOST_ATTEMPT = Failure("lost", ApplyGuarantee.NOTHING, "the result of an earlier attempt is unknown")
-"""A placeholder for earlier attempts whose results are unknown."""
+"""A placeholder failure for earlier attempts of a retried request. Their results are unknown, so a write may have been
+applied."""
 
 UNREACHABLE_PD = Failure("pd_unreachable", ApplyGuarantee.NOT_APPLIED)
 """The failure of a request that was not sent, because PD did not respond to the Region or store lookup."""
@@ -124,8 +126,11 @@ log. These attempts will not take effect. Other errors with only a message (from
 callback) may have occurred later."""
 
 _NEVER_PROPOSED_MESSAGE = "region is not found"
-"""The ``region_not_found`` message for requests that were still queued when the peer was removed, usually by a merge.
-Other requests get "region N not found"."""
+"""The one ``region_not_found`` message which proves that a request was never proposed to Raft.
+
+TiKV sends it for requests that were still queued when the peer was removed, usually by a merge. Other requests get
+"region N not found".
+"""
 
 _STORE_ERRORS = _compile_patterns(
     (r"max key size exceeded|KeyTooLarge", "key_too_large"),

@@ -27,7 +27,8 @@ if TYPE_CHECKING:
 __all__ = ["OWN_CLUSTERS_ENV_VAR", "ClusterGuard"]
 
 OWN_CLUSTERS_ENV_VAR = "YCSBPY_OWN_CLUSTERS"
-"""The environment variable that lists the PD addresses of clusters to treat as the user's playgrounds."""
+"""The environment variable that lists the PD addresses of disposable clusters. These get the same relaxed safety checks
+as the user's local playgrounds."""
 
 _CHECK_TIMEOUT_S, _WARN_ONLY_TIMEOUT_S = 10.0, 1.0
 """The minimum timeout for a safety check's requests, and the timeout when the check would only warn."""
@@ -52,8 +53,8 @@ class ClusterGuard:
 
     @property
     def is_forced(self) -> bool:
-        """Whether the user gave ``--force``. A properties file does not count, as it may be meant for another
-        cluster."""
+        """Whether the user gave ``--force``. Setting ``force`` in a properties file does not count, because the file
+        may be meant for another cluster."""
         config = self.cluster.config
         return config.boolean("force") and config.rank("force") >= Rank.OPTION
 

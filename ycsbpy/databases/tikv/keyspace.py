@@ -72,7 +72,7 @@ class KeyCodec:
         return self.prefix + key
 
     def to_pd(self, key: bytes) -> bytes:
-        """Encode a store request's key for a query to PD."""
+        """Convert a key from the form that stores accept to the form that PD uses for Region boundaries."""
         return memcomparable(key) if self._is_encoded else key
 
     def from_pd(self, bound: bytes) -> bytes:

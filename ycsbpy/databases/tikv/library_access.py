@@ -159,7 +159,7 @@ class TxnAccess(AutoCommit):
         read_timestamps: bool,
         conflicts: Container[str] = CONFLICT_ERRORS,
     ) -> None:
-        """``conflicts`` names the errors after which a transaction can be retried."""
+        """Set up access to ``table``. ``conflicts`` names the errors after which a transaction can be retried."""
         super().__init__(seconds)
         self.table = _TableKeys(table)
         self.conflicts = conflicts

@@ -28,7 +28,8 @@ class LockRequestDispatcher:
     """A thread that serves one engine's lock resolution requests until the phase ends. Owns the resolver."""
 
     def __init__(self, engine: Engine, resolver: LockResolver, seconds: float) -> None:
-        """``seconds`` is the timeout for determining whether a transaction was committed."""
+        """Create the thread without starting it. ``seconds`` is the timeout for determining whether a transaction was
+        committed."""
         self._engine = engine
         self._resolver = resolver
         self._seconds = seconds

@@ -22,7 +22,8 @@ _POLL_TIMEOUT_NS = 200_000_000
 
 
 class PdLookupThread:
-    """A thread that performs the PD lookups of one native engine. Owns the directory."""
+    """A thread that looks up Regions and store addresses in PD for one native engine. Closing it also closes its
+    ``PdDirectory``."""
 
     def __init__(self, engine: Engine, directory: PdDirectory, *, needs_timestamps: bool = False) -> None:
         self._needs_timestamps = needs_timestamps

@@ -33,8 +33,8 @@ if TYPE_CHECKING:
 __all__ = ["TikvNativeDriver"]
 
 _CLIENTS_PER_STORE = 8
-"""The clients per thread and store that the engine aims for when it chooses the thread count. With fewer, batches are
-small, and an operation needs several times as much CPU."""
+"""The target number of clients per engine thread and store, used to choose the thread count. With fewer clients,
+request batches are small, and an operation needs several times as much CPU."""
 
 
 class _TikvEngineAdapter(EngineAdapter):
@@ -109,14 +109,15 @@ class TikvNativeDriver(TikvPythonDriver):
 
     @property
     def transactions(self) -> tuple[bool, bool, int] | None:
-        """The engine's settings for transactions; ``None`` for the raw API."""
+        """The transaction options for the engine, as ``(one_pc, async_commit, retries)``, or ``None`` for the raw
+        API."""
         settings = self.settings
         return (settings.one_pc, settings.async_commit, settings.txn_retries) if settings.type == "txn" else None
 
     # -- engines
 
     def new_engine(self, source: OperationSource | OperationQueue | Caller, **plan: Any) -> Engine:
-        """Create an engine for this cluster. ``plan`` has its other arguments."""
+        """Create a native engine for this cluster. Extra keyword arguments are passed to ``Engine``."""
         from ycsbpy._native.engine import Engine
 
         settings = self.settings

@@ -100,7 +100,7 @@ class PdDirectory:
     """
 
     def __init__(self, settings: TikvSettings, codec: KeyCodec | None = None, client: PdClient | None = None) -> None:
-        """If ``client`` is omitted, the directory creates and owns a ``PdClient``."""
+        """Create a directory that queries PD through ``client``, or through its own ``PdClient`` if none is given."""
         self._codec = codec or KeyCodec()
         self.client = client or PdClient(settings)
         self._owns_client = client is None
@@ -236,9 +236,11 @@ class PdDirectory:
         return [(store.id, store.address) for store, reached in zip(stores, reachable, strict=True) if not reached]
 
     def replaceable_leader(self, key: bytes, *, must_be_gone: bool) -> int:
-        """Return the store that leads a key's Region if a quorum of other voters is reachable, otherwise 0.
+        """Check whether the Region of ``key`` could elect a new leader. If so, return the current leader's store ID,
+        otherwise 0.
 
-        With ``must_be_gone``, the leader itself must also be unreachable.
+        An election needs a reachable quorum among the other voters. With ``must_be_gone``, the current leader must also
+        be unreachable.
         """
         region = self.region(key)
         if region is None:
@@ -279,8 +281,8 @@ class PdDirectory:
     # ---- changes
 
     def split_regions(self, keys: Sequence[bytes], seconds: float) -> None:
-        """Split Regions at these keys, except where a Region begins already. After ``seconds``, some splits may be
-        missing."""
+        """Split Regions at the keys that are not boundaries yet. If the timeout (``seconds``) expires, some splits may
+        be missing."""
         request = pdpb.SplitRegionsRequest(split_keys=map(self._codec.to_pd, keys), retry_limit=_SPLIT_RETRIES)
         self._call("SplitRegions", request, pdpb.SplitRegionsResponse, seconds=seconds)
 

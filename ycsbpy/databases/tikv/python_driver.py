@@ -1,5 +1,5 @@
-"""The driver in pure Python, on grpcio (``raw_calls``, ``txn``). It supports every version of CPython and every
-property.
+"""The pure Python TiKV driver, built on grpcio (``raw_client``, ``txn``). It supports every version of CPython and
+every property.
 
 An operation needs about a hundred times the CPU time of the native engine. ``tikv.driver=auto`` uses this driver if the
 native engine is not built.

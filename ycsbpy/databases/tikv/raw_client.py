@@ -39,7 +39,7 @@ class RawKvClient(RegionClient):
         ttl: int = 0,
         connections: int = 1,
     ) -> None:
-        """``connections`` is the number of connections to each store. Calls use them in turn."""
+        """Create a client that uses ``connections`` connections to each store, round-robin."""
         super().__init__(directory, codec, credentials, connections)
         self._family = column_family
         self._ttl = ttl
@@ -173,7 +173,8 @@ class RawKvClient(RegionClient):
         return pairs
 
     async def first_key(self, start: bytes, end: bytes, deadline: float, *, family: str = "") -> bytes | None:
-        """Return the first key of a range in the Region of ``start``, in one of TiKV's column families."""
+        """Return the first key of a range in the column family ``family``, or ``None``. Only the Region that contains
+        ``start`` is searched."""
         call = StoreRpc(
             "RawScan",
             kvrpcpb.RawScanResponse,
@@ -186,8 +187,8 @@ class RawKvClient(RegionClient):
         return self._ttl if ttl is None else ttl
 
     def _unpack_pairs(self, pairs: Iterable[kvrpcpb.KvPair]) -> Iterator[tuple[bytes, bytes]]:
-        """Yield the keys and values of a response. Raises ``CallFailed`` if one was unreadable, as from a damaged
-        file."""
+        """Yield the keys and values of a response. Raises ``CallFailed`` if the store could not read a pair, for
+        example from a damaged file."""
         for pair in pairs:
             if pair.HasField("error"):
                 raise CallFailed([store_failure(pair.error.abort or str(pair.error))])

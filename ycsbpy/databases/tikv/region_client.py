@@ -134,7 +134,7 @@ class RegionClient:
     def __init__(
         self, directory: PdDirectory, codec: KeyCodec, credentials: grpc.ChannelCredentials | None, connections: int = 1
     ) -> None:
-        """``connections`` is the number of connections to each store. Calls use them in turn."""
+        """Create a client that uses ``connections`` connections to each store, round-robin."""
         self.codec = codec
         self.response_count = 0
         """The number of calls that got a response."""
@@ -188,7 +188,8 @@ class RegionClient:
                 await run_groups(group[:cut], group[cut:])
 
         async def run_groups(*groups: Sequence[bytes]) -> None:
-            """Wait for all groups, even if one fails, so that no write is still running when this raises."""
+            """Send the groups of keys concurrently. Errors are raised only after all groups have finished, so that no
+            write is still running."""
             for ended in await asyncio.gather(*map(call_group, groups), return_exceptions=True):
                 if ended is not None:
                     raise ended

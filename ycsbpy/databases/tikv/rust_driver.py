@@ -217,7 +217,8 @@ class TikvClientDriver(TikvDriver):
     async def scan_again(
         self, client: Any, start: bytes, end: bytes, count: int, deadline: float, *, keys_only: bool
     ) -> list[Pair]:
-        """Repeat a scan with ycsbpy's Python client, and make tikv-client refresh its stale route."""
+        """Redo a scan with ycsbpy's Python client, because tikv-client may have skipped rows. Also make tikv-client
+        refresh its cached Region route."""
         if self._scanner is None:
             self._scanner = new_calls(self.settings, KeyCodec())
         repeated, _ = await asyncio.gather(
@@ -393,7 +394,7 @@ class _Transaction:
 
 
 def _roll_back_later(beginning: asyncio.Future[Any]) -> None:
-    """Roll back a transaction that began after its operation had ended."""
+    """Roll back a transaction whose ``begin`` completed after the caller had timed out or was cancelled."""
     if not beginning.cancelled() and beginning.exception() is None:
         beginning.get_loop().create_task(beginning.result().rollback())
 
@@ -407,8 +408,8 @@ def text_failure(text: str) -> Failure:
 
 
 def _region_error(text: str) -> Failure:
-    """Parse Rust's debug output of ``errorpb.Error``. For kinds of errors that are newer than the client, it contains
-    only the message."""
+    """Parse Rust's debug output of an ``errorpb.Error`` into a ``Failure``. If tikv-client does not know the kind of
+    error, the output contains only the message."""
     message = _QUOTED.search(text)
     kind = _REGION_ERROR.search(_QUOTED.sub("", text))
     return region_failure(kind[1] if kind else "", message[0][1:-1] if message else "")

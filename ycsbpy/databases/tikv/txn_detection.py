@@ -36,7 +36,8 @@ __all__ = ["TxnDataEvidence", "detect_txn_data"]
 _SEARCH_BUDGET_S = 0.7
 _FIRST_PAGE_REGIONS, _PAGE_REGIONS, _MAX_PREFIX_JUMPS = 1024, 8, 24
 _PREFIX_LENGTHS = (1, 8)
-"""The prefix lengths for sampling Regions. Each pass skips the Regions that share a key prefix of this length."""
+"""The key prefix lengths for sampling a large cluster's Regions, one pass per length. A pass jumps from each distinct
+prefix to the next, skipping the Regions in between."""
 _MAX_OPTIONAL_SCANS, _MAX_CONCURRENT_SCANS = 128, 16
 _MIN_SCANS = 8
 """The number of Regions that are scanned even after the time budget is spent, because this machine may be busy."""
@@ -201,7 +202,10 @@ def _may_hold_txn_data(region: Bounds) -> bool:
 
 
 def _proves_txn_data(bound: bytes) -> bool:
-    """Return whether a Region boundary alone proves transactional data, because no dropped table can have left it."""
+    """Return whether a Region boundary by itself proves that the cluster has transactional data.
+
+    A boundary of the form ``TABLE:…`` does not, because it may be left over from a dropped benchmark table.
+    """
     key = _decode_key(bound) or b""
     return _is_split_by_transactions(bound) and (
         _TIDB_KEY_PATTERN.match(key) is not None or _TABLE_KEY_PATTERN.match(key) is None

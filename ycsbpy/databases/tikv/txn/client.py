@@ -43,14 +43,15 @@ class TxnClient:
         options: CommitOptions | None = None,
         connections: int = 1,
     ) -> None:
-        """``client`` provides timestamps. ``close`` closes ``directory``, but leaves ``client`` open."""
+        """Create a transactional client that gets timestamps from the PD ``client``. ``close`` closes ``directory``,
+        but leaves ``client`` open."""
         self.regions = RegionClient(directory, codec, credentials, connections)
         self.timestamps = TsoClient(client, credentials)
         self.locks = LockManager(self.regions, self.timestamps)
         self._options = options or CommitOptions()
 
     async def close(self) -> None:
-        """Close all connections, after the last locks were removed."""
+        """Wait for background lock cleanup, then close all connections."""
         await self.locks.close()
         await self.timestamps.close()
         await self.regions.close()
@@ -145,7 +146,8 @@ class Transaction:
         self._write_buffer.update(values)
 
     async def commit(self) -> None:
-        """Commit all writes atomically. If ``CallFailed`` contains an inconclusive failure, the outcome is unknown."""
+        """Commit all writes atomically, or raise ``CallFailed``. If one of its failures has ``ApplyGuarantee.NOTHING``,
+        the transaction may still have been committed."""
         held = self._pessimistic_locks
         if not self._writes and not (held and held.keys):
             return

@@ -131,8 +131,8 @@ class LockManager:
         return status.commit_ts
 
     def roll_back(self, start_ts: int, keys: Iterable[bytes]) -> None:
-        """Roll back one of this client's transactions in the background, so that delayed requests cannot lock the
-        keys."""
+        """Roll back one of this client's transactions in the background. The rollback records also stop delayed
+        requests from locking the keys later."""
 
         async def roll_back(group: Sequence[bytes]) -> None:
             def request() -> kvrpcpb.BatchRollbackRequest:

@@ -1,7 +1,6 @@
-"""Timestamps from PD's ``Tso`` stream. One request serves all callers that wait.
+"""Fetches timestamps from PD's timestamp oracle (TSO). Concurrent callers are batched into one request.
 
-A timestamp has 46 bits for milliseconds since 1970 and 18 bits for a counter. PD never gives out one that is smaller
-than an earlier one.
+A timestamp has 46 bits for milliseconds since 1970 and 18 bits for a counter. Timestamps never decrease.
 """
 
 from __future__ import annotations
