@@ -67,7 +67,7 @@ class _RecordLoader(StepExecutor):
             step, function, IdempotentTable.from_table(table, lambda _: False), seed, Phase.LOAD
         )
         self.in_doubt: dict[int, Result] = {}
-        """The result of each record's first attempt with an unknown outcome."""
+        """The records whose write had an unknown outcome: maps each record number to the first such result."""
         self.non_idempotent: set[int] = set()
 
     def load(self, operation: Operation) -> Awaitable[Result]:
@@ -82,8 +82,10 @@ class _RecordLoader(StepExecutor):
 
 
 class ScenarioLoad(ScenarioWorkload):
-    """The workload that runs a scenario's load steps. An operation's number is that of its first record within its
-    step."""
+    """The workload that runs a scenario's load steps.
+
+    ``Operation.number`` is the first record that the operation writes, counted from the start of its load step.
+    """
 
     _log: LoadLog | None = None
     _is_idempotent: Callable[[object], bool] | None = None
@@ -159,8 +161,11 @@ class ScenarioLoad(ScenarioWorkload):
             self.order.record_completion(task.kind, is_ok=not result.outcome)
 
     def _ycsbpy_is_safe_to_retry(self, operation: Operation, result: Result) -> bool:
-        """Whether a failed load operation may be retried. After an unknown outcome, a batch needs the batch log, and a
-        single record must be idempotent."""
+        """Whether a failed load operation can be retried without writing records twice.
+
+        After an unknown outcome, a batch is retried only if there is a log of committed batches, which shows what was
+        written. A single record is retried only if its writes are idempotent.
+        """
         if (loader := self._record_loaders.get(operation.kind)) is None:
             return self._can_roll_back and (self._log is not None or result.outcome is Outcome.FAILED)
         if result.outcome is Outcome.UNKNOWN:
@@ -173,7 +178,8 @@ class ScenarioLoad(ScenarioWorkload):
             await self.compact_log()
 
     async def compact_log(self) -> None:
-        """Let the first load generator merge the entries of the batch log. The log stays correct if that fails."""
+        """Merge adjacent record ranges in the log of committed batches. Only shard 0 does this, and a failure is
+        harmless."""
         if self._log is not None and self._shard.index == 0:
             with suppress(ClusterError, TimeoutError):
                 async with asyncio.timeout(_COMPACTION_TIMEOUT_S):
@@ -196,15 +202,18 @@ class ScenarioLoad(ScenarioWorkload):
         )
 
     def _contiguous_successes(self) -> int:
-        """Count this shard's operations that have succeeded without a gap, in key order."""
+        """Count this shard's successful operations up to the first failed or unfinished one, in key order."""
         return self._shard.local_count(self._key_order_progress(self._first_unfinished()))
 
     def _first_unfinished(self) -> int:
         return int(min(*self._in_flight.values(), self._next_operation, self._first_failed))
 
     def _key_order_progress(self, operations: int) -> int:
-        """Round the progress down to the start of a step that loads out of key order, because only the batch log
-        records its gaps."""
+        """Return how many of the first ``operations`` load operations can be checkpointed as complete in key order.
+
+        A step that sends its batches out of key order counts only once it has finished. Until then, only the log of
+        committed batches shows its progress.
+        """
         striped = (task.operations for task in self._tasks if task.order is not None)
         return next((numbers.start for numbers in striped if operations in numbers), operations)
 
@@ -224,7 +233,7 @@ class ScenarioLoad(ScenarioWorkload):
         return await super()._ycsbpy_connect(driver, phase, clients)
 
     async def _prepare_batches(self, scenario_tables: ScenarioTableManager) -> None:
-        """Read the batch log, and choose the order of the batches."""
+        """Read the log of already committed batches, and choose the order in which to send the batches."""
         self._can_roll_back = not await scenario_tables.why_not_durable(self.tables)
         if not self.config.boolean("ignoremanifest"):
             self._log = await scenario_tables.load_log(self.table)

@@ -20,8 +20,11 @@ if TYPE_CHECKING:
 __all__ = ["LoadConfig"]
 
 _CLIENTS_WITH_FULL_BATCHES = 16
-"""Above this many clients, batches shrink to as little as a tenth of their declared size. Otherwise the rows in flight
-would take gigabytes, and the batches would time out."""
+"""The highest client count at which a load uses the scenario's declared batch sizes.
+
+With more clients, batches shrink to as little as a tenth. Otherwise the rows in flight would take gigabytes, and the
+batches would time out.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -77,8 +80,8 @@ class LoadConfig(ConfigWithWorkload):
     def batch_size_of(self, numbered: NumberedStep) -> int:
         """Return a load step's batch size.
 
-        An explicit ``batch.size`` applies to every step. The default applies to the step with the largest batches, and
-        the others are scaled in proportion.
+        If the user set ``batch.size``, every step uses that size. Otherwise the default ``batch.size`` applies to the
+        step with the largest batches, and the other steps are scaled in proportion.
         """
         size = self.integer("batch.size")
         if self.has_explicit_batch_size():
@@ -92,8 +95,11 @@ class LoadConfig(ConfigWithWorkload):
         return self._declared_batch_sizes().get(numbered.step.name) or batch_size_for(len(numbered.numbers))
 
     def _declared_batch_sizes(self) -> Mapping[str, int]:
-        """Return the scenario's declared batch sizes. A partial load ignores them, because all releases must split a
-        load identically."""
+        """Return the batch size that the scenario declares for each load step.
+
+        Empty for a sharded or otherwise partial load, which must divide the records into the same batches as earlier
+        releases.
+        """
         return {} if self.partial_load_property() else self.scenario._traits.batch_sizes  # noqa: SLF001  ours
 
     @property
@@ -122,9 +128,10 @@ class LoadConfig(ConfigWithWorkload):
         return steps[-1].numbers.stop + int(self.has_after_load)
 
     def check_load(self) -> None:
-        """Raise ``UsageError`` if the load is empty, or if the user split a load whose steps must run in sequence.
+        """Raise ``UsageError`` if there is nothing to load, or if a load with sequential steps is split over several
+        commands.
 
-        Only workers can wait for each other between steps.
+        Separate commands, as with ``--shard``, cannot wait for each other between steps; ``--workers`` can.
         """
         if self.integer("recordcount") and not self._total_load_count():
             raise UsageError("each load step has the count 0, so there is nothing to load")

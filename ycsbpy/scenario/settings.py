@@ -27,8 +27,8 @@ class CallSettings(NamedTuple):
     """The transaction, retry and timeout settings for a scenario's calls on one database."""
 
     is_raw: bool
-    """Whether a transaction's calls run individually, without atomicity. Only pure key-value databases have this
-    mode."""
+    """Whether the database is used in raw (non-transactional) mode, where a transaction's calls run one by one. Only
+    pure key-value databases have this mode."""
     pessimistic: bool
     retries: int
     timeout_s: float

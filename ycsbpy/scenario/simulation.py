@@ -176,7 +176,8 @@ class _RecordingAccess:
     check_command: CommandCheck | None
     locks: bool = False
     is_batch: bool = False
-    """Whether this simulates the transaction of a load's batch. ``Db`` detects that by the ``end_record`` attribute."""
+    """Whether the simulated calls belong to a batch of a load. If so, this object exposes ``end_record``, by which
+    ``Db`` recognises a batch's transaction."""
 
     def begin(self, *, pessimistic: bool) -> _RecordingAccess:
         self.calls.append(RecordedCall("begin", (), {"pessimistic": pessimistic}))

@@ -1,8 +1,8 @@
-"""Collects the statements of a scenario's functions from their source code.
+"""Finds the SQL statements of a scenario's functions by reading their source code.
 
-The functions are not called, because a schema may do anything, such as start a migration tool. So the result is an
-estimate. It has the literals of a function, and follows its names to constants, to helper functions in the same folder,
-and to files of SQL or JSON.
+The functions are not called, because a schema function can have any side effect, such as starting a migration tool. The
+result is therefore approximate. It has each function's literals, plus those of the constants, helper functions in the
+same folder, and SQL or JSON files that the function refers to.
 """
 
 from __future__ import annotations
@@ -31,8 +31,8 @@ _FILE_NAME_PATTERN = re.compile(r"[^\n\0]{1,250}\.(sql|ddl|json|lua)")
 _MAX_FILE_BYTES = 16 << 20
 _STATEMENT_PATTERN = re.compile(r"\b(create|alter|rename|insert|replace|update|delete)|\.sql\b", re.IGNORECASE)
 _TOKEN_OR_COMMENT = re.compile(r"(?:--|#\s|\\(?:un)?restrict)[^\n]*|/\*(?![MT]?!).*?\*/|('[^']*'|\w+|\S)", re.DOTALL)
-"""Matches an SQL token (captured), or a comment or pg_dump's random key (not captured). ``/*! … */`` is code in
-MySQL."""
+"""Splits SQL into tokens, which it captures. Comments and pg_dump's ``restrict`` lines, which hold a random key, match
+without a capture. ``/*! … */`` is not a comment, because MySQL executes it."""
 
 
 def collect_literals(steps: Iterable[Step]) -> list[str]:
@@ -76,8 +76,10 @@ class _LiteralCollector:
                 yield from (text for item in value for text in self.visit_value(item))
 
     def _read_files(self, path: Path) -> Iterator[str]:
-        """Yield the contents of the files that match a path or glob. Falls back to subfolders, because the code may
-        join a folder to the name."""
+        """Yield the contents of the SQL, JSON or Lua files that match a path or glob.
+
+        If none match, subfolders are searched too, because the scenario may prepend a folder at run time.
+        """
         if not _FILE_NAME_PATTERN.fullmatch(path.name):
             return
         with suppress(OSError, ValueError):
@@ -123,8 +125,10 @@ class _LiteralCollector:
             yield from self._visit_node(child, variables)
 
     def _visit_variable(self, name: str, value: object) -> list[str]:
-        """Return a variable's literals if it is a constant, a function or a statement. Other variables may be state,
-        such as a counter."""
+        """Return the literals in a variable, if it has an upper-case name, is callable, or contains an SQL statement.
+
+        Other variables are skipped, because they may hold changing state such as a counter.
+        """
         texts = list(self.visit_value(value))
         if name.isupper() or callable(value) or any(map(_STATEMENT_PATTERN.search, texts)):
             return texts

@@ -29,7 +29,8 @@ ROW_COUNT_ONLY_SCENARIOS = (BUILTIN_IDENTITIES["oltp"], BUILTIN_IDENTITIES["tpcb
 """The built-in scenarios that only count result rows, so that column values need not be converted to Python objects."""
 
 _CALLS_PER_STATEMENT = 40
-"""Statement discovery ends after this many calls per known statement without finding a new one."""
+"""The search for a scenario's SQL statements ends once the calls since the last new statement reach this multiple of
+the number of statements found."""
 _MAX_CALLS, _MAX_STATEMENTS = 100_000, 20_000
 """Hard limits for statement discovery: consecutive calls without a new statement, and statements found."""
 _FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
@@ -38,8 +39,8 @@ _FAKE_COLUMN_VALUES: dict[str, tuple[object, ...]] = {
     "SUM(ol_amount)": (Decimal("1.00"),),
     **{f"s_dist_{district:02}": ("text",) for district in range(1, 11)},
 }
-"""Fake values for the ``tpcc`` columns that determine a later statement or a parameter's type. All other columns get
-1."""
+"""Values for the made-up result rows with which ``tpcc``'s statements are discovered. These columns decide which
+statement or parameter type comes next; all other columns get 1."""
 
 
 async def find_statements(operations: Iterable[Function]) -> list[ExampleStatement]:
@@ -85,7 +86,8 @@ class _RecordingDb:
         return rows
 
     def _make_rows(self, query: str, keys: object) -> list[tuple[object, ...]]:
-        """Make up the result of a query: one row, or for a list of keys, one row per key that starts with that key."""
+        """Return fake result rows for a query: one row, or one per key if ``keys`` is a list, with the key in its first
+        columns."""
         columns = query.removeprefix("SELECT").partition("FROM")[0].split(",")
         row = tuple(self._draw.choice(_FAKE_COLUMN_VALUES.get(column.strip(), (1,))) for column in columns)
         if not isinstance(keys, list):

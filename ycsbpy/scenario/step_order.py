@@ -20,6 +20,8 @@ __all__ = ["StepOrder"]
 
 
 class StepOrder(KeyOrder):
+    """A barrier that holds back the operations of each load step until the job starts that step."""
+
     def __init__(self, operations: Mapping[int, int]) -> None:
         """Start with all steps blocked. ``operations`` is this shard's operation count per step, keyed by operation
         kind."""

@@ -33,7 +33,8 @@ __all__ = [
 
 
 def external_tables_parameter(scenario: Scenario, config: Config) -> str:
-    """Return the parameter with which the user has chosen another tool's tables; empty for the scenario's own."""
+    """Return the name of the parameter that points the scenario at tables created by another tool, such as sysbench.
+    Return an empty string if no such parameter is set."""
     return next((name for name in scenario._traits.external if not config.is_default(name)), "")
 
 
@@ -45,7 +46,8 @@ def advice_on_tables(scenario: Scenario) -> str:
 
 
 def for_each_arguments(step: Step, scenario: Scenario, config: Config) -> Sequence[tuple[object, ...]]:
-    """Return the arguments after ``db`` for each call of an ``after_load`` function."""
+    """Return one argument tuple per call of an ``after_load`` hook: ``(item,)`` for each ``for_each`` item, or a single
+    empty tuple."""
     if step._for_each is None:
         return [()]
     return [(item,) for item in cast("Iterable[object]", call_sync_step(step._for_each, scenario, config))]
@@ -64,8 +66,11 @@ def key_ranges(config: LoadConfig) -> Mapping[str, Sequence[int]]:
 
 
 def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
-    """Return the scenario without ``after_load`` hooks that have no items, and without its load if it uses another
-    tool's tables."""
+    """Return the scenario without the steps that this configuration does not need.
+
+    An ``after_load`` hook is removed if its ``for_each`` yields nothing. The schema and the load are removed if another
+    tool created the tables.
+    """
     if external_tables_parameter(scenario, config):
         scenario = copy(scenario)
         scenario.schema_steps, scenario._load_steps, scenario._after_load_steps = {}, {}, {}
@@ -79,8 +84,11 @@ def without_unused_steps(scenario: Scenario, config: Config) -> Scenario:
 
 
 def for_partial_load(config: LoadConfig) -> Config:
-    """Apply the scenario's ``partial_load`` parameter values if the user split a load whose stages must run in
-    sequence."""
+    """Adjust the parameters of a load that is split over several commands, for example with ``--shard``.
+
+    Such commands cannot wait for each other, so the scenario's ``partial_load`` values are applied, with which no
+    ``after_load`` hook is needed.
+    """
     if not config.partial_load_property() or not config.has_sequential_steps or config.is_resumed_load():
         return config
     declared = config.scenario._traits.partial_load
@@ -93,8 +101,10 @@ def for_partial_load(config: LoadConfig) -> Config:
 
 
 def partial_load_parameters(config: Config) -> list[str]:
-    """Return the parameters that ``for_partial_load`` has set. They need not match those of an existing table, because
-    their values work with every completely loaded table."""
+    """Return the parameters that were set automatically because the load is split over several commands.
+
+    They need not match an existing table's manifest, because their values work with any fully loaded table.
+    """
     return [name for name in config.settings if config.origin(name) is Origin.PARTIAL_LOAD]
 
 

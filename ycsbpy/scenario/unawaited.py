@@ -70,7 +70,8 @@ def _lines_without_await(definition: _Definition) -> Iterator[int]:
 
 
 def _consumes_coroutine(function: ast.expr, awaited: set[str]) -> bool:
-    """Whether a called function takes over a coroutine: it creates a task, or adds to a list that is awaited."""
+    """Whether a coroutine passed to ``function`` gets run: the function creates a task, or adds it to a list that is
+    awaited."""
     makes_task = isinstance(function, ast.Attribute) and function.attr in ("create_task", "ensure_future", "gather")
     return makes_task or bool(_referenced_names(function) & awaited)
 

@@ -20,7 +20,8 @@ _WORKERS_HELP = "How many worker processes run the scenario if --workers is not 
 
 
 class _WorkersProperty(Property):
-    """Distinguishes this property from a parameter or a driver's property of the same name."""
+    """A marker type for the built-in ``workers`` property, to tell it from a scenario parameter or driver property of
+    that name."""
 
     __slots__ = ()
 

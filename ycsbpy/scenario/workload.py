@@ -134,8 +134,8 @@ class ScenarioWorkload(OperationChooser, Workload):
         return table.has_sessions
 
     async def _check_table_name_resolution(self, driver: DriverBase, clients: SessionFactory) -> None:
-        """Raise ``UsageError`` if an ``on_connect`` hook makes table names resolve to other tables than the load
-        creates."""
+        """Raise ``UsageError`` if an ``on_connect`` hook redirects table names away from the loaded tables, for example
+        by changing the search path."""
         scenario_tables, has_set_up = capabilities_of(driver).scenario_tables, bool(self.scenario._connect_steps)  # noqa: SLF001  ours
         if (
             scenario_tables is None
@@ -165,8 +165,10 @@ class ScenarioWorkload(OperationChooser, Workload):
             bind_parameters(step, self.scenario, self.config)
 
     def check_load_calls(self) -> None:
-        """Raise ``NotSupportedError`` if a simulated start of the load uses an API that the database lacks. Checks only
-        scenario files."""
+        """Dry-run the start of the load, and raise ``NotSupportedError`` if it uses an API that the database lacks.
+
+        Scenarios that were not read from a file are not checked.
+        """
         if self.script is None:
             return
         dry_run = DryRun(self._sampling_copy, self.config, self.seed, self._supported_apis, self._check_command)
@@ -223,10 +225,11 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     @cached_property
     def _sampling_copy(self) -> Scenario:
-        """A separate copy of the scenario for sampling its load, because a load step may have state, such as an open
-        file.
+        """A fresh import of the scenario for simulating its load, so that the simulation does not disturb state such as
+        an open file.
 
-        A scenario object cannot be copied, so it is sampled only if the user requests pre-splitting.
+        A scenario that has no file cannot be imported again and is returned itself. It is therefore simulated only for
+        ``--pre-split``.
         """
         return self.config.adapt_scenario(self.script.load_fresh_copy()) if self.script else self.scenario
 

@@ -36,7 +36,7 @@ class Workload(ABC):
 
     table: str = "usertable"
     warnings: tuple[str, ...] = ()
-    """One line for each setting that works but is probably not intended."""
+    """Warning messages about settings that are valid but probably unintended."""
     batches: bool = False
     """Whether ``draw_as`` is implemented, which ``batch.size`` needs."""
     checks: bool = False
@@ -50,8 +50,8 @@ class Workload(ABC):
     """Whether every record that a run requests must exist, unless records expire. If so, a run with many misses
     fails."""
     needs_load: bool = False
-    """Whether to reject a run on a table that was never loaded. Set this if missing keys would not reveal the
-    problem."""
+    """Whether to reject a run on a table that was never loaded. Set this if the run's operations would appear to
+    succeed on an empty table."""
     absent_share: float = 0.0
     """The fraction of reads that deliberately request a nonexistent key (see ``asks_for_absent``).
 
@@ -122,7 +122,8 @@ class Workload(ABC):
         return False
 
     def for_thread(self) -> Self:
-        """Return a workload for another thread that shares the inserted keys. A thread-safe one returns itself."""
+        """Return an instance for use on another thread. It must share this workload's record of inserted keys. A
+        thread-safe workload returns itself."""
         return self
 
     def operation_names(self, phase: Phase) -> Sequence[str]:

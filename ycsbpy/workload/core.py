@@ -30,8 +30,8 @@ _LOAD, _INSERT, _OK = Phase.LOAD, OpKind.INSERT, Outcome.OK
 _WRITER_BITS = 32
 _READ_ABSENT = "READ_ABSENT"
 _METHODS_BYPASSED_BY_ENGINE = ("draw", "draw_as", "completed", "check", "for_thread", "own_calls")
-"""The methods that the native engine bypasses. If a subclass overrides one, the settings no longer describe the
-workload."""
+"""The methods that the native engine never calls. If a subclass overrides one, the engine cannot generate its
+operations from the settings."""
 _SAMPLE_KEYS = 100_000
 _SAMPLE_ROWS = 1000
 _SAMPLE_BYTES = 1 << 24
@@ -79,8 +79,8 @@ class CoreWorkload(Workload):
         self._ycsbpy_results = InsertTracker(self._source, self._ycsbpy_numbering)
 
     def _ycsbpy_copy(self, seed: int, first_insert: int) -> Self:
-        """Return a copy that generates operations from the start, and shares this workload's record of insert
-        results."""
+        """Return a copy with the given seed and first record number to insert. The copy shares this workload's
+        ``InsertTracker``."""
         other, skipped = copy(self), self._ycsbpy_skipped_records
         arguments = self.settings.source_arguments()
         arguments["insertcount"] -= skipped.size
@@ -199,7 +199,7 @@ def initial_records(workload: CoreWorkload) -> range:
 
 
 def next_to_delete(workload: CoreWorkload) -> int:
-    """Return the number of the record that the next delete removes, according to the workload's newest copy."""
+    """Return the number of the record that the next delete removes, which is the oldest remaining record."""
     return insert_tracker(workload).source.oldest
 
 
@@ -215,8 +215,10 @@ def known_gaps(workload: Workload) -> RecordGaps:
 
 
 def reset_insert_tracking(workload: CoreWorkload, gaps: RecordGaps, end: int) -> None:
-    """Reset a workload's insert tracking to the table's stored state: its possibly missing records, and ``end``, one
-    past the last acknowledged record."""
+    """Reset a workload's insert tracking to the state in the table's metadata.
+
+    ``gaps`` are the records that may be missing, and ``end`` is one past the highest acknowledged record number.
+    """
     insert_tracker(workload).restart(workload.source, workload._ycsbpy_numbering, gaps, end)  # noqa: SLF001
 
 

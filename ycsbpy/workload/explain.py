@@ -22,7 +22,8 @@ SAMPLE_OPERATIONS = 10_000
 HOT_KEY_COUNT = 10
 MIB = 1 << 20
 _MAX_SAMPLE_BYTES, _FIELD_OVERHEAD_BYTES = 2048 * MIB, 500
-"""The byte budget that shrinks the sample when records are large, and the per-field overhead that counts against it."""
+"""The limit on the total size of the sampled records, and the memory overhead assumed per field. Large records get a
+smaller sample."""
 REGION_MIB = 256
 """TiKV's default ``coprocessor.region-split-size`` since version 8.3, in MiB."""
 OLD_TIKV_REGION_MIB = 96

@@ -48,7 +48,7 @@ class InsertTracker:
     def _start(self, source: OperationSource, numbering: InsertNumbering) -> None:
         self.source, self.numbering = source, numbering
         self.settled = 0
-        """The number of leading inserts from ``source`` whose results are known."""
+        """The number of inserts from ``source`` that have finished, counted up to the first one still in flight."""
         self._settled_records = range(0)
         """The range of record numbers spanned by the inserts whose results are known."""
         self._failed = RecordGaps()
@@ -82,8 +82,10 @@ class InsertTracker:
         )
 
     def mark_unsent_before(self, end: int) -> None:
-        """Mark this shard's unsent inserts below ``end`` as missing, because it has stopped while other shards reached
-        ``end``."""
+        """Mark the records below ``end`` that this shard never inserted as missing.
+
+        Shards stop at different points, so a slower shard leaves holes below the highest record of the others.
+        """
         self.update()
         first = self.source.inserted
         unsent = self.source.records_of_inserts(first, first + max(0, end - self.record_number(first)))
@@ -96,11 +98,13 @@ class InsertTracker:
         return self.source.records_of_inserts(insert, insert + 1)[0].start
 
     def without_rewritten(self, gaps: RecordGaps) -> RecordGaps:
-        """Remove from older gaps the records that the current source has tried to insert again."""
+        """Return ``gaps`` without the records that have since been inserted again, whatever the outcome of those
+        inserts."""
         return gaps.without(self._settled_records)
 
     def current_job_gaps(self) -> RecordGaps:
-        """Return the records whose inserts in this job ended unacknowledged, as of the last ``update``."""
+        """Return the ranges of records whose inserts failed or had an unknown outcome in this job, as of the last
+        ``update``."""
         return self.without_rewritten(self._previous_source_gaps) | self._failed
 
     def all_gaps(self) -> RecordGaps:

@@ -94,8 +94,8 @@ class KeyOrderSlot:
         await begun.wait()
 
     def block(self, stopped: threading.Event) -> None:
-        """Block the thread until earlier operations on the same key have finished, or until ``stopped`` is set, since
-        they may hang."""
+        """Block the thread until earlier operations on the same key have finished. Setting ``stopped`` ends the wait,
+        in case an earlier operation hangs."""
         self._add_waiter((begun := threading.Event()).set)
         while self.must_wait and not stopped.is_set():
             begun.wait(_POLL_INTERVAL_S)

@@ -50,7 +50,8 @@ _METHOD_RETURN_TYPES: Mapping[str, tuple[tuple[Phase, ...], Any]] = {
     "operation_names": ((Phase.RUN,), Collection),
     "load_bytes": ((), Real),
 }
-"""The ``Workload`` methods that every job calls, each with test arguments and its expected return type."""
+"""Trial arguments and the expected return type for each ``Workload`` method that every job calls. A plugin's method
+that returns another type is a name collision, not an override."""
 _COPY_METHODS = ("for_thread", "with_seed", "with_inserts_from")
 _WORKLOAD_MEMBERS = {name for name in vars(Workload) if not name.startswith("_")} - {"from_config"}
 

@@ -25,7 +25,8 @@ SCATTER_TIMEOUT_S = 60.0
 DEFAULT_STORE_COUNT = 3
 """The store count to assume when the cluster cannot be queried."""
 _MIN_REGIONS_PER_STORE = 4
-"""The minimum number of Regions per store. With several each, a difference of one hardly matters."""
+"""The minimum number of Regions per store when pre-splitting, so that one Region more or less barely unbalances a
+store."""
 
 
 def check_load_keys(workload: Workload) -> None:
@@ -35,7 +36,8 @@ def check_load_keys(workload: Workload) -> None:
 
 
 def suggested_regions(workload: Workload, stores: int) -> int:
-    """Return the number of Regions that the records would fill anyway, but at least a few for each store."""
+    """Return how many Regions to pre-split a table into: as many as its data would fill, but at least a few per
+    store."""
     return regions_for_size(workload.load_bytes(), stores)
 
 

@@ -61,10 +61,10 @@ class ConfigWithWorkload(Config, ABC):
 
     @abstractmethod
     def parameter_roles(self) -> Mapping[str, list[str]]:
-        """Return the ``load_parameters``, which determine the records, and the ``unused_parameters``, which cannot
-        affect a run.
+        """Classify the workload's parameters, so that reports can show which runs are comparable.
 
-        Reports store both, so that only comparable runs are ranked.
+        The key ``load_parameters`` lists those that determine the loaded records, and ``unused_parameters`` those that
+        cannot affect this run.
         """
 
     @abstractmethod

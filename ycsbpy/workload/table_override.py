@@ -40,8 +40,10 @@ _workloads_in_use: dict[int, _WorkloadInUse] = {}
 
 
 def instantiate_workload(workload_class: type[Workload], config: Config, seed: int) -> Workload:
-    """Instantiate a workload class with the configured table, unless its ``from_config`` already derives a table from
-    that name."""
+    """Instantiate a workload class and set its table to the configured one.
+
+    The table is left alone if the class's ``from_config`` already derives it from the ``table`` property.
+    """
     workload = workload_class.from_config(config, seed)
     table = _effective_table(workload.table, config)
     if table != workload.table and not _derives_table_from_config(workload_class, workload.table, config, seed):
@@ -82,8 +84,10 @@ def copy_table_override(original: Workload, copy: Workload) -> Workload:
 
 
 def with_default_table(config: Config, table: str, origin: str) -> Config:
-    """Return the configuration with ``table`` as the default. It overrides a workload's declared table only if the user
-    set a table explicitly."""
+    """Return the configuration with its ``table`` property set to ``table``.
+
+    A workload that declares its own table keeps that table, unless the user had set one explicitly.
+    """
     changed = config.with_value("table", table, origin)
     if _is_table_explicit(config):
         return changed

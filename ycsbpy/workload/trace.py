@@ -52,9 +52,9 @@ def generate_trace_lines(
     """Yield operations ``first`` to ``first + count - 1`` of a phase as trace lines. ``due_ns`` gives their due times,
     if the phase has a schedule.
 
-    Inserts get their keys in order. So if the workload inserts records, all earlier operations are generated too, and
-    the workload cannot be used again. Raises ``UsageError`` if that would take minutes, for records of
-    ``record_bytes``.
+    An insert's key depends on all earlier inserts. If the workload inserts records, the operations before ``first`` are
+    therefore generated too, and the workload cannot be used again. Raises ``UsageError`` if generating them would take
+    minutes, as estimated from ``record_bytes``.
     """
     names = workload.operation_names(phase)
     inserts = phase != Phase.LOAD and (OpKind.INSERT.name in names or OpKind.BATCH_INSERT.name in names)
@@ -74,10 +74,10 @@ def generate_trace_lines(
 
 
 class ReplayWorkload(Workload):
-    """Replays the operations of a trace in a loop.
+    """Replays the operations of a trace, starting again at its end.
 
-    If the trace has only a value's size, the first field gets that many random bytes. With a ``stream``, ``store``
-    holds only the start of the trace.
+    If the trace records a value's size but not its content, random bytes are written to the first field. If ``stream``
+    is given, operations are read from it, and ``store`` holds only the start of the trace.
     """
 
     key_order: KeyOrder

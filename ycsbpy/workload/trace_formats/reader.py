@@ -88,7 +88,7 @@ class TraceReader:
         return all(form.has_whole_seconds for file in self._files for form in file.formats)
 
     def warnings(self) -> list[str]:
-        """Return warnings about the content read so far that will not be replayed."""
+        """Return warnings about trace content that was ignored so far, such as unknown columns."""
         lines = []
         for file in self._files:
             lines += [line + self._file_label(file) for form in file.formats for line in form.warnings()]
@@ -97,7 +97,7 @@ class TraceReader:
         return list(dict.fromkeys(lines))
 
     def close(self) -> None:
-        """Close the files, also if they were not read to their end."""
+        """Close the trace files, even if they were not read to the end."""
         for file in self._files:
             file.close()
 
@@ -134,14 +134,14 @@ class _TraceFile:
                 yield number, requests
 
     def close(self) -> None:
-        """Close the file, also if it was not read to its end."""
+        """Close the trace file, even if it was not read to the end."""
         self._lines.close()
 
     def _detect_format(self, table: str) -> tuple[list[LineFormat], list[tuple[int, str]]]:
-        """Detect the file's format. Return a list with its parser (empty for an empty file), and the consumed lines to
-        parse again.
+        """Detect the trace format from the file's first lines.
 
-        Only a CSV header or YCSB's operations may follow other text; otherwise the first line is invalid.
+        Return ``(parsers, lines)``: the parser in a list, which is empty for an empty file, and the lines already read
+        that still need parsing. Unrelated text is allowed only before a CSV header or YCSB's output.
         """
         other: list[tuple[int, str]] = []
         size = 0

@@ -59,7 +59,7 @@ class LineFormat(ABC):
         """Parse the operations on one line. Raises ``ValueError`` that describes the expected syntax."""
 
     def warnings(self) -> list[str]:
-        """Return warnings about the content parsed so far that will not be replayed."""
+        """Return warnings about trace content that was ignored so far, such as unknown columns."""
         return []
 
 
