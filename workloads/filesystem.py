@@ -42,7 +42,7 @@ def new_inode_prefix(draw: Draw) -> bytes:
 
 
 async def find_temporary_file(db: Db, near: bytes) -> tuple[bytes, bytes]:
-    """Return the entry key and inode prefix of a temporary file near ``near``; empty if the directory has none."""
+    """Find a temporary file in the directory of the key ``near``. Return its key and inode prefix, or empty bytes."""
     found = await db.scan(near, prefix=near[:-12], limit=1) or await db.scan(prefix=near[:-12], limit=1)
     return found[0] if found else (b"", b"")
 

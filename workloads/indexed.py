@@ -19,7 +19,7 @@ TEXT_BYTES = 178
 
 
 def shuffled_bytes(valueseed: int | None) -> bytes | None:
-    """Return a random byte mapping that differs between runs. MySQL and MongoDB skip a write that changes nothing."""
+    """Return a byte translation table that varies values per run, as MySQL and MongoDB skip unchanged writes."""
     return None if valueseed == 0 else bytes(random.Random(valueseed).sample(range(256), 256))  # noqa: S311
 
 

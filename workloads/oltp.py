@@ -106,7 +106,7 @@ TO_DIGITS = (b"0123456789" * 26)[:256]
 
 
 def shuffled_digits(valueseed: int | None) -> bytes:
-    """Return a byte-to-digit mapping that differs between runs. MySQL skips an update that changes nothing."""
+    """Return a byte-to-digit table that varies values per run, because MySQL skips an update that changes nothing."""
     return TO_DIGITS if valueseed == 0 else bytes(random.Random(valueseed).sample(TO_DIGITS, 256))  # noqa: S311
 
 
@@ -197,7 +197,7 @@ async def find_size(
     test: str,
     is_external: bool,
 ) -> dict[str, int]:
-    """Detect the number and size of existing tables. The size is the lowest MAX(id), as ids may have gaps."""
+    """Detect the number and size of existing tables. The size is the smallest MAX(id) among the tables."""
     if "tables" not in given:
         tables = max(1, await count_tables(db, table_names(MAX_TABLES, table_prefix, prepared_by)))
     names, last_ids = table_names(tables, table_prefix, prepared_by), list[int]()
@@ -415,7 +415,7 @@ oltp.parameter("check_row_count", default=True, meaning="Whether the check expec
 async def rows_and_index_are_whole(
     db: Db, names: list[str], recordcount: int, test: str, *, is_external: bool, check_row_count: bool
 ) -> str:
-    """Check the row counts and the index on k. If sysbench loaded the tables, ids may have gaps, so all ids count."""
+    """Check the row counts and the index on k. sysbench may skip ids, so its rows beyond recordcount count too."""
     found, expects_all = 0, check_row_count and test != "delete"
     for table in names:
         [(by_key, by_index)] = await db.sql(
@@ -464,7 +464,7 @@ oltp.traits(
     find_size=find_size,
     key_ranges=lambda names, recordcount: {table: [recordcount] for table in names},
     batch_sizes={"add_row": 10_000},
-    # Another part may be loaded with another recordcount, or by an earlier release.
+    # Defaults for loading a range of records: another range may have another recordcount, or an earlier release.
     partial_load={"auto_inc": False, "index_first": True, "parallel_tables": False, "rows_in_turn": 1000},
     growing=["insert"],
     shrinking=["delete"],

@@ -46,7 +46,7 @@ INSERT_ACCOUNT = f"INSERT INTO {PREFIX}accounts (aid, bid, abalance, filler) VAL
 
 @tpcb.load
 async def open_account(db: Db, draw: Draw) -> None:
-    """Insert an account, and a branch with its first account. This is one step, as --shard cannot split several."""
+    """Insert an account and, every 100,000 accounts, a branch and its tellers. --shard needs a single load step."""
     number = draw.number
     branch = number // ACCOUNTS_PER_BRANCH + 1
     if number % ACCOUNTS_PER_BRANCH == 0:

@@ -156,7 +156,10 @@ def _resolve_owner(module: ModuleType, qualified_name: str) -> tuple[Any, str]:
 
 
 class _StarImportName(str):
-    """A deprecated name as listed in ``__all__``. ``import *`` passes this very object, and so triggers no warning."""
+    """Marks a deprecated name in ``__all__``, so that ``import *`` emits no warning.
+
+    ``import *`` passes the objects in ``__all__`` to the module's ``__getattr__``, which recognises this type.
+    """
 
     __slots__ = ()
 

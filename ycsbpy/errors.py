@@ -67,7 +67,7 @@ class PropertyError(UsageError):
         self.reason = reason
         self.where = where
         self._properties: tuple[str, ...] = (name,)
-        """All properties whose values together are invalid."""
+        """The names of the properties involved in the error. There are several if their values conflict."""
         super().__init__(f"{where}: {name}: {reason}" if where else f"{name}: {reason}")
 
     def __reduce__(self) -> tuple[type[Self], tuple[str, str, str]]:

@@ -12,8 +12,8 @@ import gc
 __all__ = ["restore_gc_for_user_code", "restore_gc_threshold", "suppress_gc"]
 
 _STARTUP_GC_THRESHOLD = 200_003
-"""The GC threshold during startup. It exceeds the objects that startup creates, and no program would pick it by
-chance."""
+"""A GC threshold high enough to prevent collections during startup. The odd value distinguishes it from a threshold
+that other code has set."""
 _DEFAULT_GC_THRESHOLD = gc.get_threshold()[0]
 
 
@@ -27,8 +27,8 @@ def suppress_gc() -> None:
 
 
 def restore_gc_threshold() -> None:
-    """Restore the normal GC threshold before measuring. A rare collection is a long pause, and would count as
-    latency."""
+    """Restore the normal GC threshold before measuring. The high startup threshold would cause rare but long pauses,
+    which would count as latency."""
     if gc.get_threshold()[0] == _STARTUP_GC_THRESHOLD:
         gc.freeze()
         gc.unfreeze()  # all objects are now in the oldest generation, without a collection

@@ -80,7 +80,7 @@ class Baseline:
         return replace(document, problems=(*document.problems, kept)), beside
 
     def _without_client_advice(self, document: Document, comparison: Comparison) -> Document:
-        """Remove the advice to add clients if the baseline was faster without having more of them."""
+        """Remove the advice to add clients from the report if the baseline was faster with as many clients or fewer."""
         is_slower = comparison.behind or any(row.change.speed is Speed.SLOWER for row in comparison.rows)
         if not is_slower or any(each.run.clients > document.phases[-1].clients for each in self.runs):
             return document

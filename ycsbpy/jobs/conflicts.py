@@ -23,8 +23,10 @@ _CONFLICTS = (WRITE_CONFLICT, "deadlock")
 
 
 def with_conflicts_allowed(job: Job, document: Document) -> Document:
-    """Turn the failure of a run into a warning if all its errors are conflicts, and the user has set no limit. A load
-    still fails, because its records would be missing."""
+    """In go-ycsb mode, downgrade a run's failure to a warning if all its errors are transaction conflicts.
+
+    This does not apply if the user has set ``allowerrors``. A load still fails, because its records would be missing.
+    """
     if not job.config.as_go_ycsb or job.command != "run" or job.config.was_set("allowerrors") or not document.phases:
         return document
     *earlier, run = document.phases

@@ -1,7 +1,7 @@
 """The interface between jobs and a database: its driver, address, safety checks and monitoring.
 
-``Database`` represents a server that the user runs, and follows the driver's capabilities. If ycsbpy can discover,
-start or observe a database's clusters, the capabilities name a subclass.
+The base class ``Database`` represents a server that the user runs. A database whose clusters ycsbpy can discover, start
+or observe has a subclass, named by ``database_class`` in the driver's capabilities.
 """
 
 from __future__ import annotations
@@ -92,7 +92,7 @@ class Database:
         return driver
 
     def reconfigure(self, config: Config) -> bool:
-        """Switch to a new configuration. Return whether a new driver is needed, because a setting it read has
+        """Switch to a new configuration. Return True if the driver must be recreated because a setting that it uses has
         changed."""
         self.config = self.with_address(config)
         if self._driver_settings.try_replace(self.config.settings):
@@ -141,7 +141,8 @@ class Database:
     async def guard_job(
         self, running: RunningJob, driver: Driver | SyncDriver, intent: JobIntent
     ) -> AsyncIterator[None]:
-        """Reject a job that would harm the database, and stop the job if it becomes harmful within the context."""
+        """Protect the database from the job: reject a harmful job on entry, and stop the job later if needed, for
+        example when a disk fills up. By default, do nothing."""
         yield
 
     async def check_access(self, notify: Notify) -> None:
@@ -191,8 +192,8 @@ class Database:
         return None
 
     def extend_watcher(self, watcher: Watcher, job: Job) -> Watcher:
-        """Extend the driver's watcher to also monitor the storage behind its servers. By default, return it
-        unchanged."""
+        """Return a watcher that also collects statistics from the storage layer, such as TiKV below TiDB. By default,
+        return ``watcher`` unchanged."""
         return watcher
 
     @contextmanager

@@ -24,8 +24,8 @@ T = TypeVar("T")
 
 _CLEANUP_TIMEOUT_S = 2.0
 _SIGNAL_POLL_S = 1.0
-"""How often ``run_blocking`` lets Python handle signals. A signal that arrives just before a wait does not end that
-wait. The interval is long, because each wake-up takes the GIL from the job."""
+"""The interval at which ``run_blocking`` wakes up to handle signals, which it could otherwise miss while it waits. The
+interval is long, because each wake-up takes the GIL from the job."""
 
 
 class JobLoop(uvloop.Loop):

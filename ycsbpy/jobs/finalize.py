@@ -83,7 +83,7 @@ def finalize_report(
     """Compare a job's report with the baseline, and save the report.
 
     Return the report with any new problems, and the comparison as text. If ``is_printed_later`` is set and the job has
-    no report file, the caller must remove the journal.
+    no report file, the caller must delete the crash recovery journal after printing.
     """
     document = with_conflicts_allowed(job, with_resume_advice(job, with_hint_for_checks(job, document)))
     comparison: list[str] = []
@@ -117,8 +117,10 @@ def with_resume_advice(job: Job, document: Document) -> Document:
 
 
 def _save_reports(job: Job, document: Document, *, is_delivered: bool) -> Document:
-    """Save the JSON and HTML reports. Remove the recovery journal if either was written, or if ``is_delivered`` is
-    set."""
+    """Save the JSON and HTML reports, and delete the crash recovery journal once the result is safe.
+
+    The result is safe if a report was written, or if the user receives it in another way (``is_delivered``).
+    """
     for file, write in ((job.json_file, write_document), (job.html_file, _write_html)):
         if file:
             document, is_written = _save_with_fallback(document, file, write)

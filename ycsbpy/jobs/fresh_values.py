@@ -23,7 +23,10 @@ _UPDATE_KINDS = (OpKind.UPDATE.name, OpKind.READ_MODIFY_WRITE.name)
 
 
 def seed_values(job: Job, workload: Workload) -> None:
-    """Seed the generator of field values once per job, from ``valueseed`` or at random. Phases differ anyway."""
+    """Seed the generator of field values, from ``valueseed`` or at random.
+
+    Once per job is enough, because each phase generates different values from the same seed.
+    """
     chosen = job.config.optional_integer("valueseed")
     workload._ycsbpy_seed_values(secrets.randbits(64) if chosen is None else chosen)  # noqa: SLF001
 

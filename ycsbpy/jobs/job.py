@@ -66,9 +66,10 @@ class DeferredConfig:
     read_config: Callable[[Driver | SyncDriver, Table, Config], Awaitable[Config]]
     build_job: Callable[[Config], Job]
     deferred_error: UsageError | None = None
-    """The error to raise if the manifest does not supply the missing properties. If set, the job is a placeholder."""
+    """The error to raise if the manifest does not supply the missing properties. It is set only if the job was built
+    with placeholder values for them."""
     on_resolved: Callable[[Job], None] = lambda _: None
-    """A callback that receives the final job."""
+    """Called with the rebuilt job after the manifest has been read."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,8 +78,8 @@ class Job:
 
     ``driver`` is an open driver passed by a library user; otherwise the configuration selects one. ``warnings``
     describe settings that are valid but probably unintended. With ``needs_existing_data``, the job starts no cluster
-    and loads nothing, and raises ``ClusterError`` if there are no data. At the end, ``concluded`` compares the result
-    with ``baseline``, and writes ``json_file`` and ``html_file``.
+    and loads nothing, and raises ``ClusterError`` if there are no data. At the end, ``finalize_report`` compares the
+    result with ``baseline``, and writes ``json_file`` and ``html_file``.
     """
 
     command: Command
@@ -104,7 +105,8 @@ class Job:
     has_workload_object: bool = False
     """Whether the workload was passed as an object, so that the configuration may not describe it."""
     preload: int | None = None
-    """The number of records that a run loads first, unmeasured. By default all, but only into a new database."""
+    """The number of records to load, unmeasured, before a run. ``None`` means all records if the database is new, and
+    otherwise none."""
     inputs: tuple[NamedFile, ...] = ()
     """Input files that the configuration does not name, such as a trace."""
     deferred_config: DeferredConfig | None = None
@@ -124,7 +126,7 @@ class Job:
     ) -> Job:
         """Build a job from a configuration, choosing a random seed if none is set.
 
-        ``paced`` is passed to ``RunSettings.from_config``. Raises ``UsageError`` for invalid settings.
+        ``paced`` means that the command sets the operation rate itself. Raises ``UsageError`` for invalid settings.
         """
         if config.text("history"):
             config = check_history_settings(config)
@@ -214,7 +216,8 @@ class Job:
 
     @property
     def config_describes_records(self) -> bool:
-        """Whether the configuration describes the workload's records. A workload object may have different settings."""
+        """Whether the properties fully describe the workload's records, so that a manifest can be built from them. A
+        workload passed as an object may have other settings."""
         if self.has_workload_object and (own := settings_of(self.workload)):
             named = WorkloadSettings.from_config(self.config)
             return self.workload.describes_table and _shape_of_records(own) == _shape_of_records(named)
@@ -279,7 +282,7 @@ class Job:
 
 
 def _with_client_for_each_shard(config: Config, shards: int) -> Config:
-    """Raise ``threadcount`` to the number of shards. A shard without a client would never run its operations."""
+    """Increase ``threadcount`` to the number of shards. A shard without a client would never run its operations."""
     if config.was_set("threadcount"):
         reason = f"each of the {shards} shards needs a client, so there are {shards}"
         config = config.with_warning(str(config.error("threadcount", reason)))

@@ -132,7 +132,8 @@ async def _preload(
 async def _run_unmeasured(
     running: RunningJob, plan: PhasePlan, workload: Workload, driver: Driver | SyncDriver, clock: SystemClock
 ) -> None:
-    """Run a phase that is not measured. Failures end the job after a load, and cause a warning after a warm-up."""
+    """Run a preload or a warm-up. Failed operations raise ``ClusterError`` in a preload, and only cause a warning in a
+    warm-up."""
     is_load = plan.phase == Phase.LOAD
     start = None if is_load else running.start
     summary = await run_phase(
@@ -191,9 +192,9 @@ async def _rewrite_lost_records(
 
 
 async def finish_files(running: RunningJob, files: MeasurementWriters, summary: Summary) -> None:
-    """Finish writing the output files of a phase. Errors are reported after the results.
+    """Finish writing the output files of a phase, and add write errors to the job's problems.
 
-    A second stop request abandons a pipe that nobody reads.
+    Writing can block on a pipe that nobody reads. A second stop request (Ctrl-C) ends that wait.
     """
     with running.stop.listening(lambda: files.stop_waiting() if running.stop.forced else None):
         finished = await asyncio.to_thread(files.finish, summary)

@@ -33,9 +33,9 @@ if TYPE_CHECKING:
 __all__ = ["RecoveryJournal"]
 
 _FIRST_SAVE_NS, _MAX_SAVE_INTERVAL_NS = 2 * NS_PER_SECOND, 30 * NS_PER_SECOND
-"""The time of the first save, and the maximum interval between saves.
+"""The delay before the journal first saves partial results, and the maximum interval between saves.
 
-In between, the journal saves whenever the elapsed time has about doubled. Saving can delay Python clients.
+The interval grows with the elapsed time, because each save can delay Python clients.
 """
 _START_GRACE_NS = 50_000_000
 """The grace period before an operation that is due but has not started counts as dropped."""
@@ -117,7 +117,8 @@ class RecoveryJournal(NullObserver):
             self._folders.pop().remove()
 
     def save_final_report(self, document: Document) -> None:
-        """Save a final report that could not be delivered. If this fails too, the last partial result remains."""
+        """Save the final report in the journal, because it could not be shown or written elsewhere. If this fails too,
+        the last partial result remains."""
         if self._thread is not None:
             self._thread.shutdown()
         if self._folders and document.phases:

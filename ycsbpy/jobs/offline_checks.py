@@ -119,8 +119,10 @@ def _check_dropdata(job: Job, warn: Notify) -> None:
 
 
 def _check_shard_inserts(job: Job) -> None:
-    """Raise ``UsageError`` if another shard could insert records while this one looks for the first unused record
-    number."""
+    """Raise ``UsageError`` if a sharded run inserts records without ``--start-at``.
+
+    Each shard must find the first unused record number before any other shard starts to insert.
+    """
     settings, workload = job.settings, job.workload
     if job.command == "load" or settings.shard.is_unsharded or not settings.insert_from_found:
         return

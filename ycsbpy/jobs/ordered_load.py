@@ -94,7 +94,8 @@ async def finish_load(running: RunningJob, driver: DriverBase, table: Table | No
 
 
 async def _run_after_load(running: RunningJob, driver: DriverBase, table: Table | None) -> Problem | None:
-    """Verify the batch log and call ``after_load``. Return a problem if the load is incomplete."""
+    """Check that no committed batch was lost, and call the scenario's ``after_load`` hooks. Return a problem if the
+    load is incomplete."""
     checkpointer, lifecycle = running.checkpointer, lifecycle_for(running.job.workload)
     has_log = checkpointer is not None and checkpointer.has_batch_log
 

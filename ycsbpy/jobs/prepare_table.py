@@ -75,7 +75,8 @@ async def drop_data(job: Job, table: Table, notify: Notify) -> None:
 
 
 async def _check_and_finish(running: RunningJob, resources: JobResources, heartbeat: Heartbeat | None) -> None:
-    """After the last phase, check for lost records. After a load, also finish it and update the table statistics."""
+    """Check for lost records after the last phase. After a load, also run the ``after_load`` hooks and update the table
+    statistics."""
     job, table, summary, stop = running.job, resources.table, running.phases[-1], running.stop
     problem = await stop.unless_requested(detect_data_loss(job, resources.driver, table, resources.workload, summary))
     if problem is None and table is not None and heartbeat is not None and running.checkpointer is not None:

@@ -32,11 +32,11 @@ _MAX_PROBES = 20
 
 
 class LivenessProber(NullObserver):
-    """Probes the server after each time window in which pending operations got no response.
+    """Checks whether the server is alive after each time window in which pending operations got no response.
 
-    A probe tries both the watcher's connection and a new one, and either response is enough. The former may be blocked
-    by the same lock as the operations, and the latter by the same pooler. ``new_driver`` is ``None`` if the user
-    supplied the driver.
+    A probe tries both the monitoring connection and a new connection, and either response is enough. The monitoring
+    connection may wait for the same lock as the operations, and a new one for the same pooler. ``new_driver`` is
+    ``None`` if the user supplied the driver.
     """
 
     def __init__(self, watcher: Watcher, new_driver: Callable[[], Driver | SyncDriver] | None) -> None:

@@ -125,7 +125,10 @@ async def _open_resources(job: Job, database: Database) -> JobResources:
 async def check_server(
     running: RunningJob, database: Database, resources: JobResources, stack: AsyncExitStack
 ) -> JobResources:
-    """Run the checks that need the server. The database's safety guard stays active until ``stack`` closes."""
+    """Run the checks that need the server, and return ``resources`` with the workload adjusted to the existing records.
+
+    Until ``stack`` closes, ``Database.guard_job`` stops the job if it endangers the database.
+    """
     job, driver, table = running.job, resources.driver, resources.table
     intent = job_intent(job, running.warn_once, is_new=resources.is_new)
     check_driver(job, driver, intent)
@@ -159,7 +162,8 @@ async def _check_clients_can_connect(running: RunningJob, driver: Driver | SyncD
 
 
 async def _read_metadata(table: Table, *, is_needed: bool) -> None:
-    """Read the table's metadata. Unless it ``is_needed``, ignore failures: the run will report them itself."""
+    """Read the table's metadata. If ``is_needed`` is false, continue without metadata after an error or a timeout; the
+    run's operations will reveal the outage."""
     try:
         async with asyncio.timeout(None if is_needed else _READ_TIMEOUT_S):
             await table.refresh()

@@ -52,7 +52,7 @@ def workload_from_write_logs(
 ) -> tuple[CoreWorkload, Config]:
     """Return a workload that verifies the table against write logs, and a configuration that covers all logged records.
 
-    Records from the first of ``gaps`` onwards were inserted by runs, so only the logs determine which must exist.
+    ``gaps`` are ranges of unacknowledged inserts. From the first gap on, a record must exist only if a log lists it.
     Raises ``UsageError`` if the table was not loaded with ``dataintegrity=strict``, or if a log is incomplete.
     """
     if config.text("dataintegrity") != "strict":

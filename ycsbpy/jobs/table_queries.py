@@ -68,7 +68,8 @@ def with_manifest_warning(config: Config, error: Exception) -> Config:
 def fetch_expected_records(
     database: str, config: Config, notify: Notify, *, driver: DriverBase | None = None
 ) -> ExpectedRecords:
-    """Return the records that must still exist, excluding those that runs have deleted or left in doubt.
+    """Return the records that must exist. Records that runs have deleted, or inserted without acknowledgement, are
+    excluded.
 
     ``config`` must come from ``fetch_table_config``, whose errors also apply here. Raises ``RunError`` if no record is
     left.

@@ -73,7 +73,8 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
 
 
 async def _start_watcher_and_run(watcher: Watcher, job: Job, order: PhaseRequest) -> Summary:
-    """Start the watcher and run the phase. With a distant ``--start-at``, the watcher starts just before that time."""
+    """Start the server monitoring and run the phase. If ``--start-at`` delays the phase, monitoring starts shortly
+    before that time."""
     begin = partial(watcher.begin, reads=job.config.boolean("diagnosis"))
     pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _WATCHER_LEAD_TIME_S
     if pause_s <= 0:

@@ -104,7 +104,8 @@ def _with_line_breaks(seconds: Sequence[tuple[str, _MetricSample]]) -> list[_Met
 
 
 def _sample_times(seconds: Sequence[_MetricSample | None], started_at: float) -> list[float]:
-    """Return each sample's position on the time axis. A gap is placed just after the preceding sample."""
+    """Return each sample's position on the time axis. A ``None``, which breaks the chart line, is placed just after the
+    preceding sample."""
     positions: list[float] = []
     for second in seconds:
         positions.append(second[0] - started_at if second else positions[-1] + 0.1)

@@ -37,7 +37,7 @@ __all__ = ["ChangeDetector", "EventLog", "record_cluster_events", "with_ddl_jobs
 POLL_INTERVAL_S = 1.0
 TIMEOUT_S = 2.0
 MAX_TRACKED_REGIONS = 1000
-"""In clusters with more Regions, changes of single Regions are not recorded."""
+"""The maximum Region count at which changes of individual Regions are still recorded."""
 _RECENT_EVENT_COUNT = 3
 
 

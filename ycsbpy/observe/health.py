@@ -30,7 +30,8 @@ __all__ = ["Finding", "LeaderReads", "Spread", "Verdict", "balance", "replicatio
 EMPTY_REGION_MIB = 1
 EMPTY_REGION_BALANCE_LIMIT = 100
 MIN_REGIONS_TO_BALANCE = 5
-"""PD may leave a store empty while no other store has this many Regions, because it tolerates small differences."""
+"""The Region count that some store must reach before an empty store counts as an imbalance. PD tolerates smaller
+differences."""
 MAX_LISTED_IDS = 5
 SCHEDULING_HALTED_MESSAGE = "halt-scheduling is true, so PD does not move Regions"
 LATE_HEARTBEAT_S = 15.0
