@@ -461,7 +461,7 @@ class CallCounters:
     events: Final[dict[str, int]]
     expected: Final[dict[str, int]]
     statements: Mapping[str, Any]
-    """The ``StatementCounter`` of each SQL statement or Redis command, by its text."""
+    """The ``StatementCounter`` of each statement or command, by its text."""
     key_calls: Final[dict[str, Any]]
     """The counters of each key-value method: ``count``, ``failed``, ``sum_ns``, ``max_ns`` and ``places`` (call
     sites)."""
