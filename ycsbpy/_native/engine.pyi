@@ -335,7 +335,7 @@ class ServerEngine(PhaseEngine):
 
     def lost_fd(self) -> int:
         """Return a file descriptor that becomes readable when a connection is lost."""
-        """Return the slot ids of the connections that were lost since the last call."""
+        """-"""
 
     def take_lost(self) -> list[int]: ...
     def take_unanswered(self) -> list[tuple[int, int]]:
