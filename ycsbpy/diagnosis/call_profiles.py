@@ -137,7 +137,8 @@ def _profile_operation(summary: Summary, operation: str) -> Iterator[CallProfile
 def choose_headline_call(
     calls: Sequence[CallProfile], cause: Cause | None, operations: Collection[str]
 ) -> DominantCall | None:
-    """Choose the statement that heads a diagnosis: the blamed one, or else the most expensive in ``operations``."""
+    """Choose the statement to show at the top of a diagnosis. This is the statement that ``cause`` blames, or else the
+    most expensive statement of the given operation types."""
     if cause is not None and cause.call is not None:
         call, server_share = cause.call, cause.server_share
     else:

@@ -22,14 +22,15 @@ __all__ = ["LARGE_RESULT_BYTES", "detect_large_results", "detect_many_round_trip
 
 _MIN_TIME_FRACTION = 0.5
 _MIN_REPEATED_CALLS = 20
-"""The number of similar calls per operation from which round trips are reported."""
+"""How often one operation must send the same statement before the diagnosis reports too many round trips."""
 _MIN_TOTAL_CALLS = 100
 _OVERLAP_FACTOR = 1.5
 """Calls count as concurrent if their total time exceeds this multiple of the operation's time."""
 _LARGE_RESULT_ROWS, LARGE_RESULT_BYTES = 500, 100_000
 """The row count and size from which one request or response counts as large."""
 _ROW_NS, _BYTE_NS = 10_000, 50
-"""Rough upper bounds for reading, sending and decoding one row or byte, without waiting for a CPU."""
+"""Rough upper bounds for the time to read, send and decode one row and one byte, excluding CPU waits. Used to check
+whether a result's size can explain a call's latency."""
 _BATCH_EQUIVALENTS = {"db.get": "db.get_many", "db.put": "db.put_many", "db.delete": "db.delete_many"}
 
 

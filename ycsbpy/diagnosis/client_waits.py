@@ -64,7 +64,10 @@ def scenario_thread_fraction(summary: Summary) -> float:
 
 
 def with_client_waits(breakdowns: Sequence[Breakdown], summary: Summary, rest: str) -> tuple[Breakdown, ...]:
-    """Reassign the estimated client-side waits from the unexplained component, named by ``rest``, to their own."""
+    """Return the latency breakdowns with added components for the estimated waits for a client thread and for a CPU.
+
+    Their time is subtracted from the component for unexplained time, whose name is ``rest``.
+    """
     load = busiest_thread_load(summary)
     busy = min(1.0, load.cpu + load.waiting + scenario_thread_fraction(summary))
     rest_ns = sum(each.parts_ns.get(rest, 0) * each.count for each in breakdowns)

@@ -67,8 +67,8 @@ def slow_disk_finding(log: str, sync_ns: float, where: str, time: LatencyCompone
 def cache_miss_finding(
     title: str, unit: str, miss_ratio: float, time: LatencyComponent | None, setting: str
 ) -> Finding:
-    """Build the finding for cache misses. ``miss_ratio`` is the miss ratio; ``time`` is ``None`` if misses are not
-    timed."""
+    """Build the finding that reports cache misses. ``time`` is the latency that they cause, or ``None`` if the server
+    does not measure it."""
     evidence = [] if time is None else [f"reading {unit} from disk explains {format_time_fraction(time)}"]
     if miss_ratio:
         evidence.append(f"{miss_ratio:.0%} of the {unit} are not in the cache")

@@ -34,7 +34,7 @@ __all__ = ["diagnose", "diagnose_merged", "diagnose_recorded"]
 
 _MIN_OPERATIONS = 30
 _MIN_SLOW_CALLS, _MIN_TOTAL_WAIT_S = 3, 2.0
-"""The minimum sample for diagnosing slow calls: this many calls, with this much total waiting time."""
+"""The minimum call count and total waiting time for diagnosing a phase that completed only a few, slow operations."""
 _MIN_SCRAPED_PHASE_S = 2.0
 """The minimum phase duration for store metrics. A shorter phase may end before the second scrape."""
 _MAX_UNSATURATED_CPU = 0.7
@@ -167,9 +167,10 @@ def _operations_missing_slo(summary: Summary) -> list[str]:
 
 
 def _operations_to_explain(missed: Sequence[Breakdown]) -> list[str]:
-    """Return the operation types that the diagnosis must explain. An empty list means all.
+    """Given the operation types that missed an SLO, return those on which the diagnosis should focus. An empty list
+    means all types.
 
-    If a type mostly waits for a free client, the cause is whatever keeps the clients busy, so all types count.
+    If a type mostly waits for a free client, any other type may be keeping the clients busy, so all types are examined.
     """
     if any(each.of("client") > each.service_ns for each in missed):
         return []

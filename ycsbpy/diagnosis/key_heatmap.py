@@ -48,7 +48,8 @@ class KeySamples:
         self._columns: list[_HeatmapColumn] = []
 
     def add(self, end_s: float, requests: int, samples: Sequence[KeySample]) -> None:
-        """Add the samples of one time window. Merges at most two columns, because this runs on the event loop."""
+        """Add the sampled keys of one time window as a heat map column. If there are too many columns, merge one
+        adjacent pair; more work would delay the event loop."""
         columns = self._columns
         columns.append(_HeatmapColumn(end_s, 1, max(requests, len(samples)), samples))
         if len(columns) > _MAX_COLUMNS:
@@ -97,8 +98,8 @@ class KeySamples:
 def _assign_ranges(keys: Sequence[bytes], begin: float, width: float) -> Iterator[tuple[bytes, int]]:
     """Yield each sorted key with the index of its key range in the heat map.
 
-    At the first position where keys differ, each byte value that occurs gets the same width. So a range's width does
-    not depend on its requests, and unused byte values take no space.
+    The keys are grouped by the first byte in which they differ. The groups divide the ``width`` ranges from index
+    ``begin`` equally, and are subdivided recursively. So hot keys get no extra space, and unused byte values get none.
     """
     if len(keys) == 1 or width < 1 / 16:
         yield from ((key, int(begin + width / 2)) for key in keys)

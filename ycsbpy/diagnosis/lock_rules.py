@@ -27,7 +27,8 @@ if TYPE_CHECKING:
 __all__ = ["detect_conflicts", "detect_frequent_aborts", "may_be_caused_by_slow_calls"]
 
 _SLOW_SCENARIO_CODE_NS = 1_000_000
-"""The time between a transaction's calls above which the scenario must be computing or sleeping."""
+"""The minimum time that scenario code must spend inside a transaction to be blamed for holding locks while it computes
+or sleeps."""
 _MAX_NORMAL_ROWS = 100
 """The number of rows per operation above which the advice is to lock fewer rows."""
 _LOCK_LABELS = {
@@ -108,7 +109,8 @@ def _is_held_by_others(server: ServerMetrics, operation: Breakdown) -> bool:
 
 
 def _describe_aborts(server: ServerMetrics) -> tuple[_Conflict | None, list[str], str]:
-    """Return the kind, evidence and any specific advice if conflicts or deadlocks aborted many attempts."""
+    """Describe frequent transaction aborts as ``(conflict kind, evidence, advice)``. The kind is ``None`` if conflicts
+    and deadlocks were rare."""
     run, counters = server.run, server.counters
     lost = [
         each

@@ -43,10 +43,10 @@ _MIN_OPERATION_FRACTION = 0.05
 
 
 class LatencyComponent(NamedTuple):
-    """A component of latency.
+    """The time that operations spent on one cause of latency, such as lock waits.
 
-    ``ns`` is its mean over all operations. ``operation`` is the type that it affects most, and ``fraction`` is its
-    fraction of that type's service time.
+    ``ns`` is the mean over all operations. ``operation`` is the most affected operation type, which spends ``fraction``
+    of its service time on this cause.
     """
 
     ns: float
@@ -140,8 +140,8 @@ class PhaseMetrics:
 
     @cached_property
     def notable_calls(self) -> list[CallProfile]:
-        """The statements of the operation types in ``focus_operations``, or else of types with a notable fraction of
-        the time."""
+        """The statements worth diagnosing: those sent by the ``focus_operations``, or else by operation types that take
+        at least 5 % of the total time."""
         if self.focus_operations:
             return [call for call in self.calls if call.operation in self.focus_operations]
         min_ns = _MIN_OPERATION_FRACTION * self.service_ns * self.operations
@@ -152,7 +152,8 @@ class PhaseMetrics:
         return round_trip_ns(self.summary, ping_times_s(self.stores))
 
     def component(self, part: Callable[[Breakdown], float]) -> LatencyComponent:
-        """Summarise, over all operation types, the latency component that ``part`` extracts from each breakdown."""
+        """Aggregate one latency component over all operation types. ``part`` returns the component's nanoseconds from
+        one type's breakdown."""
         mean = sum(part(each) * each.count for each in self.breakdowns) / self.operations
         frequent = [each for each in self.breakdowns if each.count >= self.operations / 100] or self.breakdowns
         relevant = [each for each in self.breakdowns if each.operation in self.focus_operations] or frequent
@@ -209,7 +210,8 @@ class PhaseMetrics:
 
     @cached_property
     def _request_mix_costs(self) -> dict[int, float]:
-        """The mean latency of each store's request mix if every request type ran as fast as on the best store."""
+        """The ideal mean latency of each store in nanoseconds, given its mix of request types. Each type is assumed to
+        run as fast as on the fastest store."""
         best = {
             kind: min(means)
             for kind in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
@@ -248,7 +250,8 @@ class PhaseMetrics:
 
     @cached_property
     def request_rates(self) -> tuple[float, float]:
-        """The stores' total requests per second, and a lower bound for those from other clients. Zeros if unknown."""
+        """The requests per second that all stores received, as ``(total, from other clients)``. The second is a lower
+        bound. Both are 0 if unknown."""
         stores = [store for store in self.stores if store.rate("requests")]
         if not self.covers_all_shards or self.summary.attempts is None or not stores:
             return 0.0, 0.0

@@ -1,4 +1,4 @@
-"""Runs a phase while the stores are scraped, and adds the diagnosis to its summary."""
+"""Runs a benchmark phase while scraping the TiKV stores' metrics, and adds a diagnosis to the phase's summary."""
 
 from __future__ import annotations
 
@@ -60,7 +60,8 @@ class ScrapeResult(NamedTuple):
 
 
 class StoreWatcher(NullObserver):
-    """Keeps the sampled keys of a phase, and controls the scraper's process from a thread."""
+    """Collects the data for diagnosing a TiKV phase: sampled keys from progress updates, and store metrics from a
+    scraper subprocess."""
 
     def __init__(self, pd: Sequence[str], tls: TlsFiles | None) -> None:
         self._pd, self._tls = pd, tls

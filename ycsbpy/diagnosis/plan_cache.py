@@ -1,7 +1,7 @@
 """Finds the statements for which TiDB's plan cache has a low hit rate.
 
-Each connection has its own cache, and must plan a statement at its first use. These misses do not count against it, so
-a short run or one with many clients raises no false alarm.
+Each connection has its own cache, so a statement's first use on each connection always misses. These unavoidable misses
+are discounted, so that short runs and runs with many clients raise no false alarm.
 """
 
 from __future__ import annotations

@@ -68,7 +68,8 @@ _SYMPTOM_CAUSE_PAIRS = {
     (SLOW_NETWORK, "round_trips"),
     ("slow_timestamps", SLOW_NETWORK),
 }
-"""Pairs of rule names: a symptom and its cause. The symptom is omitted if the cause explains half of its time."""
+"""Pairs of rule names, as ``(symptom, cause)``. The symptom's finding is omitted if the cause's finding explains at
+least half as much latency."""
 
 
 def find_tikv_causes(run: PhaseMetrics) -> list[Cause]:
@@ -179,7 +180,8 @@ def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
 
 
 def detect_other_traffic(run: PhaseMetrics) -> Finding | None:
-    """Detect requests to the stores from other clients, which cause a proportional part of the CPU-bound time."""
+    """Detect that the TiKV stores receive many requests from other clients. Those clients are blamed for a proportional
+    part of the CPU-bound latency."""
     received, others = run.request_rates
     return other_traffic_finding(others, received, "requests per second to the stores", _cpu_bound_ns(run))
 
@@ -388,7 +390,8 @@ def detect_cache_misses(run: PhaseMetrics) -> Finding | None:
 
 
 def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
-    """Detect compaction falling behind. Flow control does not slow raw writes, so there only the backlog shows it."""
+    """Detect that RocksDB's compaction is falling behind, from throttled writes or a growing backlog. TiKV does not
+    throttle raw writes, so raw workloads show only the backlog."""
     growing = [store for store in run.stores if _is_compaction_debt_growing(store)]
     stalled = max((store.rate("stall_us") / 1e6 for store in run.stores), default=0.0)
     time = run.component(
@@ -459,7 +462,8 @@ def _inherent_load_fraction(run: PhaseMetrics, stores: Sequence[int]) -> float:
 
 
 def _has_queue(run: PhaseMetrics, servers: float) -> bool:
-    """Return whether requests queue at all. A single client can keep a thread busy without ever waiting for it."""
+    """Return whether requests queue for a resource with ``servers`` threads or cores. High utilisation is no proof,
+    because a single client can keep a thread busy without queueing."""
     return run.in_flight > 2 * servers or run.time_in(*_QUEUE_STAGES).fraction >= 2 * NOTABLE_FRACTION
 
 
@@ -481,7 +485,8 @@ def _is_pool_saturated(run: PhaseMetrics, store: Store, pool: str) -> bool:
 
 
 def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
-    """Return the store that skew overloads, and the fraction of time that an even load would save. Zeros if none."""
+    """Find a store that is overloaded by uneven load. Return its ID and the fraction of request time that an even load
+    would save, or ``(0, 0.0)``."""
     busiest = max(run.requests_by_store, key=lambda store: run.requests_by_store[store].requests, default=0)
     share, fair = run.share_of_requests([busiest]), 1 / max(len(run.stores), len(run.requests_by_store), 1)
     if share < 1.75 * fair or (
@@ -556,7 +561,10 @@ def _is_compaction_debt_growing(store: Store) -> bool:
 
 
 def _describe_hot_keys(run: PhaseMetrics) -> str:
-    """Describe the hot keys if up to ten keys get most requests. YCSB's skewed distributions give them at most 40 %."""
+    """Describe the hot keys if a few keys (at most ten) dominate the requests, or return an empty string.
+
+    YCSB's usual skewed distributions do not qualify, because their top ten keys get at most 40 %.
+    """
     if run.keys is None or run.keys.samples < 50:
         return ""
     hot = [(key, share) for key, share in run.keys.hot_keys if share >= 0.03]

@@ -47,7 +47,7 @@ TIMEOUT_S = 5.0
 FINAL_SCRAPE_WAIT_S = 0.5
 """How long to wait for the final scrapes. Each store adds another 10 ms."""
 _STAGGER_S = 0.15
-"""The offset between the scrapes of different stores, which spreads their cost in client network and CPU."""
+"""The delay between scraping one store and the next. Staggering avoids bursts of network and CPU load on the client."""
 _STORE_LIST_INTERVAL_S = 10.0
 _MAX_RESPONSE_BYTES = 64 << 20
 _MAX_TOTAL_POINTS = 2000

@@ -33,7 +33,8 @@ _MIN_LOCK_HOLDER_SAMPLES = 3
 _SATURATED_CPU_FRACTION = 0.95
 _SLOW_SYNC_WHEN_SATURATED_S = 0.01
 _EXTRA_REQUESTS_PER_CLIENT, _EXTRA_REQUESTS_PER_FAILURE = 8, 4
-"""The maximum extra requests for setting up one connection, and after one error or missing record."""
+"""The maximum extra requests that ycsbpy sends to set up one connection, and after one error or missing record. These
+must not be mistaken for other clients' traffic."""
 _METADATA_REQUESTS_PER_S, _REQUESTS_PER_SAMPLE = 6, 2
 _EXTRA_REQUESTS_PER_GENERATOR = 50
 """The maximum requests that a load generator sends for table metadata and checks."""
@@ -57,7 +58,8 @@ class ServerMetrics:
 
     @property
     def has_write_timings(self) -> bool:
-        """Whether all waits of a write are measured. Waits for replicas appear only in session samples."""
+        """Whether the metrics show everything that a write waits for, including log syncs and replicas. Replica waits
+        are visible only if sessions were sampled."""
         if self.waits.samples:
             return True
         return self.setup.copies == 1 and (self.setup.syncs is False or "sync_s" in self.counters.growth)
@@ -128,7 +130,8 @@ class ServerMetrics:
 
     @property
     def has_session_name_collision(self) -> bool:
-        """Whether other programs use the same session name: the sampled sessions were far busier than the clients."""
+        """Whether the session samples include other programs that use the benchmark's application name. This is assumed
+        if the sampled sessions were more numerous and far busier than the clients."""
         waits, run = self.counters.waits, self.run
         if (
             waits is None
@@ -164,5 +167,6 @@ class ServerMetrics:
 
     @property
     def slow_sync_ns(self) -> float:
-        """The threshold for a slow sync. It is higher on a saturated machine, where a thread then waits for a core."""
+        """The duration from which a log sync counts as slow. It is higher on a saturated machine, where measured syncs
+        include waiting for a CPU."""
         return (_SLOW_SYNC_WHEN_SATURATED_S if self.is_machine_saturated else SLOW_SYNC_S) * NS_PER_SECOND

@@ -102,9 +102,10 @@ class _ComponentTime(NamedTuple):
 
     @property
     def is_large(self) -> bool:
-        """Whether these components are a notable fraction of the service time.
+        """Whether this group of latency components takes enough of the service time to be diagnosed.
 
-        The client's CPU wait could mask a cause, so it is discounted, but by at most half of the service time.
+        The client's wait for a CPU could mask the real cause, so it is first subtracted from the service time (up to
+        half).
         """
         service_ns = self.operation.service_ns
         return self.operation.of(*self.parts) >= NOTABLE_FRACTION * max(
@@ -198,7 +199,8 @@ def _apply_rules(component: _ComponentTime, rules: Sequence[Rule], server: Serve
 
 
 def _cause_of_locks(locks: _ComponentTime, server: ServerMetrics) -> list[Cause]:
-    """Find out why locks are held so long, by diagnosing the largest other latency component of their holders."""
+    """Find out why locks are held so long, by diagnosing what the lock holders spend most of their time on, apart from
+    lock waits."""
     holder = server.lock_holder_activity
     if not lock_rules.may_be_caused_by_slow_calls(server, locks.operation):
         return []

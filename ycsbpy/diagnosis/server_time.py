@@ -64,10 +64,10 @@ def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
 
 
 def _add_statements(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Add the server's per-statement timings to ``spent``.
+    """Attribute the server's per-statement timings to the benchmark's calls, and add them to ``spent``.
 
-    If several calls match a statement, they split its time in proportion to their unexplained time. ``select`` and
-    ``begin`` match many calls, and so come last.
+    If several calls match a statement, its time is divided in proportion to each call's still unattributed time. The
+    generic statements ``select`` and ``begin`` match many calls, and so are handled last.
     """
     counters = server.counters
     executions = counters.growth_by_name("executions")
@@ -108,7 +108,8 @@ def _max_executions(server: ServerMetrics, call: CallProfile, fingerprint: str) 
 
 
 def _add_samples(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Add the sampled time of each activity, except for what the per-statement timings already cover."""
+    """Add each call's time per server activity to ``spent``, as estimated from session samples. Time that is already
+    attributed is not added again."""
     sampled: ActivityTimesByCall = {call: defaultdict(float) for call in spent}
     waits = [wait for wait in server.waits.waits if wait.activity in LATENCY_PART_BY_ACTIVITY]
     hits: Counter[str] = Counter()
@@ -126,7 +127,11 @@ def _add_samples(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
 
 
 def _add_timer(spent: ActivityTimesByCall, server: ServerMetrics, activity: Activity, ns: float) -> None:
-    """Add the part of a time counter that session sampling missed, or misclassified as running."""
+    """Distribute ``ns``, the server's total time in one activity, over the calls in ``spent``.
+
+    Only time that is not yet attributed to the activity is added. Session sampling may have missed that time, or
+    classified it as running.
+    """
     calls = _candidate_calls(server.run.calls, activity, "")
     if ns > TOLERANCE * sum(call.ns for call in calls):  # it is the time of other clients
         return
@@ -198,7 +203,7 @@ def call_of_command(calls: Sequence[CallProfile], name: str) -> CallProfile | No
 
 
 def _candidate_calls(calls: Sequence[CallProfile], activity: str, statement: str) -> Sequence[CallProfile]:
-    """Return the calls to which a wait in this activity and statement may belong."""
+    """Return the benchmark calls that may have caused a server wait, given the wait's activity and statement text."""
     found = [call for call in calls if statement in call.texts]
     if not found and activity in _WRITE_ACTIVITIES:
         found = [call for call in calls if call.operation not in READING_KINDS]

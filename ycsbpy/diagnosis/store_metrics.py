@@ -34,7 +34,8 @@ WRITE_REQUEST_TYPES = (
     *("raw_put", "raw_batch_put", "raw_delete", "raw_batch_delete", "raw_compare_and_swap"),
     *("kv_prewrite", "kv_commit", "kv_pessimistic_lock"),
 )
-"""TiKV's write request types. Every request type names a timer of whole calls; reads also have ``TYPE.work``."""
+"""TiKV's write request types. Each read or write type is also the name of its latency metric. For reads, ``TYPE.work``
+is the processing time alone."""
 
 SLOW_SYNC_S = 0.004
 """The duration from which an fsync counts as slow; ``quick_syncs`` counts the faster ones.
@@ -197,9 +198,10 @@ class _RocksdbDeltas:
                 self._deltas[name] += value
 
     def scaled_to(self, seconds: float) -> dict[str, float]:
-        """Scale the observed increases to a period of ``seconds``.
+        """Extrapolate the observed increases of RocksDB's counters to a period of ``seconds``.
 
-        Not every update is visible: one can be zero, and several can fall between two scrapes.
+        The observed period is an estimate, because TiKV's updates cannot all be counted: an update may change nothing,
+        and several may fall between two scrapes.
         """
         covered_s = max(self._steps * _ROCKSDB_UPDATE_INTERVAL_S, self._seconds - _ROCKSDB_UPDATE_INTERVAL_S)
         return {name: value * seconds / covered_s for name, value in self._deltas.items()}
@@ -209,7 +211,8 @@ class MetricDeltas:
     """Accumulates the increases of one store's metrics between scrapes, in constant memory."""
 
     MIN_INTERVAL_S = 0.5
-    """The minimum interval between scrapes. Each thread's CPU time has a resolution of only 10 ms."""
+    """The minimum interval between two scrapes that are used. Shorter intervals are too imprecise, because thread CPU
+    times have a resolution of 10 ms."""
 
     def __init__(self, max_points: int = 240) -> None:
         self._last: Mapping[str, float] = {}
@@ -219,7 +222,8 @@ class MetricDeltas:
         self._totals: DownsampledList[_ScrapeTotals] = DownsampledList(max_points)
 
     def add(self, at_s: float, scraped: Mapping[str, float], uncertainty_s: float = 0.0) -> None:
-        """Add a scrape, taken within ``uncertainty_s`` of ``at_s``. The time around a restart does not count."""
+        """Accumulate the increases since the previous scrape, unless the store restarted in between. The scrape was
+        taken at ``at_s``, give or take ``uncertainty_s``."""
         if self._totals and at_s - self._totals[-1].at_s < self.MIN_INTERVAL_S:
             return
         self._deltas["doubt_s"] = max(self._deltas["doubt_s"], uncertainty_s)
@@ -242,7 +246,8 @@ class MetricDeltas:
         self._totals.add(_ScrapeTotals(at_s, self._seconds, cpu, syncs, sync_s, scraped.get("debt", 0.0)))
 
     def apply_to(self, store: Store, origin_s: float) -> Store:
-        """Return ``store`` with the accumulated metrics. ``origin_s`` is the phase's start, on the clock of ``add``."""
+        """Return a copy of ``store`` with the accumulated metrics. Timestamps are made relative to ``origin_s``, the
+        start of the phase."""
         store = replace(store, cores=self._last.get("cores", 0.0))
         if not self._seconds:
             return store

@@ -237,9 +237,10 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
 
 
 def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> float:
-    """Estimate the latency that the other stores would have for one request type.
+    """Estimate the latency that TiDB should see for one request type on ``store``, judging by the other stores.
 
-    If they get few such requests, for example only for TiDB's system tables, only the network time is compared.
+    If the others get too few requests of this type (for example, only for system tables), the estimate is this store's
+    own processing time plus the others' median network time.
     """
     seen = f"tidb.{kind}"
     if alike := [other for other in others if other.count(seen) >= max(MIN_EVENTS, store.count(seen) / 5)]:
@@ -256,8 +257,8 @@ def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> fl
 def _detect_hot_store(server: ServerMetrics) -> Finding | None:
     """Detect a store that gets nearly all inserts, or so many requests that they queue.
 
-    Stores on one machine share its cores, so there only inserts count: ascending keys go to one Region even if the
-    table has many.
+    Inserts with ascending keys all go to one Region, even if the table has many. If all stores share one machine's
+    cores, only this insert hotspot is reported.
     """
     run, counters = server.run, server.counters
     writes = {store.id: store.count("tidb.kv_prewrite") or store.count("kv_prewrite") for store in run.stores}

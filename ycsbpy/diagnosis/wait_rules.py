@@ -42,8 +42,10 @@ _COLD_START_PAGES = 500
 
 
 def _latency_component(server: ServerMetrics, operation: Breakdown, part: str) -> LatencyComponent:
-    """Return one component of an operation's latency, plus its lock waits if the holders were mostly in that
-    component."""
+    """Return the time that an operation type spends in the latency component ``part``, such as ``log``.
+
+    Lock waits are included if the lock holders were mostly waiting for the same thing.
+    """
     parts = (part, "lock_waits") if server.waits.lock_holder_fraction(part) >= _MAJORITY_FRACTION else (part,)
     return server.run.component(lambda each: each.of(*parts) if each is operation else 0.0)
 

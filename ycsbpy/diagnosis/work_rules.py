@@ -46,7 +46,8 @@ _WORK_ACTIVITIES = (
 )
 _MAJORITY_FRACTION, _MIN_STALL_FRACTION = 0.5, 0.4
 _MIN_SCANNED_ROWS = 3000
-"""The minimum rows per call for reporting a scan. Fewer cost about as much as the call, and are rightly scanned."""
+"""The minimum rows read per call for reporting a wasteful scan. A smaller scan costs about as much as the call's
+overhead, and needs no index."""
 _WASTEFUL_READ_RATIO = 10
 """The ratio of rows read to rows returned or changed from which a statement counts as wasteful."""
 _MIN_ROW_NS, _MAX_ROW_NS = 15, 20_000
@@ -105,7 +106,8 @@ def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Cause 
 
 
 def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
-    """Return a counter's value for each table. Numbered tables are summed if the statements name them as a group."""
+    """Return a server counter's increase for each table. Numbered tables (``sbtest1``, ``sbtest2``) are summed under
+    their wildcard name if the profiled statements use that name."""
     sums: dict[str, float] = {}
     for table, value in server.counters.growth_by_name(counter).items():
         names = (
@@ -120,7 +122,7 @@ def _counter_by_table(server: ServerMetrics, counter: str) -> dict[str, float]:
 
 
 def rows_per_call(server: ServerMetrics, call: CallProfile, counter: str) -> float:
-    """Return the mean per execution of one of the server's per-statement row counters."""
+    """Return a statement's mean rows per execution, according to a server counter such as ``read_rows``."""
     counters, calls = server.counters, server.run.calls
     ours = {
         fingerprint: rows
@@ -152,7 +154,7 @@ def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> Cause | None:
 
 
 def _unblocked_ns(server: ServerMetrics, *calls: CallProfile) -> float:
-    """Return the time of these calls minus their known waits, which bounds the server's work on them."""
+    """Return an upper bound for the time that the server worked on these calls: their total time minus known waits."""
     return sum(call.ns - server.spent_ns(call, *(set(Activity) - set(_WORK_ACTIVITIES))) for call in calls)
 
 
@@ -163,7 +165,10 @@ def _mentions_table(call: CallProfile, table: str) -> bool:
 
 
 def _explains_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> bool:
-    """Return whether this statement plausibly read the counted rows needlessly, given its count and duration."""
+    """Return whether the row reads in the server's counters can be blamed on this statement.
+
+    The rows must far exceed those that the statement needs, and must be consistent with its call count and duration.
+    """
     if not reads.table and _reads_no_rows(server, call):  # the counter is that of the whole server
         return False
     count, rows = call.counts.count, _estimate_rows_read(call, reads)
@@ -188,8 +193,8 @@ def _explains_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) 
 def _is_scan_by_call(server: ServerMetrics, call: CallProfile, rows: float, fastest_ns: float) -> bool:
     """Return whether a statement, rather than another session, caused the scans in MySQL's global counters.
 
-    CPU waits look like work in the samples. So even the fastest call must have had time to read ``rows``, unless the
-    calls are clearly slow.
+    The statement must have run long enough to read ``rows`` rows. The fastest call decides, because the mean includes
+    CPU waits. The mean is used only for a clearly slow statement.
     """
     if not call.text and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE") and not server.setup.layout:
         return False  # it uses the primary key of a table without triggers
@@ -207,7 +212,11 @@ def _reads_no_rows(server: ServerMetrics, call: CallProfile) -> bool:
 
 
 def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
-    """Estimate the rows that a statement read. If the table is unknown, excess scans count for other statements."""
+    """Estimate how many of the rows in ``reads`` this statement read.
+
+    If a server-wide counter shows far more scans than the statement had calls, the statement gets a proportional part.
+    Otherwise it gets all rows.
+    """
     if reads.scans and not reads.table and reads.scans > 2 * call.counts.count + MIN_EVENTS**2:
         return reads.rows * call.counts.count / reads.scans
     return reads.rows
@@ -316,7 +325,8 @@ def _describe_spills(server: ServerMetrics, call: CallProfile) -> str:
 def is_slow(server: ServerMetrics, call: CallProfile, ns: float) -> bool:
     """Return whether a statement with total time ``ns`` is inherently slow, not merely queued.
 
-    That holds if even the fastest operation is slow, or if the calls would be slow had they all shared one core.
+    A statement is slow if even its fastest operation is slow. It is also slow if so few calls completed that queueing
+    for a single core cannot explain their latency.
     """
     summary = server.run.summary
     if summary.phase == "load" and summary.calls:  # a statement inserts a whole batch
