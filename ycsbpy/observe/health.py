@@ -381,7 +381,8 @@ def _new_store_problems(snapshot: Snapshot, new_stores: Collection[int]) -> Iter
 
 
 def _scheduling_blockers(snapshot: Snapshot) -> Iterator[str]:
-    """Yield the settings that stop PD from moving Regions. With any of them, an idle PD does not imply balance."""
+    """Yield a message for each setting that stops PD from moving Regions. PD is then idle even if the cluster is
+    unbalanced."""
     if "balance-region-scheduler" not in snapshot.schedulers:
         yield "PD does not balance Regions, because balance-region-scheduler was removed or paused"
     if not int(snapshot.schedule.get("region-schedule-limit", 1)):

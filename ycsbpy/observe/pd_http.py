@@ -28,7 +28,8 @@ __all__ = ["PdHttp", "StoreView", "answer_or", "ssl_context"]
 
 TIMEOUT_S = 5.0
 SERVER_ERROR = 500
-"""The lowest HTTP status at which a GET is retried on another PD member. The first may be cut off from the leader."""
+"""The lowest HTTP status at which a GET is retried on another PD member, because the failing member may be cut off from
+PD's leader."""
 T = TypeVar("T")
 Default = TypeVar("Default")
 

@@ -125,8 +125,8 @@ def _parse_rule(raw_rule: Any, *, overrides_groups: bool) -> Rule:
 
 
 def _isolation_labels(level: str | None, labels: Sequence[str]) -> tuple[str, ...]:
-    """Return the location labels down to the isolation level, in lower case. As in PD, an unknown level is the
-    first."""
+    """Return the location labels (such as zone, rack, host) up to and including the isolation level, in lower case. As
+    in PD, an unknown level selects only the first label."""
     if not level:
         return ()
     return tuple(label.lower() for label in labels[: labels.index(level) + 1 if level in labels else 1] if label)

@@ -73,9 +73,10 @@ class StoreFacts:
 
     @property
     def _is_scored_by_free_space(self) -> bool:
-        """Whether PD scores the store by its free disk space instead of its data size.
+        """Whether the store is so low on disk space that PD's balance score reflects free space instead of data size.
 
-        With enough space, PD's formulas multiply the size by at most 257. A lack of space adds millions.
+        This is inferred from the score: it is normally at most 257 times the data size, and a lack of space adds
+        millions.
         """
         return self.score * self._weight > 1000 * (self.size_mib + 1)
 
@@ -126,8 +127,11 @@ class RegionFacts:
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """The state of a cluster. ``operators`` are PD's descriptions of scheduled changes, ``schedulers`` those that are
-    not paused; ``schedule`` has PD's settings."""
+    """The state of a TiKV cluster at one moment, as PD reports it.
+
+    ``operators`` describe PD's running scheduling operations, ``schedulers`` names the active schedulers, and
+    ``schedule`` holds PD's scheduling settings.
+    """
 
     stores: Mapping[int, StoreFacts]
     regions: Sequence[RegionFacts]

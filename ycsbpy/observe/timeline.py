@@ -41,8 +41,7 @@ _now = partial(time.clock_gettime, time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """PD's counts at one moment. ``at_s`` is in seconds since the timeline began; ``regions`` is the number of
-    Regions."""
+    """The store, Region and operator counts that PD reported ``at_s`` seconds after the timeline began."""
 
     at_s: float
     stores: tuple[StoreFacts, ...]
@@ -67,7 +66,8 @@ class Sample:
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """A change in the cluster. ``kind`` is ``split``, ``merge``, ``store``, ``balance``, or ``step`` (of a walk)."""
+    """A change in the cluster. ``kind`` is "split", "merge", "store", "balance", or "step" for a step of the tutorial
+    command ``ycsbpy walk``."""
 
     at_s: float
     kind: str
@@ -127,7 +127,7 @@ class Timeline:
             self._samples.add(sample)
 
     def mark(self, kind: str, text: str) -> None:
-        """Add an event that does not come from PD, such as the start of a step."""
+        """Add an event that does not come from PD, such as the start of a tutorial step."""
         with self._lock:
             self._add_event(Event(self.now_s(), kind, text))
 

@@ -24,16 +24,18 @@ __all__ = ["VerificationResult", "wait_for"]
 
 SNAPSHOT_INTERVAL_S = 2.0
 BUSY_SNAPSHOT_INTERVAL_S = 15.0
-"""The interval between full snapshots while PD runs operators. They then serve only to show progress."""
+"""The interval between full snapshots while PD is moving Regions. The check cannot pass yet, so these snapshots only
+show progress."""
 SNAPSHOT_PAUSE_FACTOR = 10
 """The minimum pause between two full snapshots, as a multiple of the time that one takes."""
 
 
 @dataclass(frozen=True, slots=True)
 class VerificationResult:
-    """The result of the last check. ``stable`` tells whether it has passed for long enough. Times are in seconds.
+    """The result of verifying a cluster's replication or balance. Times are in seconds.
 
-    If the check ended early because PD was idle, ``at_rest_s`` is how long nothing had moved; otherwise it is 0.
+    ``stable`` means that the check kept passing for the required time. If the verification gave up early because PD was
+    idle, ``at_rest_s`` is how long no Region had moved; otherwise it is 0.
     """
 
     snapshot: Snapshot
@@ -44,7 +46,7 @@ class VerificationResult:
 
     @property
     def good(self) -> bool:
-        """Whether the check has passed for long enough."""
+        """Whether the check passed, and kept passing for the required time."""
         return self.verdict.good and self.stable
 
     @property

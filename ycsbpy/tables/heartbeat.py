@@ -1,7 +1,7 @@
 """Heartbeats, through which the commands that write to a table detect each other.
 
 Each command rewrites its own metadata entry once a second. A command whose entry stays unchanged for a few seconds
-counts as dead. Admission never depends on timestamps, because the clocks of machines differ.
+counts as dead. That decision never uses the age of a timestamp, because the clocks of machines differ.
 """
 
 from __future__ import annotations
@@ -63,7 +63,8 @@ class TableWriter:
     records: dict[str, str] = field(default_factory=dict)
     """The properties that define the command's record format; empty if unknown."""
     numbers: bool = False
-    """Whether the command appends records or deletes the oldest ones, assuming that no other command does."""
+    """Whether the command inserts new records or deletes the oldest ones. Two such commands on one table would use the
+    same record numbers."""
     shard: int = 0
     group: str = ""
     """An identifier that all shards of one run share."""
@@ -125,7 +126,7 @@ async def _find_live_writer(
 ) -> TableWriter | None:
     """Poll the heartbeats of the commands selected by ``is_relevant``, and return the first command seen alive.
 
-    Nothing is written. If two commands wait for each other, the one with the smaller entry name proceeds.
+    Nothing is written. If two starting commands wait for each other, the one whose heartbeat name sorts first proceeds.
     """
     first_seen: dict[str, TableWriter] = {}
     deadline = time.monotonic() + HEARTBEAT_TIMEOUT_S
@@ -176,7 +177,8 @@ class Heartbeat:
         self._seen_writers: dict[str, TableWriter] = {}
         self._reported_kinds: set[str] = set()
         self._is_listed = False
-        """Whether the catalog has listed this heartbeat. Some TiKV drivers cannot list metadata entries."""
+        """Whether this heartbeat showed up when the metadata was read back. If not, its absence proves nothing: some
+        TiKV drivers cannot list metadata entries."""
         self._had_manifest = False
         self._acknowledged = 0.0
         self._unacknowledged: set[float] = set()
@@ -207,7 +209,8 @@ class Heartbeat:
         self._warn_of_collision()
 
     async def beat(self) -> None:
-        """Read the metadata and renew the heartbeat. With many shards, each reads less often."""
+        """Renew the heartbeat, after reading the metadata to check that the table is intact. With many shards, only
+        some beats read, to limit the server's load."""
         async with self._lock:
             self._beats += 1
             is_turn = self._beats % (1 + len(self._table.metadata) // _ENTRIES_READ_PER_BEAT) == 0

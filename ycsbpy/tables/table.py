@@ -51,19 +51,22 @@ class Table:
         self.is_lost = False
         """Whether the table was dropped or replaced while this command used it. If so, no more metadata is written."""
         self.is_read_only = False
-        """Whether a run has found the server read-only. A further attempt to write would look like a failover."""
+        """Whether a run has found the server to be read-only. Metadata writes are then skipped, because their errors
+        would be mistaken for a failover."""
         self.batch_log_reader: Callable[[str], Awaitable[LoadLog | None]] | None = None
-        """The function that reads the batch log. Set only for scenarios that load in logged batches."""
+        """The function that reads the log of committed load batches. Set only for scenarios that keep such a log."""
         self.was_empty = False
-        """Whether the table is known to have held no foreign data before the scenario's schema function ran."""
+        """Whether the table is known to have held no unrelated data before the scenario's schema was created."""
         self.failover_watch: FailoverWatch | None = None
-        """The failover tracker of a running load that can check its records, and so continues after a data loss."""
+        """Tracks failovers during a load. If it is set, metadata lost in a failover does not stop the load, which
+        checks for lost records at its end."""
 
     def __str__(self) -> str:
         return f"the table {printable(self.name)}"
 
     async def refresh(self) -> None:
-        """Read the table's metadata. Raises ``ClusterError`` on failure, which must not look like missing metadata."""
+        """Read the table's metadata into ``metadata``. A failed read raises ``ClusterError``, so that it is not
+        mistaken for absent metadata."""
         if not self.uses_metadata:
             return
         try:

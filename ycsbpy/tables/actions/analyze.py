@@ -39,7 +39,7 @@ async def analyze(table: Table, config: Config, notify: Callable[[str], None], w
 
 
 async def _others_are_loading(table: Table, config: Config) -> bool:
-    """Return whether another part of this load is unfinished. Without checkpoints, assume that none is."""
+    """Return whether another load generator is still loading the table. Without checkpoints, assume that none is."""
     own = LoadPart.from_config(config)
     if own.shards == 1 and (own.first, own.end) == (0, own.recordcount):
         return False

@@ -56,7 +56,7 @@ class Dropped:
     remarks: Sequence[str] = ()
     _is_emptied: bool = field(default=False, repr=False)
     _is_of_scenario: bool = field(default=False, repr=False)
-    """Whether a scenario's tables were dropped. ``remarks`` then lists them."""
+    """Whether the drop was for a scenario's tables. If so, ``remarks`` holds the whole message for the user."""
 
     def __str__(self) -> str:
         if self._is_of_scenario:
@@ -78,7 +78,10 @@ class Dropped:
 
 
 class _FirstBatchCounted(Exception):  # noqa: N818  not an error
-    """Aborts the read-only scan after a failed drop. ``count`` keys of the first delete batch still exist."""
+    """Raised to end the scan that checks whether a failed drop has deleted anything.
+
+    ``count`` is the number of keys that still exist from the first batch that the drop tried to delete.
+    """
 
     def __init__(self, count: int) -> None:
         self.count = count
@@ -144,10 +147,10 @@ class TableDropper:
         return self.result
 
     async def _skips_drop_marker(self) -> bool:
-        """Return whether a table without metadata should be dropped without writing a drop marker first.
+        """Return whether to drop a table that has no metadata without first storing the "drop in progress" marker.
 
-        The marker could be the first raw key in a transactional cluster. The table may also belong to an application,
-        whose database must stay unchanged.
+        Storing the marker could do harm: it could be the first raw key in a transactional TiKV cluster, or change the
+        database of an application.
         """
         return getattr(self._table.catalog, "_ycsbpy_drops_whole", False) or await self._table.is_empty()
 
@@ -159,7 +162,7 @@ class TableDropper:
             raise
 
     async def _delete_keys(self) -> None:
-        """Write the drop marker, and then delete the keys.
+        """Store a "drop in progress" marker in the metadata, and then delete the table's keys.
 
         After an interruption, the marker explains the missing records, and the manifest still identifies the keys.
         """
@@ -282,7 +285,8 @@ class TableDropper:
     def _owns_record(self, key: bytes, row: Row | None) -> bool:
         """Return whether a key and its value belong to the table being dropped.
 
-        A benchmark row does, unless its key contains a further colon. Only scenarios write values that are not rows.
+        A YCSB row belongs to the table, unless a further colon in its key suggests another table, such as ``a:b``.
+        Other values can belong only to a scenario's table.
         """
         if not self._recognizer.is_record(key, row):
             return self._deletes_any_key

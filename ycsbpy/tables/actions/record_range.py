@@ -41,7 +41,8 @@ __all__ = [
 
 _GROWTH_PROBES = 8
 _MAX_GAP_READS = 20_000
-"""The maximum reads that a run spends on resolving unacknowledged inserts. Any further gaps are skipped entirely."""
+"""The maximum number of reads for checking whether unacknowledged inserts were applied. A run does not use the records
+that remain unchecked."""
 
 
 async def end_of_records(driver: Driver | SyncDriver, workload: Workload, known_count: int) -> int:
@@ -92,7 +93,8 @@ async def _records_to_delete(
 ) -> range:
     """Return the record range for a run that deletes, starting at the oldest existing record.
 
-    If only unacknowledged inserts precede that record, the range includes them, so that they count as deleted too.
+    If all missing records before the oldest one are unacknowledged inserts, the range includes them, so that the
+    metadata later lists them as deleted.
     """
     wanted, has_range = initial_records(workload), _has_explicit_range(config)
     start = deleted.first_remaining(wanted.start)
@@ -108,7 +110,7 @@ async def _records_to_delete(
 async def adapt_to_remaining_records(
     job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table | None
 ) -> tuple[Workload, str]:
-    """Adjust a run's workload to skip the records that earlier runs have deleted or left in doubt.
+    """Adjust a run's workload to skip the records that earlier runs have deleted, or inserted without acknowledgement.
 
     Return the workload, and a notice if its record range has moved. Raises ``RunError`` if no record is left.
     """
@@ -146,10 +148,11 @@ async def adapt_to_remaining_records(
 
 @dataclass(frozen=True, slots=True)
 class ExpectedRecords:
-    """The records that a verification must find: one configuration for each record range, minus ``gaps``.
+    """The records that a verification must find.
 
-    ``in_doubt_message`` is a message about skipped records that may be lost. ``suggests_data_loss`` means that more
-    records are missing than a killed run can explain.
+    ``parts`` has one configuration for each record range, and ``gaps`` are the unacknowledged inserts to skip.
+    ``in_doubt_message`` reports the skipped records to the user. ``suggests_data_loss`` means that more records are
+    missing than a killed run is likely to have deleted.
     """
 
     parts: Sequence[Config]
@@ -161,9 +164,10 @@ class ExpectedRecords:
 async def find_expected_records(
     driver: Driver | SyncDriver, table: Table, config: Config, notify: Callable[[str], None]
 ) -> ExpectedRecords:
-    """Return the records that must still exist, excluding those that runs have deleted or left in doubt.
+    """Return the records that must exist. Records that runs have deleted, or inserted without acknowledgement, are
+    excluded.
 
-    Raises ``RunError`` if none is left.
+    Raises ``RunError`` if no record is left.
     """
     workload = make_workload(config, 0)
     if DROP_MARKER in table.metadata or not isinstance(workload, CoreWorkload) or not initial_records(workload):

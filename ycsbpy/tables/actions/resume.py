@@ -139,7 +139,8 @@ def _next_record(config: Config, this_part: LoadPart, parts: list[LoadPart]) -> 
 
 
 async def _are_all_records_missing(driver: Driver | SyncDriver, table: Table, config: Config, part: LoadPart) -> bool:
-    """Return whether all records that this part of the load wrote have been deleted, lost or expired."""
+    """Return whether all records that this shard has loaded are gone (deleted, lost or expired), judging by a
+    sample."""
     written = range(part.record_at(0), part.next, part.shards * part.batch)
     try:
         fraction = await sample_missing_fraction(driver, make_workload(config, 0), written)

@@ -43,7 +43,8 @@ T = TypeVar("T")
 _SAMPLE_TIMEOUT_S = 10.0
 _MAX_SEARCHES = 2
 _REPLICA_LAG_PAUSES_S = (0.0, 0.5, 2.0)
-"""The delay before each attempt to read the sample. A proxy may send reads to a lagging replica."""
+"""The delay before each attempt to read back a sample of the loaded records. Several attempts are needed, because a
+proxy may send reads to a lagging replica."""
 
 
 class LoadCheck:
@@ -123,7 +124,10 @@ class LoadCheck:
         return await (retry_after_outage(call, self._table, self._job.config, notify) if self._is_complete else call())
 
     async def _check_batch_log(self, records: AcknowledgedRecords, notify: Callable[[str], None]) -> None:
-        """Find lost records in the batch log, and rewind the checkpoint unless the log shows that none is lost."""
+        """Find lost records by comparing the acknowledged records with the database's log of committed batches.
+
+        Rewind the checkpoint to the first lost record, or to the start if the log cannot be read.
+        """
         checkpointer = self._checkpointer
         proven_until = checkpointer.part.first
         try:

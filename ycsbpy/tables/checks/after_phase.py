@@ -80,7 +80,7 @@ def _records_in_operations(summary: Summary, kind: OpKind) -> int:
 
 
 def _misses_from_failed_inserts(workload: CoreWorkload) -> int:
-    """Count the operations that targeted a record whose insert failed in this run.
+    """Count the not-found results that are expected because the record's insert failed in this run.
 
     Deletes do not skip such records, and other operations choose them if hardly any other record is left.
     """

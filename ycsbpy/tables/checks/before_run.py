@@ -82,7 +82,8 @@ async def _check_state(
 ) -> None:
     """Report a problem, or raise ``RunError``, if the table is not completely loaded.
 
-    Other shards check only the metadata, because the first shard may be resetting the tables.
+    Only the first shard inspects a scenario's tables, because it may be resetting them while the other shards start.
+    The other shards check only the metadata.
     """
     inspect_tables = table.uses_metadata and job.settings.shard.index == 0
     if inspect_tables and (changes := lifecycle_for(job.workload).schema_changes(table)):
@@ -136,7 +137,8 @@ async def _check_incomplete(
 async def _check_lost_records(
     job: JobView, report: ReportProblem, driver: Driver | SyncDriver, table: Table, records: range
 ) -> None:
-    """Warn if records are still missing where the checkpoint marks a loss. A verification counts them itself."""
+    """Warn if records are missing at the positions where the load recorded a possible failover. ``verify data`` skips
+    this check, because it reads every record."""
     if job.needs_existing_data or is_cache(job.config) or has_deletes(job.workload):
         return
     names = [name for name, part in read_checkpoints(table, job.config).items() if part is not None]
@@ -190,9 +192,9 @@ async def _check_key_profile(job: JobView, report: ReportProblem, driver: Driver
 
 
 def _report_or_raise(job: JobView, report: ReportProblem, problem: Problem, *, is_fatal: bool) -> None:
-    """Raise ``RunError`` for a fatal problem, and report any other.
+    """Raise ``RunError`` if the problem is fatal, and otherwise report it.
 
-    A verification always continues, to count the missing records. So does an insert-only run.
+    No problem is fatal for an insert-only run, or for a verification, which goes on to count the missing records.
     """
     reads = set(job.workload.operation_names(Phase.RUN)) - {OpKind.INSERT.name, OpKind.BATCH_INSERT.name}
     if is_fatal and reads and not job.needs_existing_data:

@@ -38,9 +38,10 @@ class DataLifecycle:
     tables: Sequence[str] = ()
     """The tables that the workload declares itself, independently of the ``table`` property."""
     has_schema = False
-    """Whether the load may create objects whose names do not depend on the ``table`` property."""
+    """Whether the workload runs its own DDL, and so may create objects that the ``table`` property does not name."""
     needs_completeness_proof = False
-    """Whether records cannot be looked up by number, so that a load needs other proof of completeness."""
+    """Whether loaded records cannot be read back by number. A load then counts as complete only if all its batches are
+    logged as committed, or if no failover occurred."""
     ordered_load: ScenarioLoad | None = None
     """The scenario's load, if it has steps that all workers must complete in order."""
 
@@ -91,7 +92,7 @@ class DataLifecycle:
     async def begin_load(
         self, job: JobView, driver: DriverBase, table: Table | None, notify: Callable[[str], None]
     ) -> None:
-        """Create anything else that the load needs, such as a scenario's schema."""
+        """Called before a load writes its first record, for example to create a scenario's schema."""
 
     def make_checkpointer(self, job: JobView, table: Table) -> Checkpointer:
         """Create the checkpointer for a load."""
@@ -113,9 +114,9 @@ class DataLifecycle:
         """Raise ``UsageError`` if the checkpoint belongs to a load with different steps or tables."""
 
     async def safe_resume_point(self, table: Table, part: LoadPart, start: int) -> ResumePoint | None:
-        """Return where a load can safely resume, given a checkpoint at ``start``.
+        """Return where a load can safely resume, given a checkpoint at record ``start``.
 
-        ``None`` means that the caller can find out by looking up the records.
+        Return ``None`` if the records can be read by number, so that the caller can check for itself which exist.
         """
         return None
 
@@ -130,7 +131,7 @@ class DataLifecycle:
         """Run the one-time setup before a run. Every worker calls this; ``broadcast`` is ``None`` without workers."""
 
     async def end_writes(self, table: Table) -> None:
-        """Update the metadata so that the data can be dropped later, even if the job has failed."""
+        """Called when a writing job ends, even after a failure, to store the metadata that a later drop needs."""
 
     # -- check
 
@@ -147,7 +148,8 @@ class DataLifecycle:
         return ""
 
     async def has_undeclared_tables(self, table: Table) -> bool:
-        """Return whether a load has created tables that are declared by neither ``table`` nor ``tables``."""
+        """Return whether a load has created tables that neither the ``table`` property nor the scenario's ``tables=``
+        names."""
         return False
 
     # -- drop
@@ -165,12 +167,12 @@ class DataLifecycle:
         return ""
 
     async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
-        """Delete the workload's data, and return remarks to show to the user."""
+        """Delete the workload's data, and return messages for the user about what was deleted or kept."""
         return await table.catalog.drop(table.name, selection)
 
 
 def _known_entry_names(config: Config) -> list[str]:
-    """Return the predictable names of metadata entries, for drivers that cannot list them."""
+    """Return the names of the metadata entries to fetch one by one if the driver cannot list a table's entries."""
     names = [DROP_MARKER, DELETES_ENTRY]
     if config.integer("recordcount"):
         names.append(LoadPart.from_config(config).checkpoint_name(config))

@@ -116,7 +116,10 @@ class ScenarioLifecycle(DataLifecycle):
         return await with_detected_size(self._config, table.driver)
 
     async def _check_table_option(self, catalog: ScenarioCatalog, table: Table) -> None:
-        """Raise ``UsageError`` if ``--table`` names an SQL table, which the scenario's statements would not use."""
+        """Raise ``UsageError`` if ``--table`` names an existing table that the scenario does not use.
+
+        For a scenario with its own tables, the option only sets the name under which the metadata is stored.
+        """
         is_usual = table.name in (self._scenario.properties["table"], *self.tables)
         if (
             is_usual
@@ -264,7 +267,8 @@ class ScenarioLifecycle(DataLifecycle):
         notify: Callable[[str], None],
         broadcast: Broadcast | None,
     ) -> None:
-        """Call the writing ``before_run`` functions on the first load generator, and broadcast their results."""
+        """Call the ``before_run`` hooks that modify data on the first load generator, and send their results to the
+        other workers."""
         shard, catalog, resets = job.settings.shard, _scenario_catalog(table), self._scenario._writing_before_run_steps  # noqa: SLF001
         wanted = {argument.name for step in self._scenario.operations.values() for argument in step.arguments}
         results: dict[str, object] | None = dict.fromkeys(step.name for step in resets)
@@ -359,8 +363,11 @@ class ScenarioLifecycle(DataLifecycle):
         return _scenario_catalog(table) is not None
 
     async def drop(self, table: Table, selection: Selection) -> Sequence[str]:
-        """Call ``before_drop`` and delete the data. For scenario tables, the catalog does both, as it tracks
-        ownership."""
+        """Call the scenario's ``before_drop`` hooks, delete its data, and return messages for the user.
+
+        Where the scenario can have its own tables, both steps are delegated to ``ScenarioCatalog``, which checks their
+        ownership.
+        """
         lines: list[str] = []
 
         async def delete_data() -> None:
@@ -375,17 +382,20 @@ class ScenarioLifecycle(DataLifecycle):
         return lines
 
     async def _has_written(self, table: Table) -> bool:
-        """Return whether this scenario is known to have written the table. Without a load step, there is no
-        manifest."""
+        """Return whether this scenario is known to have written the table.
+
+        Normally the manifest shows this. A scenario without a load step stores no manifest, so a table with data counts
+        as written if the scenario has a ``before_drop`` hook.
+        """
         if table.manifest is not None:
             return table.manifest.applies_to(self._config)
         return bool(self._scenario._drop_steps) and not self._workload.needs_load and not await table.is_empty()  # noqa: SLF001
 
 
 async def _record_table_loss(table: Table) -> None:
-    """Rewrite the manifest if records were written after the metadata was lost.
+    """Mark a table as damaged if it still has records after losing its metadata.
 
-    Later commands treat a manifest without a checkpoint as a lost table (``read_table_state``).
+    The mark is a manifest without a load checkpoint, which ``read_table_state`` classifies as a lost table.
     """
     await table.refresh()
     if not table.metadata.keys() & {MANIFEST_ENTRY, DROP_MARKER} and not await table.is_empty():

@@ -34,7 +34,8 @@ class CreatedObjects:
     """The stored list of the tables and other objects that a scenario has created, and therefore owns."""
 
     tables: Mapping[str, str] = field(default_factory=dict)
-    """Maps each table in ``tables=`` to its identity, which distinguishes it from a later table of the same name."""
+    """Maps the name of each created table to its identity, such as PostgreSQL's OID. The identity distinguishes it from
+    a later table of the same name."""
     objects: Sequence[DatabaseObject] = ()
     """The other objects, such as indexes and views, that the schema and ``after_load`` have created."""
     stage: SchemaStage = SchemaStage.NONE
@@ -47,9 +48,10 @@ class CreatedObjects:
     colliding_tables: frozenset[str] = frozenset()
     """The user's existing tables that the scenario's schema tried to create."""
     checksums: Mapping[str, str] | None = field(default_factory=dict)
-    """Checksums of the source code of ``schema`` and ``after_load`` when they last ran.
+    """Checksums of the source code of the ``schema`` and ``after_load`` hooks, to detect edits after the load.
 
-    ``None`` before version 0.7.0, whose predecessors may also have listed the user's objects (``scenarios/legacy.py``).
+    ``None`` if a release before 0.7.0 wrote this list, which may then wrongly include the user's objects
+    (``scenarios/legacy.py``).
     """
     planned_tables: Sequence[str] = ()
     """The names of the tables that the schema is about to create."""
@@ -62,7 +64,8 @@ class CreatedObjects:
 
     @classmethod
     def parse(cls, text: str, table: str) -> CreatedObjects | None:
-        """Parse the entry, or return ``None`` if it is invalid. Raises ``NotSupportedError`` for a newer version."""
+        """Parse the stored JSON, or return ``None`` if it is invalid. Raises ``NotSupportedError`` for a newer format
+        version."""
         try:
             stored = json.loads(text)
             FORMAT.check_version(stored, f"table {printable(table)}")
@@ -83,7 +86,7 @@ class CreatedObjects:
             return None
 
     def serialize(self) -> str:
-        """Serialise the entry as JSON."""
+        """Serialise the list of created objects as JSON."""
         members = {
             "tables": self.tables,
             "objects": [each._asdict() for each in self.objects],

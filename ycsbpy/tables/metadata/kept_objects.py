@@ -1,7 +1,8 @@
-"""Records the objects that a scenario may have created but does not own. A drop keeps and lists them.
+"""Records the database objects that a scenario may have created but does not own. A drop leaves them in place, and
+lists them for the user.
 
-These objects outlive a drop, and a sweep encounters them under other values of ``table``. So the metadata entry's
-location depends only on the scenario's name.
+The list is stored under the scenario's name, not the table's. It must outlive the table's metadata, and be found by a
+sweep that varies the ``table`` property.
 """
 
 from __future__ import annotations
@@ -35,7 +36,8 @@ class KeepReason(Enum):
     INTERRUPTED = "which an interrupted load may have created"
 
     def allows_replacement(self, purpose: SchemaHook) -> bool:
-        """Return whether a scenario function of this kind may drop, truncate or replace the kept object."""
+        """Return whether the given scenario hook may drop, truncate or replace an object that is preserved for this
+        reason."""
         if self is KeepReason.DOUBTFUL:
             return purpose is SchemaHook.BEFORE_RUN
         return self in (KeepReason.BEFORE_RUN, KeepReason.UNLISTED)
@@ -54,7 +56,8 @@ class KeptObjectStore:
         self._entries: KeptObjects | None = None
 
     async def read(self) -> KeptObjects:
-        """Read the kept objects and their reasons. Raises ``NotSupportedError`` for a newer version."""
+        """Read the objects that a drop must leave in place, each with the reason. Raises ``NotSupportedError`` for a
+        newer format version."""
         if self._entries is None:
             self._entries = self._parse((await self._catalog.notes(self._metadata_table)).get(_ENTRY_NAME, ""))
         return dict(self._entries)

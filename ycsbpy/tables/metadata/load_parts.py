@@ -1,4 +1,4 @@
-"""The parts into which load generators divide a load, and their combined progress."""
+"""Describes which records each load generator has to load, and combines their progress."""
 
 from __future__ import annotations
 
@@ -22,9 +22,10 @@ CHECKPOINT_PREFIX = "load-"
 
 
 class LoadPart(NamedTuple):
-    """One shard's part of the records from ``first`` to ``end``. Its records before ``next`` have been written.
+    """The records that one shard has to load, and its progress.
 
-    The field names are the JSON keys of a checkpoint.
+    The shards take the records from ``first`` to ``end`` round-robin, ``batch`` records at a time. This shard has
+    written its records before ``next``. The field names are the JSON keys of a checkpoint.
     """
 
     first: int
@@ -37,7 +38,7 @@ class LoadPart(NamedTuple):
 
     @classmethod
     def from_config(cls, config: Config) -> LoadPart:
-        """Return the part of the load that this configuration selects, with no progress yet."""
+        """Return the record range and shard that the configuration selects for loading, with no progress yet."""
         settings = RunSettings.from_config(config, "load")
         first, shard = config.integer("insertstart"), settings.shard
         end = first + (settings.operations or 0)
@@ -62,9 +63,9 @@ class LoadPart(NamedTuple):
         return turn * self.batch + min(index, self.batch)
 
     def checkpoint_name(self, config: Config, loaded_with: Mapping[str, str] | None = None) -> str:
-        """Return the name of this part's checkpoint entry: a hash of its range, shard and record format.
+        """Return the metadata key for this shard's checkpoint: a hash of the record range, shard and record format.
 
-        The record format comes from ``loaded_with``, or else from ``config``.
+        The record format comes from the properties in ``loaded_with``, or else from ``config``.
         """
         records = with_legacy_masking(loaded_with or Manifest.from_config(config).record_properties)
         manifest = {**records, "recordcount": str(self.recordcount)}

@@ -66,7 +66,7 @@ _RECORD_PROPERTIES = (
 """The properties that determine which records a table has, and what they contain."""
 
 _LOAD_ONLY_PROPERTIES = ("minfieldlength", "fieldlengthhistogram", "value.compressibility", "tikv.ttl")
-"""The properties that a run may change, but a resumed load may not."""
+"""The properties that a resumed load must take over from the original load, although a run may use other values."""
 
 _KEY_LENGTH_DEFAULTS = {"minkeylength": "0", "maxkeylength": "0", "keylengthdistribution": "uniform"}
 """The key length properties and their defaults. The manifest stores only non-default values."""
@@ -82,7 +82,8 @@ def manifest_properties(config: Config) -> dict[str, str]:
 
 
 def _implied_values(config: Config) -> dict[str, str]:
-    """Return the value implied for each property that a manifest may omit, because earlier releases lacked it."""
+    """Return the values to assume for properties that a stored manifest omits. They match the behaviour of the releases
+    that lacked these properties."""
     return {
         **_KEY_LENGTH_DEFAULTS,
         **(config.legacy_table_properties() if isinstance(config, ConfigWithWorkload) else {}),
@@ -212,7 +213,8 @@ class Manifest:
 
     @property
     def record_properties(self) -> dict[str, str]:
-        """The manifest's properties without the schema-only parameters. Checkpoint names are derived from these."""
+        """The manifest's properties, without the scenario parameters that affect only the schema. They are hashed into
+        the names of load checkpoints."""
         return {name: text for name, text in self.properties.items() if name not in (self.schema_parameters or ())}
 
     def unknown_parameters(self, config: Config) -> list[str]:
@@ -273,7 +275,8 @@ class Manifest:
     def missing_secrets(self, config: Config) -> list[str]:
         """Return the names of the secret properties that the user must supply again to resume the load.
 
-        Earlier releases did not record whether a secret had its default, so all of their secrets count.
+        A manifest from an earlier release does not show whether a secret had its default value, so every secret is then
+        required.
         """
         unknown = [
             name for name in _secret_fingerprints(config) if name not in self.secrets and name not in self.properties
@@ -309,8 +312,10 @@ def is_explicit(config: Config, name: str) -> bool:
 
 
 def manifest_may_resolve(config: Config, error: UsageError, *extra_names: str) -> bool:
-    """Return whether the error concerns an unset property that the manifest may supply, or that is in
-    ``extra_names``."""
+    """Return whether reading the table's manifest might fix a configuration error.
+
+    That is so if the error concerns an unset property that manifests supply, or that is in ``extra_names``.
+    """
     names = (
         *_RECORD_PROPERTIES,
         *_KEY_LENGTH_DEFAULTS,

@@ -14,7 +14,8 @@ if TYPE_CHECKING:
 __all__ = ["SuspectRanges", "merge_ranges"]
 
 _MAX_STORED_RANGES = 32
-"""The maximum ranges per list in a checkpoint, which is limited to a few kB. Beyond that, the closest are merged."""
+"""The maximum number of ranges of each kind to store in a checkpoint, which must fit in a few kB. Beyond that, the
+closest ranges are merged."""
 
 
 def merge_ranges(ranges: Iterable[range], gap: int = 0) -> list[range]:
@@ -33,10 +34,11 @@ class SuspectRanges:
     """The ranges of record numbers in which a load may have lost records."""
 
     interruptions: Sequence[range] = ()
-    """The ranges at which a connection broke, a server changed its role, a load ended, or a loss was found."""
+    """The record ranges that were being written when a connection broke, a server changed its role or a load ended, and
+    those with known losses."""
     stalls: Sequence[range] = ()
-    """The ranges at which operations stalled. This rarely means a restart, but behind a proxy it may be the only
-    sign."""
+    """The record ranges that were being written when operations stalled. Behind a proxy, a stall may be the only sign
+    of a server restart, though it rarely means one."""
 
     def __bool__(self) -> bool:
         return bool(self.interruptions or self.stalls)
@@ -49,11 +51,11 @@ class SuspectRanges:
 
     @classmethod
     def at_records(cls, *records: int) -> SuspectRanges:
-        """Return one suspect range for each of the given records."""
+        """Return ranges that mark each of the given record numbers as possibly lost."""
         return cls([range(record, record + 1) for record in records])
 
     def before(self, record: int) -> SuspectRanges:
-        """Return the suspect ranges clipped to the records before ``record``."""
+        """Return a copy that covers only the record numbers below ``record``."""
 
         def cut(ranges: Sequence[range]) -> list[range]:
             return [range(one.start, min(one.stop, record)) for one in ranges if one.start < record]
@@ -62,7 +64,7 @@ class SuspectRanges:
 
     @classmethod
     def from_checkpoint(cls, checkpoint: Mapping[str, Any]) -> SuspectRanges:
-        """Parse the suspect ranges of a checkpoint. Older or corrupt checkpoints have none."""
+        """Parse the ranges of possibly lost records from a checkpoint. Older or corrupt checkpoints have none."""
         try:
             return cls(_parse_ranges(checkpoint.get("suspect", ())), _parse_ranges(checkpoint.get("stalls", ())))
         except (TypeError, ValueError, OverflowError):

@@ -37,7 +37,8 @@ if TYPE_CHECKING:
 __all__ = ["Checkpointer", "read_checkpoints", "read_suspect_ranges", "suspect_ranges_for_resume"]
 
 FORMAT = Format("load progress", 2, key="format")
-"""The checkpoint format. Version 1 is the list ``[first, next]``, identified only by the hash in the entry's name."""
+"""The format of a load checkpoint. Version 2 is a JSON object. Version 1 was the list ``[first, next]``, whose other
+fields were only hashed into its metadata key."""
 
 
 _WRITE_TIMEOUT_S = 3.0
@@ -46,10 +47,10 @@ _WRITE_TIMEOUT_S = 3.0
 def read_checkpoints(
     table: Table, config: Config, loaded_with: Mapping[str, str] | None = None
 ) -> dict[str, LoadPart | None]:
-    """Return the table's load checkpoints by entry name.
+    """Return the table's load checkpoints by their metadata keys.
 
-    The value is ``None`` for a load with another record format, and for a version 1 checkpoint with other properties.
-    Raises ``NotSupportedError`` for a newer version.
+    A value is ``None`` if the checkpoint does not match ``config``: it has another record format or, in format version
+    1, other load properties. Raises ``NotSupportedError`` for a newer format version.
     """
     entries = {name: text for name, text in table.metadata.items() if name.startswith(CHECKPOINT_PREFIX)}
     return {name: _parse_checkpoint(config, name, text, loaded_with) for name, text in entries.items()}
@@ -86,8 +87,8 @@ def read_suspect_ranges(table: Table, names: Iterable[str]) -> SuspectRanges:
 def suspect_ranges_for_resume(table: Table, config: Config, start: int) -> SuspectRanges:
     """Return the ranges to check for lost records before a load resumes at ``start``.
 
-    The end of each earlier part is included: its process may have died with the server, and its checkpoint may have
-    survived while its last records did not.
+    These include the last record of each checkpoint. The load generator may have died together with the server, and the
+    checkpoint may have survived while the last records did not.
     """
     parts = {name: part for name, part in read_checkpoints(table, config).items() if part is not None}
     ends = SuspectRanges.at_records(start - 1, *(part.next - 1 for part in parts.values() if part.next > part.first))
@@ -98,7 +99,7 @@ class Checkpointer(NullObserver):
     """Observes a load, and periodically stores its checkpoint in the table's metadata."""
 
     has_ordered_steps = False
-    """Whether the load has ordered stages: several steps, or ``after_load``."""
+    """Whether the load has stages that must run in order: several load steps, or an ``after_load`` hook."""
 
     def __init__(self, table: Table, config: Config, workload: Workload) -> None:
         self._table = table
@@ -108,14 +109,14 @@ class Checkpointer(NullObserver):
         """The records that this command has to write."""
         self.failover_watch = FailoverWatch(self.part, workload, HEARTBEAT_TIMEOUT_S)
         self.previously_loaded = range(self.part.first, self.part.first)
-        """With ``--resume``: the records before ``part`` that earlier commands have loaded."""
+        """The records that earlier commands have already loaded. Empty without ``--resume``."""
         self._first = self._next = self.part.first
         """The bounds of the records that have been acknowledged, in this command or earlier ones."""
         self._end_of_records = self.part.end
         self._name = self.part.checkpoint_name(config)
         self._writing: asyncio.Task[None] | None = None
         self.has_batch_log = False
-        """Whether a batch log, committed together with the records, proves which records exist."""
+        """Whether each batch commits a log row together with its records, so that the log shows which records exist."""
         self.is_unverifiable = False
         """Whether the records cannot be verified, so that the load counts as complete only if no failover occurred."""
         self._proven_until: int | None = None
@@ -180,7 +181,8 @@ class Checkpointer(NullObserver):
             )
 
     def _checkpoint_start(self, parts: dict[str, LoadPart | None]) -> int:
-        """Return the start of the contiguous loaded range that this command extends."""
+        """Return the first record that the checkpoint covers, including the adjoining records that earlier commands
+        have loaded."""
         part = self.part
         earlier = [each for each in parts.values() if each is not None and each.end == part.end]
         firsts = [each.first for each in earlier if first_unwritten_record(earlier, each.first) >= part.first]
@@ -245,7 +247,8 @@ class Checkpointer(NullObserver):
         await self._write_with_timeout()
 
     async def replace_suspect_ranges(self, holes: list[range]) -> None:
-        """Replace the checkpoint's suspect ranges with the ranges in which a search found lost records."""
+        """Update the checkpoint after a search for lost records: replace the ranges of possible losses with the ranges
+        of actual losses."""
         self.failover_watch.suspects = self.failover_watch.suspects.before(
             self.previously_loaded.start
         ) + SuspectRanges(holes)
@@ -289,7 +292,8 @@ class Checkpointer(NullObserver):
 
 
 def _first_written(parts: list[LoadPart], end: int) -> int:
-    """Return the start of the contiguous written range that reaches ``end``. A shard counts only its own records."""
+    """Return the first record of the contiguous range up to ``end`` that the checkpoints show as written. For a shard,
+    its own records suffice."""
     return min(
         [end, *(part.first for part in parts if part.next >= end or first_unwritten_record(parts, part.first) >= end)]
     )

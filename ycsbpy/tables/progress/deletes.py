@@ -1,7 +1,8 @@
-"""Tracks in the table's metadata which records runs have deleted. Only those records may be missing.
+"""Tracks in the table's metadata which records runs have deleted, so that later commands can tell deletes from data
+loss.
 
-Keys are hashed, so a later command could not work this out. A run updates the entry once a second. If the run is
-killed, missing records beyond the recorded range are in doubt.
+Keys are hashed, so a later command could not work this out from them. A run updates the metadata once a second. If the
+run is killed, missing records beyond the recorded range are *in doubt*: either deleted or lost.
 """
 
 from __future__ import annotations
@@ -42,7 +43,8 @@ __all__ = ["DeletedRanges", "has_deletes", "read_deleted_ranges", "track_deletes
 FORMAT = Format("note of deletes", key="format")
 
 _MAX_UNRECORDED_INTERVALS = 10
-"""A killed run has probably deleted at most this many update intervals' worth of records since its last update."""
+"""The number of one-second intervals for which a killed run may have deleted records without recording them. More
+missing records suggest data loss."""
 _MAX_IN_FLIGHT = 4096
 _FINAL_READ_TIMEOUT_S = 2.0
 

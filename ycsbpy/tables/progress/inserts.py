@@ -1,8 +1,11 @@
-"""Tracks unacknowledged inserts in the table's metadata. These *gaps* are in doubt; all other records must exist.
+"""Tracks unacknowledged inserts in the table's metadata, so that later commands do not report them as lost.
 
-Each shard of a run updates its own entry once a second. The entry also records where the shard's pending inserts begin.
-If the run is killed, or the shard inserts fewer records than the others, those are in doubt too. The next run that
-inserts takes over the entries. A run that leaves nothing in doubt deletes its entry.
+Their record ranges are called *gaps*. The records in a gap are *in doubt*: they may or may not exist. All other records
+must exist.
+
+Each shard of a run updates its own metadata entry once a second. The entry also records where the shard's pending
+inserts begin. If the run is killed, or the shard inserts fewer records than the others, the pending inserts are in
+doubt too. The next run that inserts takes over the entries. A run that leaves nothing in doubt deletes its entry.
 """
 
 from __future__ import annotations
@@ -43,10 +46,10 @@ _PROGRESS_INTERVAL_S = 5.0
 
 
 class _PendingInserts(NamedTuple):
-    """The tail of a shard's inserts, whose results are unknown.
+    """The position from which the results of a shard's inserts are unknown.
 
-    The first has the sequence number ``insert``, and writes ``record``. ``may_be_sent`` is false if the shard ended
-    before sending any of them.
+    ``insert`` is the sequence number of the first such insert, and ``record`` is its record number. ``may_be_sent`` is
+    false if the shard ended before sending any of these inserts.
     """
 
     insert: int
@@ -69,9 +72,10 @@ def _entry_name(shard: int) -> str:
 
 
 def _serialize(entry: _InsertsEntry) -> str:
-    """Serialise a shard's entry as compact JSON.
+    """Serialise a shard's unacknowledged inserts as compact JSON.
 
-    Each gap is a list: its distance from the previous gap, its length, and, if inexact, its maximum missing records.
+    Each record range is a list of its distance from the previous range and its length. If the range may also contain
+    acknowledged records, a third number limits how many may be missing.
     """
     gaps, previous_stop = [], 0
     for gap in entry.gaps.merge_down_to(MAX_GAPS):
@@ -177,10 +181,10 @@ async def narrow_insert_gaps(
     max_reads: int = MAX_COUNT,
     notify: Callable[[str], None] = lambda _: None,
 ) -> RecordGaps:
-    """Return the unacknowledged inserts among ``records``, narrowing inexact ranges by reading them.
+    """Return the ranges within ``records`` to skip because their inserts were not acknowledged.
 
-    Only missing records stay in doubt. If more are missing than a range can explain, the excess is expected to exist,
-    so that a later read reports the loss.
+    A range that may also contain acknowledged records is read, and reduced to its missing records. If more are missing
+    than the range has unacknowledged inserts, the excess is not skipped, so that a later read reports the loss.
     """
     known = insert_tracker(workload).all_gaps().within(records)
     all_reads = min(max_reads, known.size - known.only_exact().size)

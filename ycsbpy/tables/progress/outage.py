@@ -23,7 +23,7 @@ __all__ = ["retry_after_outage"]
 T = TypeVar("T")
 
 _UNCLASSIFIED_RETRIES = 2
-"""The retry limit for unclassified errors that recur although the database responds."""
+"""The maximum number of retries after errors that are not known to be either transient or permanent."""
 _FIRST_PAUSE_S, _MAX_PAUSE_S = 0.1, 60.0
 _POLL_S, _PROGRESS_DELAY_S = 0.5, 5.0
 

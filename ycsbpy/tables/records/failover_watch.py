@@ -20,7 +20,8 @@ __all__ = ["FailoverWatch"]
 
 _STALL_THRESHOLD_NS = 500_000_000
 _DETECTION_WINDOWS = 4
-"""The number of time windows that a command may need to notice that its heartbeat was rolled back."""
+"""The number of recent time windows whose records count as possibly lost after a metadata rollback. A command may need
+this long to notice the rollback."""
 
 
 class FailoverWatch:
@@ -40,7 +41,8 @@ class FailoverWatch:
         self._stalled_earlier = False
 
     def on_server_lost(self) -> None:
-        """Mark the current records as suspect, because a connection broke or a server changed its role."""
+        """Called when a connection breaks or a server changes its role. Marks the records being written as possibly
+        lost."""
         self.servers_lost += 1
         part, position = self._part, self._position()
         start = position
@@ -56,15 +58,16 @@ class FailoverWatch:
         self._stalled_earlier, self._last_window_s = self._has_stalled(), monotonic()
 
     def on_metadata_rollback(self) -> None:
-        """Mark the recent records as suspect, because the database has lost a recent metadata write."""
+        """Called when the database has lost a recent metadata write. Marks the recently written records as possibly
+        lost."""
         self.has_lost_metadata = True
         lately = [range(self._positions[0], self._position() + 1)]
         self.suspects += SuspectRanges(stalls=lately) if self.servers_lost else SuspectRanges(interruptions=lately)
 
     def explains_missing_metadata(self) -> bool:
-        """Return whether a failover explains why the table's metadata is missing.
+        """Return whether a failover is the only explanation for the table's missing metadata.
 
-        Otherwise another command may have dropped the table, which it does only if this process has stalled.
+        If this process has stalled, another command may instead have taken it for dead and dropped the table.
         """
         return self.servers_lost > 0 and not self._has_stalled()
 
@@ -90,5 +93,6 @@ class FailoverWatch:
 
 
 def _tracks_each_insert(workload: Workload) -> TypeGuard[CoreWorkload]:
-    """Return whether the native generator tracks each insert. Other workloads report only the successful prefix."""
+    """Return whether the workload records the outcome of each insert of a load. Other workloads only count the inserts
+    up to the first that has not succeeded."""
     return isinstance(workload, CoreWorkload) and type(workload).loaded_operations is CoreWorkload.loaded_operations

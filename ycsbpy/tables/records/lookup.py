@@ -51,13 +51,14 @@ _DISTANT_OFFSETS = [
 ]
 
 LOOKAHEAD_OFFSETS = [*range(MIN_UNUSED_RECORDS), *_DISTANT_OFFSETS]
-"""The offsets that are probed to confirm the end of a table. The largest are 60 million records ahead."""
+"""The distances beyond a table's apparent last record at which reads confirm that no later record exists. The largest
+are about 60 million records."""
 
 
 async def first_unused_record(driver: Driver | SyncDriver, workload: Workload, start: int) -> int:
     """Return the first free record number from ``start`` on. Raises ``ClusterError`` if a read fails.
 
-    A null store returns a record for every key; the result is then ``start``.
+    If the database returns a record for every key, as the null test cluster does, return ``start``.
     """
     if await _exists(driver, workload, MAX_COUNT):  # no run inserts this record
         return start

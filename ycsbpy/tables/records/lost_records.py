@@ -36,9 +36,11 @@ _READ_BATCH_SIZE = 256
 _MAX_EXHAUSTIVE_READS = 1_000_000
 """The size up to which a range of lost records is read in full. Beyond it, the search skips ahead to find the end."""
 _PROBES_BEFORE_FAILURE, _PROBES_PER_STALL, _MAX_PROBED_GAPS = 64, 192, 64
-"""The sample sizes before a stall or failed insert and within a stall, and the maximum failed ranges to sample."""
+"""Limits for spot checks: the records to read just before a stall or failed insert, the records to read within a stall,
+and the ranges of failed inserts to check."""
 _LOOKBACK_DISTANCES = [round(2 ** (step / 4)) for step in range(4, 64)]
-"""How far before a suspected failover single records are probed, in multiples of ``search_margin``."""
+"""The distances before a suspected failover at which single records are spot-checked for loss, in multiples of
+``search_margin``."""
 _RETRY_PAUSES_S = (0.5, 2.0)
 _PROGRESS_INTERVAL_S = 5.0
 
@@ -72,7 +74,7 @@ class AcknowledgedRecords:
         self._ranges = merge_ranges(filter(None, offsets))
         self._starts = [run.start for run in self._ranges]
         self.first_ranks = [0, *accumulate(map(len, self._ranges))]
-        """The rank of the first record in each range, followed by the total number of records."""
+        """For each range, the number of acknowledged records before it. The last element is the total."""
 
     def __len__(self) -> int:
         return self.first_ranks[-1]
@@ -136,7 +138,8 @@ class LostRecordSearch:
         self._last_progress_s = monotonic()
 
     async def find_all(self, suspects: SuspectRanges) -> LostRecords:
-        """Find and count the missing records around each suspect range, and around each probe that finds no record."""
+        """Find and count the lost records. Search around each possible failover, and around each record that a spot
+        check finds missing."""
         spans = [self._records.ranks(span) for span in suspects.interruptions]
         spans += [range(rank, rank + 1) for rank in await self._missing_ranks(self._probes(suspects))]
         read_until = 0
@@ -159,7 +162,8 @@ class LostRecordSearch:
         return False
 
     def _probes(self, suspects: SuspectRanges) -> list[int]:
-        """Return the ranks of the records to spot-check, where a loss is possible but unlikely."""
+        """Choose records to spot-check where a loss is possible but unlikely. Return their indexes among the
+        acknowledged records."""
         records = self._records
         ranks = _evenly_spaced(range(len(records)), SAMPLE_SIZE)
         for span in map(records.ranks, suspects.interruptions):
@@ -202,7 +206,8 @@ class LostRecordSearch:
         self.lost.missing += missing
 
     async def _missing_ranks(self, ranks: Sequence[int]) -> list[int]:
-        """Read the records with these ranks, and return the ranks of the missing ones. Invalid ranks are ignored."""
+        """Read records by rank (index among the acknowledged records), and return the ranks of the missing ones.
+        Invalid ranks are ignored."""
         ranks, missing = [rank for rank in ranks if 0 <= rank < len(self._records)], []
         for at in range(0, len(ranks), _READ_BATCH_SIZE):
             some = ranks[at : at + _READ_BATCH_SIZE]

@@ -12,7 +12,8 @@ if TYPE_CHECKING:
 __all__ = ["RecordRecognizer"]
 
 _MIN_HASHED_KEY = 10**12
-"""The lowest key number that is taken for a hash. Applications count ids from 1, and almost no hash is this small."""
+"""The lowest number in a key that counts as a YCSB hash rather than an application's id. Ids count up from 1, and
+almost no hash is this small."""
 
 
 class RecordRecognizer:
@@ -36,7 +37,8 @@ class RecordRecognizer:
         return self._numbered_key.fullmatch(key) is not None
 
     def was_loaded(self, key: bytes) -> bool:
-        """Return whether the key alone matches the manifest's load, so that its value need not be read."""
+        """Return whether the load described by the manifest could have generated this key. If so, a drop need not
+        inspect the value."""
         found = self._numbered_key.fullmatch(key)
         return found is not None and int(found["number"][-30:]) in self._loaded
 

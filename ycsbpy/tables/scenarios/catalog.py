@@ -53,7 +53,8 @@ class KeyValueScenarioCatalog(ScenarioCatalog):
     """The catalog for a scenario without ``tables=``, whose key-value table is created on first use."""
 
     async def is_empty(self, table: str) -> bool:
-        """Return whether the scenario has no data. A load that created no key-value table has written elsewhere."""
+        """Return whether the scenario has no data. If there is no key-value table, a manifest counts as evidence of
+        data in other tables."""
         if await self.table_manager.has_key_table(table):
             return await self._catalog.is_empty(table)
         return self.inventory.uses_metadata and MANIFEST_ENTRY not in await self.notes(table)

@@ -37,7 +37,8 @@ _TEXT_WRAPPER = textwrap.TextWrapper(79, "  ", "    ", break_long_words=False, b
 
 class ScenarioDropper:
     def __init__(self, inventory: ObjectInventory, driver: DriverBase, *, has_keys: bool) -> None:
-        """Set ``has_keys`` if the scenario may also have a table for its key-value calls."""
+        """Create a dropper for the objects in ``inventory``. With ``has_keys``, it also drops the table behind the
+        scenario's ``get`` and ``put`` calls."""
         self._inventory, self._table_manager, self._driver, self._has_keys = (
             inventory,
             inventory.table_manager,
@@ -107,7 +108,8 @@ class ScenarioDropper:
     ) -> tuple[CreatedObjects, KeptObjects]:
         """Drop the empty tables of an earlier load, before the schema is recreated.
 
-        Return the remaining owned objects and the kept objects. Raises ``UsageError`` if a table has rows.
+        Return what remains: the objects that the scenario still owns, and those that it must not delete. Raises
+        ``UsageError`` if a table has rows.
         """
         state, kept = await self._plan(state)
         if (
@@ -193,8 +195,8 @@ class ScenarioDropper:
         await manager.drop(tables, objects, notify, all_or_nothing=self._can_guard_before_drop(state))
 
     def _can_guard_before_drop(self, state: Ownership) -> bool:
-        """Return whether the statements of ``before_drop`` can be validated, which needs a list of all owned
-        objects."""
+        """Return whether the ``before_drop`` hook can be restricted to the scenario's own objects. That requires a
+        complete list of them."""
         return (
             self._table_manager.has_objects
             and self._inventory.workload.needs_load
@@ -202,10 +204,10 @@ class ScenarioDropper:
         )
 
     def _should_call_before_drop(self, state: Ownership) -> bool:
-        """Return whether to call ``before_drop``.
+        """Return whether to call the scenario's ``before_drop`` hook.
 
-        After an incomplete schema, its statements may affect the user's objects, so it runs only if they can be
-        validated.
+        If the schema was not fully created, the names in the hook may refer to the user's objects. The hook then runs
+        only if it can be restricted to the scenario's own objects.
         """
         if not self._has_before_drop:
             return False
@@ -219,7 +221,8 @@ class ScenarioDropper:
         return [table] if self._has_keys and await self._table_manager.has_key_table(table) else []
 
     async def _undeclared_tables(self, state: Ownership) -> dict[str, str]:
-        """Return the current identities of the loaded tables that ``tables=`` no longer declares."""
+        """Return the tables that a load created but the scenario no longer declares, each with its current identity
+        (such as an OID)."""
         return await self._table_manager.identities(
             [name for name in state.created.tables if name not in state.existing_tables]
         )
@@ -227,7 +230,8 @@ class ScenarioDropper:
     # -- messages
 
     async def _describe_kept(self, state: Ownership, kept: KeptObjects) -> list[str]:
-        """Describe the objects that the drop keeps, with reasons. Indexes and triggers are implied by their table."""
+        """Describe the objects that the drop leaves in place, with reasons. Indexes and triggers of known tables are
+        not listed separately."""
         unnamed = await self._undeclared_tables(state)
         proven = await self._table_manager.verified_tables(state.created.tables, unnamed)
         texts = [f"{text}, which tables= does not name any more" for text in self._format_by_kind(proven, [])]
@@ -239,7 +243,8 @@ class ScenarioDropper:
         return texts
 
     async def _describe_missing(self, state: Ownership, existing: Iterable[DatabaseObject]) -> list[str]:
-        """Describe the recorded objects that no longer exist. Key prefixes are skipped, as they may just be empty."""
+        """Describe the objects that the load created but that no longer exist. Redis key prefixes are skipped, as they
+        may just have no keys."""
         present = {
             *state.existing_tables,
             *await self._undeclared_tables(state),

@@ -1,7 +1,7 @@
-"""Applies the current ownership rule to the metadata of earlier releases, using the scenario's source as evidence.
+"""Decides which objects a scenario owns if an earlier release, with less exact metadata, has loaded it.
 
-The source never makes the scenario an object's owner. It only removes objects from the owned list, or identifies
-objects that a drop keeps.
+The statements in the scenario's source code serve as evidence. They can only protect an object from a drop, and never
+make the scenario its owner.
 """
 # ruff: noqa: SLF001  these parts of Scenario are hidden from users
 
@@ -42,10 +42,10 @@ def infer_created_objects(manifest: str, scenario: Scenario) -> CreatedObjects:
 async def split_legacy_objects(
     created_objects: CreatedObjects, manager: ScenarioTableManager, scenario: Scenario
 ) -> tuple[CreatedObjects, KeptObjects]:
-    """Split a pre-0.7.0 list of created objects into those that the scenario owns and those to keep.
+    """Split a pre-0.7.0 list of created objects into those that the scenario owns and those that a drop must leave.
 
-    Objects that ``before_run`` may have created or renamed are kept. That function may since have been removed, so a
-    table stays owned only if the load's statements create it.
+    Objects that a ``before_run`` hook may have created or renamed are not owned. The hook may since have been removed
+    from the scenario, so a table stays owned only if the load's statements create it.
     """
     created_objects = replace(created_objects, checksums={})
     if not (created_objects.objects or scenario._writing_before_run_steps):

@@ -37,19 +37,20 @@ class Ownership:
     """A comparison of the tables that a scenario is recorded to have created with those that exist now."""
 
     created: CreatedObjects
-    """The recorded objects, without those that an earlier release listed wrongly; empty if nothing is recorded."""
+    """The objects that the metadata lists as created by the scenario, minus any that an earlier release listed
+    wrongly."""
     stored: CreatedObjects | None
     disowned: KeptObjects
     """The objects that an earlier release recorded as the scenario's, but which the scenario does not own."""
     has_manifest: bool
     """Whether a manifest exists, which means that a load got past creating the schema."""
     existing_tables: Mapping[str, str]
-    """Maps each of the scenario's tables that currently exists to its identity."""
+    """Maps the name of each existing scenario table to its identity in the database, such as PostgreSQL's OID."""
     owned_tables: Sequence[str]
     """The existing tables that the scenario is proven to have created."""
     missing: Sequence[str]
-    """The declared tables that do not exist. Recorded key prefixes are exempt, as they exist only while they have
-    keys."""
+    """The declared tables that do not exist. A Redis key prefix that the load has recorded never counts as missing, as
+    it may just have no keys."""
 
     @property
     def unowned_tables(self) -> list[str]:
@@ -85,7 +86,8 @@ class ObjectInventory:
             catalog, table, self.scenario.name, may_write=uses_metadata and manager.has_objects
         )
         self.absent_tables: set[str] = set()
-        """The tables that did not exist when a run without a load began."""
+        """The declared tables that did not exist when the run began. Tracked only for a scenario without a load, whose
+        run may create them."""
         self._table_ids_before_run: Collection[str] = ()
         self._last_entry = ""
         """The serialised list of created objects, as this command last read or wrote it."""
@@ -192,7 +194,8 @@ class ObjectInventory:
         return await self.table_manager.table_ids() - {"", *map(self.table_manager.table_id_of, identities)}
 
     async def without_renamed(self, names: Sequence[str], unowned_table_ids: Collection[str]) -> list[str]:
-        """Filter out the names to which one of the user's tables has been renamed."""
+        """Return ``names`` without those that now refer to a renamed table of the user, which the scenario must not
+        own."""
         present = await self.table_manager.identities(names) if unowned_table_ids else {}
         return [
             name for name in names if self.table_manager.table_id_of(present.get(name, "")) not in unowned_table_ids
@@ -271,7 +274,8 @@ def format_object_names(kind: str, names: Sequence[str]) -> str:
 
 @contextmanager
 def use_guard(guard: SchemaGuard) -> Iterator[None]:
-    """Check all statements within the context with ``guard``. A rejection raises ``UsageError``, not ``RunError``."""
+    """Within the context, check each statement with ``guard``, which protects the user's objects from the scenario. A
+    rejected statement raises ``UsageError``."""
     token = CURRENT_GUARD.set(guard)
     try:
         yield

@@ -59,7 +59,8 @@ def reload_advice(table: Table | None, *, has_only_keys: bool = False) -> str:
 
 
 async def why_batch_log_is_unreliable(table: Table) -> str:
-    """Return why the batch log may disagree with the tables after a crash, or an empty string if it is reliable."""
+    """Return why the log of committed batches may disagree with the tables after a crash, or an empty string if it is
+    reliable."""
     assert isinstance(table.catalog, ScenarioCatalog)
     return await table.catalog.table_manager.why_not_durable(table.catalog.names)
 
@@ -85,7 +86,8 @@ async def scenario_resume_point(table: Table, config: ScenarioConfig, this_part:
 
 
 async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None:
-    """Raise ``UsageError`` if the tables were emptied since their load. A new load would skip the logged batches."""
+    """Raise ``UsageError`` if the tables were emptied since their load. Their batches are still logged as committed, so
+    a new load would skip them."""
     log = await table.read_batch_log()
     if log is None or not log.loaded or not config.scenario._loads_records:  # noqa: SLF001  hidden from users
         return
@@ -122,7 +124,8 @@ async def _resume_from_batch_log(
 
 
 def _has_skipped_records(log: LoadLog, steps: Sequence[NumberedStep]) -> bool:
-    """Return whether the batch log shows that a step has started although an earlier step is incomplete."""
+    """Return whether the log of committed batches shows that a load step has started although an earlier step is
+    incomplete."""
     begun = [step.numbers.start for step in steps if log.missing(step.numbers) != [step.numbers] and step.numbers]
     return bool(begun and log.missing(range(begun[-1])))
 

@@ -57,7 +57,8 @@ async def _reuses_tables(tables: ScenarioCatalog, state: Ownership, *, is_only_l
 
 
 def _drops_before_schema(inventory: ObjectInventory, state: Ownership) -> bool:
-    """Return whether to drop earlier objects before creating the schema. Without ``tables=``, earlier loads stay."""
+    """Return whether to drop an earlier load's objects before creating the schema. If the scenario declares no tables,
+    only an unfinished schema is dropped."""
     return bool(inventory.names) or (state.has_metadata and not state.created.is_ready)
 
 
@@ -96,7 +97,7 @@ async def create_tables(
 
 
 async def wait_until_created(inventory: ObjectInventory, notify: Notify) -> None:
-    """Wait until the first part of the load has created the tables. The other parts call this."""
+    """Wait until the load generator that starts at record 0 has created the scenario's tables."""
     if not inventory.uses_metadata or not inventory.names:
         return
     limit_s = _SCHEMA_TIMEOUT_S + _TIMEOUT_PER_TABLE_S * len(inventory.names)
@@ -115,7 +116,8 @@ async def wait_until_created(inventory: ObjectInventory, notify: Notify) -> None
 async def guard_schema_changes(
     inventory: ObjectInventory, purpose: SchemaHook, notify: Notify, *, is_retry: bool = False
 ) -> AsyncIterator[SchemaGuard]:
-    """Guard and record the schema changes of ``after_load`` or ``before_run``. Both may rebuild or recreate tables."""
+    """Run an ``after_load`` or ``before_run`` hook in a context that protects the user's objects, and records the
+    objects that the hook creates or rebuilds."""
     state = await inventory.ownership()
     entry, kept = await inventory.verify_objects(state)
     if purpose is SchemaHook.BEFORE_RUN and "schema" in changed_functions(entry, inventory.workload.config):
@@ -132,7 +134,8 @@ async def guard_schema_changes(
 async def _colliding_tables_in_source(
     inventory: ObjectInventory, state: Ownership, entry: CreatedObjects, kept: KeptObjects
 ) -> set[str]:
-    """Return the user's tables that the schema's source would try to create, for a schema edited after the load."""
+    """Return the user's existing tables whose names appear in the ``CREATE`` statements of the schema hook. The source
+    is inspected because the hook was edited after the load."""
     created = (
         await inventory.table_manager.find_defined_objects(collect_literals(inventory.scenario.schema_steps.values()))
     ).created
@@ -144,7 +147,8 @@ async def _colliding_tables_in_source(
 
 
 async def check_operations(inventory: ObjectInventory, notify: Notify) -> None:
-    """Raise ``UsageError`` if the operations delete rows of a user's table that the schema has tried to create."""
+    """Raise ``UsageError`` if an operation would delete rows from a user's table that has the same name as a table in
+    the scenario's schema."""
     state, workload = await inventory.ownership(), inventory.workload
     operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
     guard = inventory.table_manager.guard(inventory.rights(SchemaHook.BEFORE_RUN, state, {}, notify))
@@ -159,7 +163,8 @@ def changed_functions(entry: CreatedObjects, config: LoadConfig) -> list[str]:
 
 
 def _checksums(config: LoadConfig) -> dict[str, str]:
-    """Return source checksums of ``schema`` and ``after_load``. Built-in scenarios have none, as releases edit them."""
+    """Return checksums of the ``schema`` and ``after_load`` hooks, to detect later edits. Built-in scenarios get none,
+    because an upgrade may change their source."""
     if find_builtin_identity(config.source) is not None:
         return {}
     functions = {"schema": config.scenario.schema_steps, "after_load": config.scenario._after_load_steps}  # noqa: SLF001
@@ -167,7 +172,8 @@ def _checksums(config: LoadConfig) -> dict[str, str]:
 
 
 class _GuardedCall:
-    """Guards one call of ``schema``, ``after_load`` or ``before_run``, and records the objects that it creates."""
+    """Supervises one call of a ``schema``, ``after_load`` or ``before_run`` hook: protects the user's objects, and
+    records the objects that the hook creates."""
 
     def __init__(
         self,
@@ -204,7 +210,8 @@ class _GuardedCall:
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[SchemaGuard]:
-        """Guard the statements sent within the context, and record the created objects, even after a failure."""
+        """Within the context, reject statements that would harm the user's objects. On exit, record the created
+        objects, even after a failure."""
         self._rights.unowned_table_ids = await self._inventory.unowned_table_ids(self._ownership_before)
         await self._store_stable_identities()
         try:
@@ -216,9 +223,11 @@ class _GuardedCall:
         await asyncio.shield(self._record_result(has_failed=False))
 
     async def check_load_steps(self) -> None:
-        """Reject load steps that write to a user's table which the schema tried to create.
+        """Raise ``UsageError`` if a load step would write to a user's table that has the same name as a table in the
+        schema.
 
-        Without a list of owned objects, the table may come from an earlier load, so a warning must suffice.
+        The check is skipped if the metadata does not list the created objects, because the table may then come from an
+        earlier load.
         """
         if self._rights.colliding_tables and self._inventory.uses_metadata and not self._entry.lacks_object_list:
             texts = collect_literals(self._inventory.scenario.load_steps)
@@ -226,8 +235,10 @@ class _GuardedCall:
                 raise UsageError(printable(f"no records were loaded, because a load step {reason}", 600))
 
     async def _store_stable_identities(self) -> None:
-        """Store object identities that survive a table rebuild, in case the command is killed before recording new
-        ones."""
+        """Before a hook runs, store the owned objects' identities in a form that survives a table rebuild.
+
+        The scenario then still owns a rebuilt table if the command is killed before it records the new identity.
+        """
         before, lasting = self._ownership_before, self._table_manager.stable_identity
         await self._inventory.kept_store.write(self._kept)
         self._entry = replace(
@@ -246,7 +257,8 @@ class _GuardedCall:
         await self._inventory.kept_store.write(self._planned | self._kept)
 
     async def _record_failure(self, error: BaseException) -> None:
-        """Record what a failed function has created. During the schema, retry briefly: the server may be restarting."""
+        """Record the objects that a hook created before it failed. After the ``schema`` hook, retry briefly, because
+        the server may be restarting."""
         deadline_s = time.monotonic()
         if isinstance(error, ClusterError) and self._rights.hook is SchemaHook.SCHEMA:
             deadline_s += _SERVER_RESTART_TIMEOUT_S

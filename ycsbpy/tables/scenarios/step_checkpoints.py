@@ -27,7 +27,8 @@ __all__ = ["StepCheckpointer", "added_steps_text", "check_same_steps", "unfinish
 
 
 class StepCheckpointer(Checkpointer):
-    """The checkpointer for a multi-step load. The load stays incomplete until ``finish`` confirms ``after_load``."""
+    """Stores the checkpoints of a multi-step load. The load counts as incomplete until the ``after_load`` hooks have
+    run and ``finish`` is called."""
 
     has_ordered_steps = True
 
@@ -49,7 +50,8 @@ class StepCheckpointer(Checkpointer):
         await self._write_with_timeout()
 
     async def rewind_to_lost_batches(self) -> int:
-        """Rewind the checkpoint to the first batch missing from the batch log, and return the number of lost records.
+        """Rewind the checkpoint to the first batch that is not logged as committed, and return the number of lost
+        records.
 
         Call this after all records were acknowledged.
         """
@@ -133,8 +135,11 @@ def _stored_steps(table: Table) -> list[Any] | None:
 
 
 def unfinished_steps_text(table: Table, parts: list[LoadPart]) -> str:
-    """Describe where an unfinished multi-step load stopped, or return an empty string. Its partial data are
-    unusable."""
+    """Describe where an unfinished multi-step load stopped. Return an empty string if the load is complete or has no
+    steps.
+
+    A run cannot use the partial data of such a load.
+    """
     steps, number = _stored_steps(table), first_unwritten_record(parts, 0)
     if steps is None or number >= max(part.end for part in parts):
         return ""
