@@ -423,7 +423,7 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Cause | 
     Client timings cannot identify it, because Redis runs one command at a time and all others wait.
     """
     run, counters, commands = server.run, server.counters, server.commands
-    if counters.record_bytes >= LARGE_RESULT_BYTES:  # `large_results` reports this
+    if counters.record_bytes >= LARGE_RESULT_BYTES:  # `detect_large_results` reports this
         return None
     slow = {name: seconds for name, (count, seconds) in commands.items() if seconds / count >= _SLOW_COMMAND_NS / 2e9}
     if not slow or not counters.seconds:

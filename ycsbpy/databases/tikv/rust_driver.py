@@ -1,24 +1,23 @@
 """The driver for ``tikv-client`` 0.0.4, the Rust client with Python bindings. Its wheels support only CPython 3.11.
 
-A ``RawClient`` has one connection to each store, so ``tikv.conncount`` clients take the calls in turn. The client sends
+A ``RawClient`` has one connection to each store, so ``tikv.conncount`` clients are used round-robin. The client sends
 no batches, and converts keys and values byte by byte (about 20 ns per byte, while holding the GIL). It supports neither
 TLS nor API V2, times to live, compare-and-swap or reverse scans, and always asks for a timestamp before it reads
 transactional data.
 
-Each request times out after a fixed 2 s, and one call may make ten requests. This driver therefore
-enforces the time limit of the whole call (``tikv.timeout``) by cancelling the call. A cancelled write is
-``UNKNOWN``.
+Each request times out after a fixed 2 s, and one call may make ten requests. This driver therefore enforces the timeout
+of the whole call (``tikv.timeout``) by cancelling the call. A cancelled write is ``UNKNOWN``.
 
-*Errors.* The client's errors are only texts, and it retries without reporting earlier errors. After a lost answer it
+*Errors.* The client's errors are only texts, and it retries without reporting earlier errors. After a lost response it
 waits at least 2 ms before it retries. So an error that is returned sooner belongs to the first attempt. If the call
 took longer, a failed write is ``UNKNOWN``, unless the error refuses the request itself (for example, because it is too
 large).
 
-*Scans can lose rows.* If a scan's answer contains a region error (the leader moved, or the Region was split), the
+*Scans can lose rows.* If a scan's response contains a region error (the leader moved, or the Region was split), the
 client treats the Region as empty. It keeps the outdated route until a get or put receives the same error. Such a scan
 returns too few rows, or starts after its start key. This driver therefore repeats every scan that is short, starts at
-another key or fails, with our own client (``raw_calls``), and updates the route with a get. One case is not detected: a
-full scan that starts correctly, and skips a Region with an outdated route between two others. Use
+another key or fails, with our own client (``raw_client``), and updates the route with a get. One case is not detected:
+a full scan that starts correctly, and skips a Region with an outdated route between two others. Use
 ``tikv.driver=python`` to avoid this.
 
 *Transactions* use two-phase commit, because the client has neither one-phase nor async commit. The client waits only
