@@ -316,6 +316,6 @@ def _secrets() -> Iterator[None]:
     from ycsbpy.config import masking
 
     with pytest.MonkeyPatch.context() as patch:
-        for name in ("_known", "_harmless"):
+        for name in ("_known_secrets", "_known_non_secrets"):
             patch.setattr(masking, name, set(getattr(masking, name)))
         yield
