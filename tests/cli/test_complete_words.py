@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from ycsbpy.cli.app import COMMANDS, app
-from ycsbpy.cli.completion.scripts import SHELLS, BashCompletion
+from ycsbpy.cli.completion.scripts import COMPLETION_BY_SHELL, BashCompletion
 from ycsbpy.config import PROPERTY_TABLE
 
 if TYPE_CHECKING:
@@ -84,7 +84,7 @@ def test_tables_of_files_and_of_the_shell(monkeypatch: pytest.MonkeyPatch, tmp_p
     assert offered("ycsbpy run -P nowhere --table u", monkeypatch) == ["usertable"]
 
 
-@pytest.mark.parametrize("shell", SHELLS)
+@pytest.mark.parametrize("shell", COMPLETION_BY_SHELL)
 def test_the_scripts_name_the_program(shell: str) -> None:
     result = CliRunner().invoke(app, ["completion", shell], prog_name="ycsbpy")
     assert result.exit_code == 0

@@ -24,7 +24,7 @@ def main() -> None:
     from ycsbpy.cli.app import app
     from ycsbpy.cli.terminal import streams
 
-    streams.install_stream_guards()
+    streams.wrap_standard_streams()
 
     signal.signal(signal.SIGINT, signal.default_int_handler)
     app(prog_name="go-ycsb" if sys.argv[0].rpartition("/")[2] == "go-ycsb" else "ycsbpy")

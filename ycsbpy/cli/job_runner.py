@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 __all__ = ["execute_load", "execute_run", "run_and_report"]
 
 _CLOSED_OUTPUT_ERRNOS = (errno.EPIPE, errno.EIO)
-_LONG_RUN_WINDOWS = 10_000
+_LONG_RUN_THRESHOLD_WINDOWS = 10_000
 """The run length, in time-series windows, above which the summary is printed before the reports are saved.
 
 Saving a longer run takes seconds. If the process dies meanwhile, the result can be recovered from the journal file.
@@ -53,7 +53,7 @@ def execute_load(arguments: BenchArguments, workers: str | None, *, resume: bool
         return
     try:
         job = build_resume_job(arguments.database, arguments.config())
-        run_and_report(job, arguments, make_worker_executor(workers), first_line=_resume_message)
+        run_and_report(job, arguments, make_worker_executor(workers), format_opening_message=_resume_message)
     except LoadComplete:
         click.echo("the load is complete; nothing was written")
 
@@ -116,7 +116,9 @@ def _close_journal(job: Job, document: Document, *, was_printed: bool) -> None:
         job.journal.remove()
 
 
-def _save_and_show(job: Job, document: Document, printer: ResultPrinter, *, show_before_saving: bool) -> Document:
+def _save_and_print_result(
+    job: Job, document: Document, printer: ResultPrinter, *, show_before_saving: bool
+) -> Document:
     def show(result: Document, comparison: list[str]) -> None:
         if _script_errors_if_sole_cause(result):
             printer.print_invalid_result(result)
@@ -143,7 +145,7 @@ def run_and_report(
     baseline: Baseline | None = None,
     add_checks: Callable[[Document], Document] = lambda document: document,
     junit_file: str = "",
-    first_line: Callable[[Job], str] | None = None,
+    format_opening_message: Callable[[Job], str] | None = None,
 ) -> None:
     """Run a job, show its progress and result, and write its reports.
 
@@ -160,8 +162,8 @@ def run_and_report(
         """Print the opening messages, once the job's properties have been completed from the table's manifest."""
         unprinted_warnings.clear()
         printer.set_job(complete)
-        if first_line is not None:
-            printer.notify(first_line(complete))
+        if format_opening_message is not None:
+            printer.notify(format_opening_message(complete))
         for warning in complete.warnings:
             printer.notify(f"warning: {warning}")
 
@@ -183,8 +185,8 @@ def run_and_report(
         with line or nullcontext(), _print_warnings_on_failure(unprinted_warnings, printer.notify):
             document = run_job(job, observer=printer, notify=printer.notify, stop=stop, executor=executor)
         document = add_checks(document)
-        is_long = sum(len(phase.windows) for phase in document.phases) > _LONG_RUN_WINDOWS
-        document = _save_and_show(job, document, printer, show_before_saving=is_long)
+        is_long = sum(len(phase.windows) for phase in document.phases) > _LONG_RUN_THRESHOLD_WINDOWS
+        document = _save_and_print_result(job, document, printer, show_before_saving=is_long)
         if not (script_errors := _script_errors_if_sole_cause(document)):
             _announce_written_files(job, document, printer.notify)
     _close_journal(job, document, was_printed=not output_errors)

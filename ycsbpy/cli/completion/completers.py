@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from click.shell_completion import CompletionItem
 
-from ycsbpy.cli.completion.scripts import NO_TRAILING_SPACE, SHELLS
+from ycsbpy.cli.completion.scripts import COMPLETION_BY_SHELL, NO_TRAILING_SPACE
 from ycsbpy.cli.user_properties import find_user_properties
 
 if TYPE_CHECKING:
@@ -35,8 +35,8 @@ __all__ = [
     "complete_tags",
 ]
 
-DEFAULT_PD = "127.0.0.1:2379"
-HELP_WIDTH = 60
+DEFAULT_PD_ADDRESS = "127.0.0.1:2379"
+MAX_HELP_CHARS = 60
 
 
 def complete_databases(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
@@ -121,7 +121,7 @@ def complete_pd_addresses(_ctx: click.Context, _parameter: click.Parameter, pref
 
 def complete_shells(_ctx: click.Context, _parameter: click.Parameter, prefix: str) -> list[CompletionItem]:
     """Complete the argument of ``ycsbpy completion`` with the supported shells."""
-    return _complete_from(SHELLS, prefix)
+    return _complete_from(COMPLETION_BY_SHELL, prefix)
 
 
 def _complete_property_value(ctx: click.Context, entry: Property, prefix: str) -> list[CompletionItem]:
@@ -134,7 +134,7 @@ def _complete_property_value(ctx: click.Context, entry: Property, prefix: str) -
         "workload": workload_names,
         "table": lambda: _known_tables(ctx),
         "tikv.pd": _known_pd_addresses,
-        "tikv.driver": lambda: _tikv_drivers(entry),
+        "tikv.driver": lambda: _tikv_driver_names(entry),
     }
     if entry.name in by_name:
         return _complete_from(by_name[entry.name](), prefix)
@@ -143,7 +143,7 @@ def _complete_property_value(ctx: click.Context, entry: Property, prefix: str) -
     return _complete_from(entry.choices or ([entry.default] if entry.default and not prefix else []), prefix)
 
 
-def _tikv_drivers(entry: Property) -> list[str]:
+def _tikv_driver_names(entry: Property) -> list[str]:
     from ycsbpy.drivers.registry import DATABASE_TIKV, driver_names
     from ycsbpy.drivers.server_names import SERVER_DRIVERS
 
@@ -170,12 +170,12 @@ def _known_pd_addresses() -> list[str]:
 
     alive = [home.read_topology() for home in statedir.list_playgrounds() if home.is_running()]
     endpoints = [endpoint for topology in alive if topology is not None for endpoint in topology.endpoints]
-    return list(dict.fromkeys([*endpoints, DEFAULT_PD]))
+    return list(dict.fromkeys([*endpoints, DEFAULT_PD_ADDRESS]))
 
 
 def _short_help(entry: Property) -> str:
     sentence = entry.meaning.partition(". ")[0].rstrip(".")
-    return sentence if len(sentence) <= HELP_WIDTH else f"{sentence[:HELP_WIDTH]} …"
+    return sentence if len(sentence) <= MAX_HELP_CHARS else f"{sentence[:MAX_HELP_CHARS]} …"
 
 
 def _complete_from(candidates: Iterable[str], prefix: str) -> list[CompletionItem]:

@@ -22,12 +22,12 @@ if TYPE_CHECKING:
 
     from click.shell_completion import CompletionItem, ShellComplete
 
-__all__ = ["NO_TRAILING_SPACE", "SHELLS"]
+__all__ = ["COMPLETION_BY_SHELL", "NO_TRAILING_SPACE"]
 
 NO_TRAILING_SPACE = "nospace"
 """The completion type that stops the shell from appending a space."""
 
-_SHELL_SPECIAL_CHAR = re.compile(r"([^A-Za-z0-9_@%+=:,./~-])")
+_SPECIAL_CHAR_PATTERN = re.compile(r"([^A-Za-z0-9_@%+=:,./~-])")
 
 _BASH_SCRIPT = """\
 # Completion of %(prog_name)s in bash: source <(%(prog_name)s completion bash)
@@ -95,7 +95,7 @@ class BashCompletion(BashComplete):
         return words, partial_word
 
     def format_completion(self, item: CompletionItem[Any]) -> str:
-        value = _SHELL_SPECIAL_CHAR.sub(r"\\\1", str(item.value).removeprefix(self._kept_prefix))
+        value = _SPECIAL_CHAR_PATTERN.sub(r"\\\1", str(item.value).removeprefix(self._kept_prefix))
         return f"{item.type},{value}"
 
 
@@ -116,7 +116,11 @@ class FishCompletion(FishComplete):
         return super().format_completion(item)
 
 
-SHELLS: dict[str, type[ShellComplete]] = {"bash": BashCompletion, "zsh": ZshCompletion, "fish": FishCompletion}
+COMPLETION_BY_SHELL: dict[str, type[ShellComplete]] = {
+    "bash": BashCompletion,
+    "zsh": ZshCompletion,
+    "fish": FishCompletion,
+}
 
 
 def _prefix_kept_by_bash(partial_word: str, separators: str) -> str:

@@ -33,7 +33,7 @@ _RARE_FLAGS = (
 )
 _MAX_UNGROUPED_FLAGS = 12
 """The maximum number of flags that help shows as one complete list, without groups."""
-_FLAG_WIDTH = 22
+_MAX_FLAG_COLUMN_WIDTH = 22
 
 
 def group_flags(command: click.Command) -> None:
@@ -54,7 +54,9 @@ def _format_options(command: click.Command, ctx: click.Context, formatter: click
     for title, members in groups.items():
         if members:
             with formatter.section(title):
-                formatter.write_dl([_help_row(one, ctx, is_short=is_short) for one in members], col_max=_FLAG_WIDTH)
+                formatter.write_dl(
+                    [_help_row(one, ctx, is_short=is_short) for one in members], col_max=_MAX_FLAG_COLUMN_WIDTH
+                )
     if isinstance(command, click.Group):
         command.format_commands(ctx, formatter)
     if is_short and options:

@@ -83,7 +83,7 @@ _OLTP_PARAMETER_PATTERN = re.compile(
 )
 """Matches the sysbench options that are parameters of the ``oltp`` scenario."""
 _EXTRA_ARGUMENTS_PATTERN = re.compile(r"Got unexpected extra arguments? \((\S+).*\)")
-_MIN_SIMILARITY = 0.82
+_MIN_TYPO_SIMILARITY = 0.82
 
 
 def command_hint(word: str, commands: Collection[str]) -> str:
@@ -115,7 +115,9 @@ def with_hint(error: click.UsageError, arguments: Collection[str]) -> click.Usag
     ):
         return click.UsageError("Got several databases; to compare them, write --vary database=URL1,URL2", error.ctx)
     if extra is not None and "-P" in _usage_by_flag(command):
-        return click.UsageError(error.message + (_argument_hint(extra[1]) or _stray_space_hint(error.ctx)), error.ctx)
+        return click.UsageError(
+            error.message + (_extra_argument_hint(extra[1]) or _stray_space_hint(error.ctx)), error.ctx
+        )
     return error
 
 
@@ -181,7 +183,7 @@ def _stray_space_hint(context: click.Context) -> str:
     return ""
 
 
-def _argument_hint(word: str) -> str:
+def _extra_argument_hint(word: str) -> str:
     if _is_database(word):
         return "; write the database directly after the command, and -P before a workload"
     if _is_workload(word):
@@ -210,7 +212,7 @@ def _spelling_hint(word: str, known: Collection[str]) -> str:
     names, name = {each.lstrip("-"): each for each in known}, word.lstrip("-")
     meant = [each for each in names if (len(name) > 2 and each.startswith(name)) or _is_typo(name, each)]
     if len(meant) != 1:
-        meant = difflib.get_close_matches(name, names, n=1, cutoff=_MIN_SIMILARITY)
+        meant = difflib.get_close_matches(name, names, n=1, cutoff=_MIN_TYPO_SIMILARITY)
     return f'; did you mean "{names[meant[0]]}"?' if meant else ""
 
 

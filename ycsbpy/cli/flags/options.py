@@ -32,12 +32,12 @@ __all__ = [
     "MEASUREMENT_FLAGS",
     "PATH_TYPE",
     "BenchArguments",
+    "ack_log_option",
     "bench_options",
     "configured_pd_endpoints",
     "connect_to_pd",
     "database_options",
     "fail_on_option",
-    "log_option",
     "pd_option",
     "playground_options",
     "pre_split_option",
@@ -221,11 +221,13 @@ def _reject_workload_as_database(name: str) -> None:
         raise UsageError(f"{name} is a workload, not a database; write -P {name}")
 
 
-def warn_of_wrong_extension(content: str, ctx: click.Context, option: click.Parameter, file: str | None) -> str | None:
-    """Warn if an output file's extension does not match its ``content``. This is a click callback."""
+def warn_of_wrong_extension(
+    file_format: str, ctx: click.Context, option: click.Parameter, file: str | None
+) -> str | None:
+    """Warn if an output file's extension does not match its ``file_format``. This is a click callback."""
     from ycsbpy.report.storage.file_messages import extension_warning
 
-    if file and not ctx.resilient_parsing and (warning := extension_warning(file, content)):
+    if file and not ctx.resilient_parsing and (warning := extension_warning(file, file_format)):
         echo.notify(f"warning: {option.opts[0]} {warning}")
     return file
 
@@ -450,7 +452,7 @@ def warmup_option(command: Callable[..., None]) -> Callable[..., None]:
     )(command)
 
 
-def log_option(command: Callable[..., None]) -> Callable[..., None]:
+def ack_log_option(command: Callable[..., None]) -> Callable[..., None]:
     """Add the flag ``--log``. The command must use ``bench_options``, which converts the flag to a property."""
     return click.option(
         "--log",

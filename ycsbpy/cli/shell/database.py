@@ -45,7 +45,7 @@ class ShellDatabase:
         self._config = config
         self._notify = notify
         self._opened: Future[tuple[Driver | SyncDriver, asyncio.AbstractEventLoop, asyncio.Event]] = Future()
-        self._thread = threading.Thread(target=self._run, name="database")
+        self._thread = threading.Thread(target=self._run_event_loop, name="database")
         self._executor = ThreadPoolExecutor(1, thread_name_prefix="blocking driver")
         self._open_cancelled = False
         self._open_databases: list[database.Database] = []
@@ -116,10 +116,10 @@ class ShellDatabase:
         self._thread.join()
         self._executor.shutdown(wait=False)
 
-    def _run(self) -> None:
+    def _run_event_loop(self) -> None:
         with asyncio.Runner(loop_factory=JobLoop) as runner:
             try:
-                runner.run(self._serve())
+                runner.run(self._keep_driver_open())
             except asyncio.CancelledError:
                 pass
             except Exception as error:
@@ -127,7 +127,7 @@ class ShellDatabase:
                     raise
                 self._opened.set_exception(error)
 
-    async def _serve(self) -> None:
+    async def _keep_driver_open(self) -> None:
         self._loop_task = asyncio.current_task()
         if self._open_cancelled:
             return

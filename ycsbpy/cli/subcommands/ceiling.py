@@ -69,7 +69,7 @@ def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float,
     from ycsbpy.minicluster import NullCluster
 
     config = load_config(files, properties, {})
-    results = [_measure_generation(config, seconds)]
+    results = [_measure_operation_generation(config, seconds)]
     cores = usable_cores()
     row = config.integer("fieldcount"), config.integer("fieldlength")
     for threads in sorted({1, max(1, cores - 1)}):
@@ -80,7 +80,7 @@ def ceiling(files: tuple[str, ...], properties: tuple[str, ...], seconds: float,
     )
 
 
-def _measure_generation(config: Config, seconds: float) -> PeakThroughput:
+def _measure_operation_generation(config: Config, seconds: float) -> PeakThroughput:
     """Measure how fast operations and their rows can be generated without being sent."""
     source, domain = CoreWorkload.from_config(config, 1).source, int(Phase.RUN)
     source.digest(domain, 0, OPERATIONS_PER_BATCH // 10, row=True)

@@ -8,7 +8,7 @@ from pathlib import PurePath
 import click
 
 from ycsbpy.cli.completion import completers
-from ycsbpy.cli.completion.scripts import SHELLS
+from ycsbpy.cli.completion.scripts import COMPLETION_BY_SHELL
 from ycsbpy.errors import UsageError, did_you_mean
 
 __all__ = ["completion"]
@@ -28,10 +28,10 @@ def completion(ctx: click.Context, shell: str | None) -> None:
     Without an argument, the script is for your login shell ($SHELL).
     """
     name = shell or PurePath(os.environ.get("SHELL", "")).name
-    completion_class = SHELLS.get(name)
+    completion_class = COMPLETION_BY_SHELL.get(name)
     if completion_class is None:
         raise UsageError(
-            f'completion: unknown shell "{name}"; choose from {", ".join(SHELLS)}{did_you_mean(name, SHELLS)}'
+            f'completion: unknown shell "{name}"; choose from {", ".join(COMPLETION_BY_SHELL)}{did_you_mean(name, COMPLETION_BY_SHELL)}'
         )
     program = ctx.find_root().info_name or "ycsbpy"
     click.echo(

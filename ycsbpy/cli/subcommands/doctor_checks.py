@@ -53,7 +53,7 @@ MIN_OPEN_FILES = 1024
 """The recommended minimum open-file limit, enough for a few hundred connections."""
 MIN_FREE_BYTES = 1 << 30
 """The recommended minimum free disk space for an embedded cluster's data, in bytes."""
-SLOW_CLOCKS = ("hpet", "acpi_pm", "jiffies", "refined-jiffies", "pit")
+SLOW_CLOCK_SOURCES = ("hpet", "acpi_pm", "jiffies", "refined-jiffies", "pit")
 VERSION_FLAG_BY_PROGRAM = {"tiup": "--version", "pd-server": "-V", "tikv-server": "-V"}
 """The programs that playgrounds run, each with the flag that prints its version."""
 CLOCK_SAMPLES = 2_000
@@ -100,7 +100,7 @@ def check_installation() -> list[DoctorCheck]:
         DoctorCheck("ycsbpy", CheckStatus.OK, f"{__version__}, {python}, {platform.system()} {platform.machine()}")
     ]
     for module in native_modules():
-        problem = "" if not module.built else _import_problem(f"ycsbpy._native.{module.name}")
+        problem = "" if not module.built else _import_error_message(f"ycsbpy._native.{module.name}")
         needed = module.name in ("workload", "recording")
         state = (
             CheckStatus.FAIL
@@ -115,7 +115,7 @@ def check_installation() -> list[DoctorCheck]:
     return [*checks, *_check_packages()]
 
 
-def _import_problem(name: str) -> str:
+def _import_error_message(name: str) -> str:
     try:
         importlib.import_module(name)
     except ImportError as error:
@@ -263,7 +263,7 @@ def check_clock(folder: Path = Path("/sys/devices/system/clocksource/clocksource
     }
     text = f"{source or platform.system()}, {info.implementation}, resolution {details['resolution_ns']} ns, "
     text += f"smallest step {details['smallest_step_ns']} ns, {cost:.0f} ns per reading"
-    if source in SLOW_CLOCKS:
+    if source in SLOW_CLOCK_SOURCES:
         return DoctorCheck("clock", CheckStatus.WARN, f"{text}; {source} is slow to read; tsc is faster", details)
     if details["resolution_ns"] > 1_000:
         return DoctorCheck("clock", CheckStatus.WARN, f"{text}; too coarse to measure microseconds", details)

@@ -35,7 +35,7 @@ def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
         if not click.confirm(prompt, err=True):
             raise RunError("nothing was deleted")
 
-    def say(line: str) -> None:
+    def notify(line: str) -> None:
         echo.notify(line)
 
     config = arguments.config()
@@ -43,4 +43,4 @@ def drop(arguments: BenchArguments, yes: bool, all_keys: bool) -> None:
         raise UsageError("drop cannot ask without a terminal; add --yes to delete the table")
     with sigterm_as_interrupt():
         ask = None if yes else confirm
-        echo.print_result(str(dropping.drop(arguments.database, config, all_keys=all_keys, notify=say, confirm=ask)))
+        echo.print_result(str(dropping.drop(arguments.database, config, all_keys=all_keys, notify=notify, confirm=ask)))

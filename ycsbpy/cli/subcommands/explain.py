@@ -112,7 +112,7 @@ def print_explanation(jobs: dict[Command, Job | UsageError], arguments: BenchArg
             echo.print_result(line)
         return
     operations = _format_operation_mix(plan) if "run" in jobs else []
-    splits = [key.decode(errors="backslashreplace") for key in _split_keys(jobs, workload)]
+    splits = [key.decode(errors="backslashreplace") for key in _pre_split_keys(jobs, workload)]
     lines = [
         *_format_record_sizes(plan, has_regions=_is_tikv(usable[0])),
         *_format_split_keys(splits),
@@ -165,7 +165,7 @@ def _format_record_sizes(plan: Explanation, *, has_regions: bool) -> list[str]:
     return lines
 
 
-def _split_keys(jobs: dict[Command, Job | UsageError], workload: Workload) -> list[bytes]:
+def _pre_split_keys(jobs: dict[Command, Job | UsageError], workload: Workload) -> list[bytes]:
     """Return the keys at which the load would pre-split the table.
 
     The cluster is not contacted, so ``--pre-split auto`` assumes a typical number of stores.

@@ -10,9 +10,9 @@ import click
 from ycsbpy.cli.flags.options import (
     FILE_TYPE,
     BenchArguments,
+    ack_log_option,
     bench_options,
     fail_on_option,
-    log_option,
     pre_split_option,
     warmup_option,
     workers_option,
@@ -55,7 +55,7 @@ def ci_options(command: Callable[..., None]) -> Callable[..., None]:
 
 @click.command()
 @bench_options
-@log_option
+@ack_log_option
 @pre_split_option
 @click.option("--resume", is_flag=True, help="Continue an interrupted load with the properties that it has stored.")
 @workers_option
@@ -81,7 +81,7 @@ def load(arguments: BenchArguments, dry_run: bool, workers: str | None, resume: 
 @bench_options
 @warmup_option
 @click.option("--check", flag_value="true", default=None, help="Run the checks of a scenario afterwards.")
-@log_option
+@ack_log_option
 @workers_option
 @ci_options
 @dry_run_option

@@ -214,11 +214,13 @@ def format_process_table(status: Display, *, verbose: bool) -> list[str]:
     if verbose:
         head += ["Name", "Store", "Address", "State", "Regions", "Leaders"]
     return format_columns(
-        head, [_process_cells(row)[: len(head)] for row in status.rows], numeric_columns={"Store", "Regions", "Leaders"}
+        head,
+        [_format_process_row(row)[: len(head)] for row in status.rows],
+        numeric_columns={"Store", "Regions", "Leaders"},
     )
 
 
-def _process_cells(row: Row) -> list[str]:
+def _format_process_row(row: Row) -> list[str]:
     counts = ["-" if count is None else str(count) for count in (row.regions, row.leaders)]
     store = str(row.store_id) if row.store_id else "-"
     return [

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 __all__ = ["replay", "trace"]
 
 _DEFAULT_OPERATION_COUNT = 10
-_MAX_SKIPPED_SECONDS = 100 * 86_400
+_MAX_START_OFFSET_S = 100 * 86_400
 _PHASES = {"load": Phase.LOAD, "run": Phase.RUN}
 
 
@@ -71,7 +71,7 @@ def trace(arguments: BenchArguments, phase: str, first: int, count: int) -> None
     if (
         plan.arrival_seed is not None
         and plan.target
-        and first > (max_first := int(plan.target * _MAX_SKIPPED_SECONDS / plan.batch))
+        and first > (max_first := int(plan.target * _MAX_START_OFFSET_S / plan.batch))
     ):
         raise UsageError(
             f"--from: the limit at this rate is {max_first}, because random times depend on all earlier ones"

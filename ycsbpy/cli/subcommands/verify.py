@@ -84,7 +84,7 @@ def replication(pd: str | None, timeout: float | None, as_json: bool, tls: TlsFi
     read through its leader, within 20 s for each 20,000 Regions. The exit code is 4 if the check fails.
     """
     result = _run_cluster_check(pd, tls, partial(verify_replication, timeout_s=timeout or 0.0))
-    _report_check("replication", result, as_json=as_json)
+    _report_check_result("replication", result, as_json=as_json)
 
 
 @verify.command("balance")
@@ -127,7 +127,7 @@ def balance(
         verify_balance, new_stores=new_stores, tolerance=tolerance, timeout_s=timeout_s, stable_s=stable, rest_s=rest_s
     )
     result = _run_cluster_check(pd, tls, check)
-    _report_check("balance", result, as_json=as_json)
+    _report_check_result("balance", result, as_json=as_json)
 
 
 @verify.command("data")
@@ -177,16 +177,21 @@ def _verify_and_print(
 
     notify = echo.notify
 
-    def do(job: Job) -> Document:
+    def run_and_save(job: Job) -> Document:
         job = with_reports(job, arguments.json_file)
         with progress_observer() as observer:
             document = run_job(job, observer=observer, notify=notify, executor=make_worker_executor(workers))
         return finalize_report(job, document)[0]
 
     result = verify_data(
-        arguments.database, config, do, logs=logs, on_workers=workers not in (None, "1", "auto"), notify=notify
+        arguments.database,
+        config,
+        run_and_save,
+        logs=logs,
+        on_workers=workers not in (None, "1", "auto"),
+        notify=notify,
     )
-    _print_suspect_records(result, verbose=arguments.verbose)
+    _print_wrong_and_ambiguous_records(result, verbose=arguments.verbose)
     if result.error is not None:
         if result.text:
             echo.print_result(f"data: {result.text}")
@@ -194,7 +199,7 @@ def _verify_and_print(
     return result.text
 
 
-def _print_suspect_records(result: Verification, *, verbose: bool) -> None:
+def _print_wrong_and_ambiguous_records(result: Verification, *, verbose: bool) -> None:
     """Print the records that failed verification, and the keys for which several values would be correct."""
     for finding in result.wrong:
         echo.print_result(str(finding))
@@ -260,7 +265,7 @@ def _run_cluster_check(
         line.clear()
 
 
-def _report_check(check_name: str, result: VerificationResult, *, as_json: bool) -> None:
+def _report_check_result(check_name: str, result: VerificationResult, *, as_json: bool) -> None:
     snapshot, verdict = result.snapshot, result.verdict
     if as_json:
         payload: dict[str, Any] = {

@@ -90,7 +90,7 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
     spec = Spec(**{field.name: flags.pop(field.name) for field in fields(Spec) if field.name in flags})
     plan = Plan(spec=spec, timeout_s=timeout, **flags)
     check_files(playground_files(spec), report_files(json_file, html_file))
-    waiting = _CheckProgress()
+    waiting = _ClusterCheckDisplay()
 
     last: list[Step] = []
 
@@ -117,7 +117,7 @@ def walk(json_file: str | None, html_file: str | None, timeout: float, **flags: 
     click.echo(f"walk: all {len(proof.steps)} steps passed")
 
 
-class _CheckProgress:
+class _ClusterCheckDisplay:
     """Shows the progress of a cluster check: a live view on a terminal, otherwise periodic log lines."""
 
     def __init__(self) -> None:

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 __all__ = ["HumanReadablePrinter", "MachineReadablePrinter", "ResultPrinter", "printer_for"]
 
 _WARNING_PREFIX = "warning: "
-_VISIBLE_LINES = 20
+_ASSUMED_SCREEN_LINES = 20
 
 
 def printer_for(job: Job, line: LiveProgress | None, *, verbose: bool, summary: bool = False) -> ResultPrinter:
@@ -120,13 +120,13 @@ class ResultPrinter(ABC):
         """
         problems = document.headlines[1:] if document.exit_code else document.headlines
         for text in (
-            *(str(self._reword_after_warning(problem, document)) for problem in problems),
+            *(str(self._reword_missed_target(problem, document)) for problem in problems),
             *non_problem_warnings(document),
         ):
             if text not in self._printed_messages:
                 self.notify(f"{_WARNING_PREFIX}{text}")
 
-    def _reword_after_warning(self, problem: Problem, document: Document) -> Problem:
+    def _reword_missed_target(self, problem: Problem, document: Document) -> Problem:
         """Reword a "target rate missed" message if the user has already seen a "too few clients" warning.
 
         This keeps the two messages from repeating or contradicting each other.
@@ -175,7 +175,7 @@ class HumanReadablePrinter(ResultPrinter):
     def _is_on_screen(self, warning: object) -> bool:
         """Return whether the warning was printed during the run and has not scrolled off the screen."""
         text = safe_text(str(warning))
-        return text in self._printed_messages and self._lines_since_message.get(text, 0) < _VISIBLE_LINES
+        return text in self._printed_messages and self._lines_since_message.get(text, 0) < _ASSUMED_SCREEN_LINES
 
     def print_result(self, document: Document) -> None:
         from ycsbpy.report.terminal.result_view import ResultView, render_notices, show
@@ -188,7 +188,7 @@ class HumanReadablePrinter(ResultPrinter):
         warnings = [
             text for text in non_problem_warnings(document) if text not in known and not self._is_on_screen(text)
         ]
-        problems = [self._reword_after_warning(one, document) for one in problems]
+        problems = [self._reword_missed_target(one, document) for one in problems]
         if document.capacity is not None:
             show(render_notices(problems, warnings))
             click.echo("\n" * bool(problems) + "\n".join(capacity_report_lines(document)))

@@ -39,7 +39,7 @@ class MessageThrottle:
         self._now = now
         self._next_due = now() + MESSAGE_INTERVAL_S
 
-    def due(self) -> bool:
+    def is_due(self) -> bool:
         """Return whether the next message is due, and if so restart the interval."""
         now = self._now()
         if now < self._next_due:
@@ -66,7 +66,7 @@ class ProgressLine:
             width = shutil.get_terminal_size().columns - 1  # a wrapped line could not be updated in place
             waited = time.monotonic() - self._started_at
             click.echo(f"\r\x1b[K{f'{waited:.0f} s  {text}'[:width]}", nl=False, err=True)
-        elif self._throttle.due():
+        elif self._throttle.is_due():
             click.echo(f"waiting: {text}", err=True)
 
     def clear(self) -> None:
@@ -94,7 +94,7 @@ class LogProgressObserver(NullObserver):
 
     def progress(self, progress: Progress) -> None:
         """Print the progress if the next message is due."""
-        if self._throttle.due():
+        if self._throttle.is_due():
             click.echo(f"{progress.phase.name.lower()}: {format_progress(progress)}", err=True)
 
     def problem(self, problem: Problem) -> None:

@@ -25,13 +25,13 @@ if TYPE_CHECKING:
 
     WriteErrorHandler = Callable[[OSError], object]
 
-__all__ = ["GuardedOutput", "install_stream_guards", "tolerate_output_errors"]
+__all__ = ["ErrorHandlingOutput", "tolerate_output_errors", "wrap_standard_streams"]
 
 MAX_QUEUED_WRITES = 10_000
 """The maximum number of writes queued for a slow reader. Beyond this, the oldest are dropped."""
 
 
-class GuardedOutput(BufferedWriter):
+class ErrorHandlingOutput(BufferedWriter):
     """A binary buffer for standard output or standard error that handles write errors.
 
     After a failed write, further output is discarded and the command ends with a one-line error. If ``on_write_error``
@@ -65,14 +65,14 @@ class GuardedOutput(BufferedWriter):
         except OSError as error:
             self._handle_write_error(error)
 
-    def discard(self) -> None:
+    def redirect_to_devnull(self) -> None:
         """Redirect further output to the null device."""
         nowhere = os.open(os.devnull, os.O_WRONLY)
         os.dup2(nowhere, self.fileno())
         os.close(nowhere)
 
     def _handle_write_error(self, error: OSError) -> None:
-        self.discard()
+        self.redirect_to_devnull()
         super().flush()  # discard the data that could not be written
         if self.on_write_error is not None:
             self.on_write_error(error)
@@ -85,7 +85,7 @@ class GuardedOutput(BufferedWriter):
 class _BackgroundWriter(WritingThread):
     """A thread that writes queued output. If the reader falls too far behind, the oldest entries are dropped."""
 
-    def __init__(self, output: GuardedOutput) -> None:
+    def __init__(self, output: ErrorHandlingOutput) -> None:
         self.dropped = False
         self._queue = SimpleQueue[bytes | None]()
         super().__init__(iter(self._queue.get, None), output.raw)
@@ -104,7 +104,7 @@ class _BackgroundWriter(WritingThread):
         return super().finish()
 
 
-def _detect_broken_pipe(output: GuardedOutput) -> OSError | None:
+def _detect_broken_pipe(output: ErrorHandlingOutput) -> OSError | None:
     """Return a ``BrokenPipeError`` if the output is a pipe whose reader has closed it.
 
     The pipe is polled, so this works even if nothing is written here, as when another thread prints raw latencies.
@@ -115,13 +115,13 @@ def _detect_broken_pipe(output: GuardedOutput) -> OSError | None:
     return BrokenPipeError(errno.EPIPE, os.strerror(errno.EPIPE)) if is_lost else None
 
 
-def install_stream_guards() -> None:
+def wrap_standard_streams() -> None:
     """Wrap standard output and standard error to handle write errors. Failed writes to standard error are ignored."""
     _reopen_closed_streams()
     if sys.stdin is None:  # it was closed when Python started
         sys.stdin = Path(os.devnull).open(encoding="utf-8")  # noqa: SIM115  it stays open
     sys.stdout, sys.stderr = _wrap_stream(sys.stdout), _wrap_stream(sys.stderr)
-    if isinstance(sys.stderr.buffer, GuardedOutput):
+    if isinstance(sys.stderr.buffer, ErrorHandlingOutput):
         sys.stderr.buffer.on_write_error = _ignore_error
     sys.excepthook = _show_traceback
 
@@ -152,7 +152,7 @@ def _wrap_stream(stream: TextIO | None) -> TextIO:
     raw: Any = getattr(stream.buffer, "raw", stream.buffer)  # python -u has no buffer
     can_fail = stream.errors == "strict" or (stream.errors == "surrogateescape" and stream.encoding != "utf-8")
     errors = "replace" if can_fail else stream.errors  # an encoding error must not lose the result
-    return TextIOWrapper(GuardedOutput(raw), stream.encoding, errors, line_buffering=stream.line_buffering)
+    return TextIOWrapper(ErrorHandlingOutput(raw), stream.encoding, errors, line_buffering=stream.line_buffering)
 
 
 def _ignore_error(_error: OSError) -> None: ...
@@ -166,7 +166,7 @@ def tolerate_output_errors(on_write_error: WriteErrorHandler) -> Iterator[None]:
     block waits until everything is written, or until Ctrl-C.
     """
     stdout, stderr = (getattr(stream, "buffer", None) for stream in (sys.stdout, sys.stderr))
-    if not isinstance(stdout, GuardedOutput) or not isinstance(stderr, GuardedOutput):
+    if not isinstance(stdout, ErrorHandlingOutput) or not isinstance(stderr, ErrorHandlingOutput):
         yield
         return
     stdout.on_write_error = on_write_error
@@ -182,7 +182,7 @@ def tolerate_output_errors(on_write_error: WriteErrorHandler) -> Iterator[None]:
 
 
 @contextmanager
-def _write_in_background(*outputs: GuardedOutput) -> Iterator[None]:
+def _write_in_background(*outputs: ErrorHandlingOutput) -> Iterator[None]:
     """Route writes through one background thread inside the block. All ``outputs`` must refer to the same file."""
     writer, complete = _BackgroundWriter(outputs[0]), False
     for output in outputs:
@@ -204,6 +204,6 @@ def _write_in_background(*outputs: GuardedOutput) -> Iterator[None]:
                 output.flush()  # reports any write error
                 output.background_writer = None
                 if not complete:
-                    output.discard()
+                    output.redirect_to_devnull()
         if writer.dropped:
             click.echo("warning: some lines are missing, because nobody read the output for a long time", err=True)
