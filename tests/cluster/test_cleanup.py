@@ -118,7 +118,7 @@ def test_a_start_that_fails_keeps_data_whose_state_is_lost(data: Path) -> None:
     (home.data_dir / MARKER_FILE).write_text(json.dumps(STOPPED.to_json()))
     (home.path / "state.json").write_text("{")
     with ProcessSupervisor() as supervisor:
-        Host(Spec(tag="t1"), home, print, ParentProcess())._prepare_data(supervisor)
+        Host(Spec(tag="t1"), home, print, ParentProcess())._prepare_data_dir(supervisor)
     assert (home.data_dir / MARKER_FILE).exists()
 
 
@@ -126,7 +126,7 @@ def test_files_of_an_interrupted_first_start_are_named_and_kept(data: Path) -> N
     home = statedir.create_playground_dir(Spec(tag="t1"))
     (home.data_dir / "pd-0").mkdir(parents=True)
     with ProcessSupervisor() as supervisor, pytest.raises(ClusterError, match="remove them with: ycsbpy clean t1"):
-        Host(Spec(tag="t1"), home, print, ParentProcess())._prepare_data(supervisor)
+        Host(Spec(tag="t1"), home, print, ParentProcess())._prepare_data_dir(supervisor)
     assert (home.data_dir / "pd-0").exists()
 
 

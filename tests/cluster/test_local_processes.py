@@ -10,7 +10,12 @@ import pytest
 
 from ycsbpy.cluster.backends import local_processes
 from ycsbpy.cluster.backends.base import BackendContext
-from ycsbpy.cluster.backends.local_processes import LaunchSpec, ProcessBackend, describe_exit_status, local_environment
+from ycsbpy.cluster.backends.local_processes import (
+    LaunchSpec,
+    ProcessBackend,
+    describe_exit_status,
+    environment_without_proxies,
+)
 from ycsbpy.cluster.marker_file import read_marker, write_marker
 from ycsbpy.cluster.topology import Role, Spec, Topology
 from ycsbpy.errors import ClusterError
@@ -255,4 +260,4 @@ def test_words_and_environments(monkeypatch: pytest.MonkeyPatch) -> None:
     assert (describe_exit_status(-9), describe_exit_status(3)) == ("signal 9", "exit status 3")
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy:1")
     monkeypatch.setenv("http_proxy", "http://proxy:1")
-    assert not {"HTTPS_PROXY", "http_proxy"} & set(local_environment())
+    assert not {"HTTPS_PROXY", "http_proxy"} & set(environment_without_proxies())

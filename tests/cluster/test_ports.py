@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 from processes import reserved_port
 
-from ycsbpy.cluster.ports import PortRegistry, is_free
+from ycsbpy.cluster.ports import PortRegistry, is_port_free
 from ycsbpy.errors import ClusterError
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ def test_the_next_free_one(tmp_path: Path) -> None:
     book = PortRegistry(tmp_path / "deep" / "ports.json")
     with socket.create_server((HOST, 0)) as taken:
         port = taken.getsockname()[1]
-        assert not is_free(HOST, port)
+        assert not is_port_free(HOST, port)
         first = book.reserve("a", HOST, port)
         second = PortRegistry(tmp_path / "deep" / "ports.json").reserve("b", HOST, port)
     assert len({port, first, second}) == 3

@@ -17,7 +17,7 @@ from ycsbpy.cluster.backends import tiup
 from ycsbpy.cluster.backends.base import BackendContext
 from ycsbpy.cluster.backends.tiup import (
     TiupBackend,
-    _assign_remaining_addresses,
+    _guess_store_addresses,
     _process_flags,
     command_body,
     new_output_lines,
@@ -71,7 +71,7 @@ def test_stores_without_a_command_line_are_matched_in_order() -> None:
         StoreView(1, "a:1", "", "Up", 0, 0),
         StoreView(4, "b:1", "", "Up", 0, 0),
     ]
-    matched = _assign_remaining_addresses(found, views)
+    matched = _guess_store_addresses(found, views)
     assert {pid: one.store_id for pid, one in matched.items()} == {5: 4, 6: 9, 4: 1}
 
 
@@ -110,9 +110,9 @@ def test_the_processes_of_another_tiup_are_not_taken_over(
     monkeypatch.setattr(tiup, "PdHttp", lambda _endpoints: SimpleNamespace(stores=list))
     with subprocess.Popen([sys.executable, "-c", "input()"], stdin=subprocess.PIPE) as other:
         table = f"Pid  Role  Uptime\n---  ----  ------\n{other.pid}  tikv  1m2.5s\n"
-        monkeypatch.setattr(backend, "_post", lambda _body: table)
+        monkeypatch.setattr(backend, "_post_command", lambda _body: table)
         with pytest.raises(ClusterError, match="port for commands is used by another TiUP playground"):
-            backend._refresh()
+            backend._refresh_instances()
         other.kill()
     assert backend._watched_pids == set()
     assert cast("Any", backend)._instances == {}
@@ -140,7 +140,7 @@ def test_only_one_starts_at_a_time(backend: TiupBackend) -> None:
 def test_all_stores_that_have_data_start_again(backend: TiupBackend, tmp_path: Path) -> None:
     for number in range(5):
         (tmp_path / "tiup" / "data" / "ycsbpy-t1" / f"tikv-{number}").mkdir(parents=True)
-    command = backend._command(tmp_path)
+    command = backend._build_command_line(tmp_path)
     assert command[command.index("--kv") + 1] == "5"
 
 

@@ -17,7 +17,7 @@ from processes import until
 from standins import free_port
 
 from ycsbpy.cluster import server_config
-from ycsbpy.cluster.backends.local_processes import SHUTDOWN_SIGNAL, local_environment
+from ycsbpy.cluster.backends.local_processes import SHUTDOWN_SIGNAL, environment_without_proxies
 from ycsbpy.cluster.server_config import ServerLayout
 from ycsbpy.config.tls import TlsFiles
 from ycsbpy.errors import ClusterError
@@ -150,7 +150,7 @@ class RealCluster:
             command = [word.replace("http://", "https://") for word in command]
         log = place.folder / "output.log"
         return self._supervisor.start(
-            place.name, command, log, environment=local_environment(), stop_signal=SHUTDOWN_SIGNAL
+            place.name, command, log, environment=environment_without_proxies(), stop_signal=SHUTDOWN_SIGNAL
         )
 
     def views(self) -> list[StoreView]:

@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.statedir import PlaygroundDir
     from ycsbpy.measure.progress import Progress
 
-__all__ = ["BenchmarkFeed", "playground_at"]
+__all__ = ["BenchmarkFeed", "find_playground_by_pd"]
 
 RESPONSE_TIMEOUT_S = 2.0
 
 
-def playground_at(endpoints: Collection[str]) -> PlaygroundDir | None:
+def find_playground_by_pd(endpoints: Collection[str]) -> PlaygroundDir | None:
     """Return the user's running playground whose PD has one of these addresses, or ``None``."""
     for home in statedir.list_playgrounds():
         topology = home.read_topology()
@@ -45,7 +45,7 @@ class BenchmarkFeed(NullObserver):
         self._home = home
         self._id = secrets.token_hex(8)
         self._reports: queue.SimpleQueue[dict[str, Any] | None] = queue.SimpleQueue()
-        self._thread = threading.Thread(target=self._send, name="benchmark feed", daemon=True)
+        self._thread = threading.Thread(target=self._send_queued_metrics, name="benchmark feed", daemon=True)
 
     def __enter__(self) -> Self:
         self._thread.start()
@@ -65,7 +65,7 @@ class BenchmarkFeed(NullObserver):
         latency = {"p50_us": glance.p50_ns / 1e3, "p99_us": glance.p99_ns / 1e3}
         self._reports.put({"id": self._id, "name": name, "at": time.time(), "rate": glance.rate, **latency})
 
-    def _send(self) -> None:
+    def _send_queued_metrics(self) -> None:
         with suppress(YcsbpyError):
             while (report := self._reports.get()) is not None:
                 control.send_command(self._home, "benchmark", report, timeout_s=RESPONSE_TIMEOUT_S)

@@ -53,7 +53,7 @@ PROCESS_CHECK_INTERVAL_S = 1.0
 _PARENT_POLL_S = 0.2
 STOP_GRACE_S = 10.0
 REAPER_GRACE_S = 15.0
-STATUS_PORT = 9528
+DASHBOARD_PORT = 9528
 DATA_LOCK = "playground.lock"
 
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
@@ -133,7 +133,7 @@ class Host:
             self._supervisor = supervisor
             with contextlib.suppress(FileNotFoundError):
                 self._home.socket.unlink()
-            previous_topology, data_dir = self._prepare_data(supervisor)
+            previous_topology, data_dir = self._prepare_data_dir(supervisor)
             async with ControlServer(self._home, self._handle_command):
                 if self._keeps_data:
                     supervisor.remove_on_exit(self._home.socket)
@@ -142,7 +142,7 @@ class Host:
 
     # ---- the stages ----
 
-    def _prepare_data(self, supervisor: ProcessSupervisor) -> tuple[Topology | None, Path]:
+    def _prepare_data_dir(self, supervisor: ProcessSupervisor) -> tuple[Topology | None, Path]:
         """Create or reuse the playground's data folder. Return the previous run's topology (or None) and the folder.
 
         Newly created folders are removed if the start fails.
@@ -192,7 +192,7 @@ class Host:
                 stack.push_async_callback(self._stop_cluster, supervisor)  # before another playground can use the data
                 try:
                     await self._start(supervisor, previous_topology, data_dir, ports, stack)
-                    await self._serve(data_dir)
+                    await self._monitor_processes(data_dir)
                 except YcsbpyError:
                     if self._stopping.is_set() and self._topology.phase is not Phase.RUNNING:
                         raise Interrupted("stopped before the playground was ready") from None
@@ -226,7 +226,7 @@ class Host:
             self._spec.monitor and previous_topology is not None and previous_topology.dashboard
         ):  # if it is in use, nothing is started
             previous = int(previous_topology.dashboard.rpartition(":")[2].partition("/")[0])
-            port = ports.reserve("the dashboard", self._spec.host, default_port(STATUS_PORT), previous=previous)
+            port = ports.reserve("the dashboard", self._spec.host, default_port(DASHBOARD_PORT), previous=previous)
         began = time.monotonic()
         async with self._backend_lock:
             if not self._stopping.is_set():
@@ -235,18 +235,18 @@ class Host:
             raise ClusterError("stopped")
         self._topology = replace(self._topology, endpoints=tuple(self._backend.endpoints))
         if self._spec.monitor:
-            port = port or ports.reserve("the dashboard", self._spec.host, default_port(STATUS_PORT))
+            port = port or ports.reserve("the dashboard", self._spec.host, default_port(DASHBOARD_PORT))
             site_address = await stack.enter_async_context(
                 monitor.serve_dashboard(self._spec.host, port, lambda: self._topology, self._benchmarks)
             )
             self._topology = replace(self._topology, dashboard=site_address)
         self._topology = replace(self._topology, phase=Phase.RUNNING)
         self._publish_topology(data_dir)
-        self._keep_data()  # before announcing that the playground is ready
+        self._cancel_data_cleanup()  # before announcing that the playground is ready
         self._notify_ready(time.monotonic() - began)
         self._owner.send({"ready": self._topology.to_json()})
 
-    async def _serve(self, data_dir: Path) -> None:
+    async def _monitor_processes(self, data_dir: Path) -> None:
         """Monitor the processes until the playground is stopped. Raises ``ClusterError`` when all have ended."""
         assert self._backend is not None
         while not self._stop_requested.is_set():
@@ -307,7 +307,7 @@ class Host:
         if command == "benchmark":
             return self._benchmarks.add(arguments)
         if command == "display":
-            return (await self._display()).to_json()
+            return (await self._fetch_cluster_status()).to_json()
         if self._topology.phase is not Phase.RUNNING or self._backend is None:
             raise ClusterError(f"the playground {self._home.tag} is {self._topology.phase}")
         changes = {"scale-out": self._scale_out, "scale-in": self._scale_in, "restart-store": self._restart_store}
@@ -327,7 +327,7 @@ class Host:
             finally:
                 if not self._stopping.is_set():
                     self._publish_topology(Path(self._topology.data_dir))
-                    self._keep_data()
+                    self._cancel_data_cleanup()
         return [instance.to_json() for instance in added]
 
     async def _scale_in(self, arguments: Mapping[str, Any], notify: Callable[[str], None]) -> str:
@@ -364,7 +364,7 @@ class Host:
                 return instance
         raise UsageError(f"no instance with {'id' if pid else 'store id'}: {pid or store}")
 
-    async def _display(self) -> Display:
+    async def _fetch_cluster_status(self) -> Display:
         instances = list(self._backend.instances()) if self._backend is not None else []
         topology = replace(self._topology, instances=tuple(instances))
         problem, views = "", list[StoreView]()
@@ -377,7 +377,7 @@ class Host:
 
     # ---- internals ----
 
-    def _keep_data(self) -> None:
+    def _cancel_data_cleanup(self) -> None:
         """Stop treating the data files as temporary, if the playground has a tag or its own data folder.
 
         Until this call, new files are deleted at exit, so that a failed start leaves nothing behind.
@@ -471,7 +471,7 @@ def _lock_data_dir(data_dir: Path) -> Iterator[None]:
 
 @contextlib.contextmanager
 def _watch_stop_requests(
-    on_signal: Callable[[int], None], on_parent_exit: Callable[[], None], owner: ParentProcess
+    on_signal: Callable[[int], None], on_parent_exit: Callable[[], None], parent_process: ParentProcess
 ) -> Iterator[None]:
     loop = asyncio.get_running_loop()
     parent = os.getppid()
@@ -483,7 +483,7 @@ def _watch_stop_requests(
         await asyncio.sleep(_PARENT_POLL_S)  # first read what the parent wrote just before it exited
         on_parent_exit()
 
-    def owner_pipe(fd: int) -> None:
+    def on_parent_pipe(fd: int) -> None:
         """Called when the parent's pipe is readable. EOF means that the parent exited; a byte means "keep running
         without the parent"."""
         loop.remove_reader(fd)
@@ -493,8 +493,8 @@ def _watch_stop_requests(
             on_parent_exit()
 
     watching = loop.create_task(watch_parent())
-    if owner.owner_fd is not None:
-        loop.add_reader(owner.owner_fd, owner_pipe, owner.owner_fd)
+    if parent_process.owner_fd is not None:
+        loop.add_reader(parent_process.owner_fd, on_parent_pipe, parent_process.owner_fd)
     for number in STOP_SIGNALS:
         loop.add_signal_handler(number, on_signal, number)
     try:
@@ -504,9 +504,9 @@ def _watch_stop_requests(
             loop.remove_signal_handler(number)
             signal.signal(number, signal.SIG_IGN)  # the remaining steps are short and must not be interrupted
         watching.cancel()
-        if owner.owner_fd is not None:
-            loop.remove_reader(owner.owner_fd)
-            os.close(owner.owner_fd)
+        if parent_process.owner_fd is not None:
+            loop.remove_reader(parent_process.owner_fd)
+            os.close(parent_process.owner_fd)
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -518,22 +518,22 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument("--ready-fd", type=int, required=True)
     parser.add_argument("--failure-logs", type=Path)
     arguments = parser.parse_args(argv)
-    owner = ParentProcess(arguments.owner_fd, arguments.ready_fd, arguments.failure_logs)
+    parent_process = ParentProcess(arguments.owner_fd, arguments.ready_fd, arguments.failure_logs)
 
     def notify(line: str) -> None:
         print(line, flush=True)
-        owner.send({"message": line})
+        parent_process.send({"message": line})
 
     try:
         run(
             Spec.from_json(json.loads(arguments.spec)),
             notify,
             statedir.PlaygroundDir(statedir.playgrounds_root() / arguments.tag),
-            owner,
+            parent_process,
         )
     except YcsbpyError as error:
         print(error, file=sys.stderr)
-        owner.send({"error": str(error), "exit_code": error.exit_code})
+        parent_process.send({"error": str(error), "exit_code": error.exit_code})
         return error.exit_code
     return 0
 

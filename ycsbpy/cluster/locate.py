@@ -33,7 +33,7 @@ __all__ = [
     "running_playground",
 ]
 
-DEFAULT_PORT = 2379
+DEFAULT_PD_PORT = 2379
 """The port where go-ycsb and TiKV's tools expect PD."""
 
 CONNECT_TIMEOUT_S = 0.2
@@ -129,7 +129,7 @@ async def locate(
     located = await asyncio.to_thread(playground)
     if located is not None:
         return located
-    default = default or f"127.0.0.1:{default_port(DEFAULT_PORT)}"
+    default = default or f"127.0.0.1:{default_port(DEFAULT_PD_PORT)}"
     reason = f"no --pd given and nothing at {default}"
     if await asyncio.to_thread(_is_listening, default, CONNECT_TIMEOUT_S):
         try:

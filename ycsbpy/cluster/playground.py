@@ -61,7 +61,7 @@ class Playground:
         home = statedir.find_running(tag)
         playground = cls(Spec(tag=home.tag), notify=notify)
         playground._home = home
-        playground._refresh()
+        playground._refresh_topology()
         return playground
 
     def __enter__(self) -> Self:
@@ -164,10 +164,10 @@ class Playground:
             raise ClusterError("this playground is not running")
         response = control.send_command(self._home, command, arguments, notify=self._notify)
         if command != "display":
-            self._refresh()
+            self._refresh_topology()
         return response
 
-    def _refresh(self) -> None:
+    def _refresh_topology(self) -> None:
         if self._home is not None:
             self._topology = Topology.from_json(control.send_command(self._home, "topology", {}))
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-__all__ = ["PortRegistry", "default_port", "is_free"]
+__all__ = ["PortRegistry", "default_port", "is_port_free"]
 
 PORT_OFFSET_ENV_VAR = "YCSBPY_PORT_OFFSET"
 
@@ -40,7 +40,7 @@ def default_port(port: int) -> int:
     return port + int(text)
 
 
-def is_free(host: str, port: int) -> bool:
+def is_port_free(host: str, port: int) -> bool:
     """Return whether this process could listen on the port now."""
     try:
         socket.create_server((host, port)).close()
@@ -68,7 +68,7 @@ class PortRegistry:
         fixed = requested or previous
         with self._locked_reservations() as reservations:
             if fixed:
-                if fixed in reservations or not is_free(host, fixed):
+                if fixed in reservations or not is_port_free(host, fixed):
                     why = "" if requested else ", the port of its last start"
                     raise ClusterError(f"{server_name} cannot listen on {host}:{fixed}{why}: the port is in use")
                 port = fixed
@@ -88,7 +88,7 @@ class PortRegistry:
     @staticmethod
     def _find_free_port(host: str, default: int, reservations: dict[int, tuple[int, str]]) -> int:
         for port in range(default, min(default + MAX_PORT_ATTEMPTS, 65536)):
-            if port not in reservations and is_free(host, port):
+            if port not in reservations and is_port_free(host, port):
                 return port
         with contextlib.suppress(OSError), socket.create_server((host, 0)) as found:
             return int(found.getsockname()[1])

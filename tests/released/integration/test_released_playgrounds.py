@@ -15,7 +15,7 @@ from releases import RELEASED, unpacked
 
 from ycsbpy.cli.app import app
 from ycsbpy.cluster import Playground
-from ycsbpy.cluster.ports import is_free
+from ycsbpy.cluster.ports import is_port_free
 from ycsbpy.errors import ClusterError
 from ycsbpy.minicluster.store.engine_choice import has_rocksdb
 
@@ -87,7 +87,7 @@ def test_the_data_of_the_second_release(tmp_path):
 @with_rocksdb
 def test_the_data_of_the_third_release(tmp_path):
     # Its store has ports that the system also gives to outgoing connections, which keep them for a minute.
-    assert until(lambda: all(is_free("127.0.0.1", port) for port in (37160, 37180)), 120)
+    assert until(lambda: all(is_port_free("127.0.0.1", port) for port in (37160, 37180)), 120)
     with Playground(kv=1, backend="minicluster", data_dir=unpacked("b6362a7", "playground", tmp_path)) as playground:
         assert "record 10" in command(playground, "half", "load", "--resume")
         for table in ("plain", "half"):

@@ -8,7 +8,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ycsbpy.cluster.backends.base import Availability
-from ycsbpy.cluster.backends.local_processes import SHUTDOWN_SIGNAL, LaunchSpec, ProcessBackend, local_environment
+from ycsbpy.cluster.backends.local_processes import (
+    SHUTDOWN_SIGNAL,
+    LaunchSpec,
+    ProcessBackend,
+    environment_without_proxies,
+)
 from ycsbpy.cluster.server_config import pd_command, pd_config, read_toml, tikv_command, tikv_config, write_toml
 from ycsbpy.cluster.topology import Role
 from ycsbpy.errors import ClusterError, UsageError
@@ -51,12 +56,12 @@ class BinariesBackend(ProcessBackend):
     def _pd_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
         config = write_toml(layout.folder / "pd.toml", self._pd_config)
         command = pd_command(self._programs[Role.PD], layout, config)
-        return LaunchSpec(command, str(layout.folder / "pd.log"), local_environment(), SHUTDOWN_SIGNAL)
+        return LaunchSpec(command, str(layout.folder / "pd.log"), environment_without_proxies(), SHUTDOWN_SIGNAL)
 
     def _store_launch_spec(self, layout: ServerLayout) -> LaunchSpec:
         config = write_toml(layout.folder / "tikv.toml", self._kv_config)
         command = tikv_command(self._programs[Role.TIKV], layout, self.endpoints, config)
-        return LaunchSpec(command, str(layout.folder / "tikv.log"), local_environment(), SHUTDOWN_SIGNAL)
+        return LaunchSpec(command, str(layout.folder / "tikv.log"), environment_without_proxies(), SHUTDOWN_SIGNAL)
 
     def _program_label(self, role: Role) -> str:
         return str(self._programs[role])

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ycsbpy.cluster.backends.base import BackendContext
     from ycsbpy.processes.child import Child
 
-__all__ = ["LaunchSpec", "ProcessBackend", "describe_exit_status", "format_exit_message", "local_environment"]
+__all__ = ["LaunchSpec", "ProcessBackend", "describe_exit_status", "environment_without_proxies", "format_exit_message"]
 
 POLL_INTERVAL_S = 0.1
 PD_PORT, KV_PORT = 2379, 20160
@@ -72,7 +72,7 @@ def describe_exit_status(status: int) -> str:
     return f"signal {-status}" if status < 0 else f"exit status {status}"
 
 
-def local_environment() -> dict[str, str]:
+def environment_without_proxies() -> dict[str, str]:
     """Return this process's environment without proxy settings, because all the servers are local."""
     return {
         name: value
@@ -117,13 +117,13 @@ class ProcessBackend(ABC):
             if self._context.previous_topology is not None
             else {}
         )
-        self._pd = self._start_server(self._allocate_pd(previous.get("pd-0")), Role.PD)
+        self._pd = self._start_server(self._prepare_pd_layout(previous.get("pd-0")), Role.PD)
         pd = PdHttp(self.endpoints)
         self._wait_until(pd.healthy, [self._pd], deadline, "PD has no leader")
         self._restart_previous_stores([instance for instance in previous.values() if instance.role is Role.TIKV], pd)
         staying = [running for running in self._stores if not running.instance.leaving]
         while len(staying) < self._context.spec.kv:
-            staying.append(self._start_server(self._allocate_store(None), Role.TIKV))
+            staying.append(self._start_server(self._prepare_store_layout(None), Role.TIKV))
             self._stores.append(staying[-1])
         self._wait_for_stores_up(staying, deadline)
         self._wait_until(
@@ -139,14 +139,14 @@ class ProcessBackend(ABC):
         new: list[_ServerProcess] = []
         try:
             for _ in range(store_count):
-                running = self._start_server(self._allocate_store(None), Role.TIKV)
+                running = self._start_server(self._prepare_store_layout(None), Role.TIKV)
                 new.append(running)
                 self._stores.append(running)
             self._wait_for_stores_up(new, deadline)
         except ClusterError as error:
             up = sum(running.instance.store_id != 0 for running in new)
             for running in new:
-                if not running.instance.store_id and self._never_joined(running):
+                if not running.instance.store_id and self._is_absent_from_pd(running):
                     self._discard_store(running)
             raise ClusterError(f"only {up} of {store_count} new stores joined: {error}") from None
         return [running.instance for running in new]
@@ -173,7 +173,7 @@ class ProcessBackend(ABC):
         return running.instance
 
     def instances(self) -> Sequence[Instance]:
-        return [_current_instance(running) for running in self._processes()]
+        return [_instance_with_exit_status(running) for running in self._processes()]
 
     def check_processes(self) -> None:
         for running in self._processes():
@@ -219,13 +219,13 @@ class ProcessBackend(ABC):
                 self._context.notify(f"{instance.name} has left the cluster")
                 self._context.remove_store_folder(self._context.data_dir / instance.name)
                 continue
-            running = self._start_server(self._allocate_store(instance), Role.TIKV)
+            running = self._start_server(self._prepare_store_layout(instance), Role.TIKV)
             if state == "Offline":
                 self._context.notify(f"{instance.name} is still being removed")
                 running.instance = replace(running.instance, store_id=instance.store_id, leaving=True)
             self._stores.append(running)
 
-    def _allocate_pd(self, previous: Instance | None) -> ServerLayout:
+    def _prepare_pd_layout(self, previous: Instance | None) -> ServerLayout:
         spec, ports = self._context.spec, self._context.ports
         old_port, old_peer = (
             (_parse_port(previous.address), _parse_port(previous.peer_address)) if previous is not None else (0, 0)
@@ -234,7 +234,7 @@ class ProcessBackend(ABC):
         peer = ports.reserve("PD", spec.host, port + 1, previous=old_peer)
         return ServerLayout("pd-0", self._context.create_folder("pd-0"), spec.host, port, peer)
 
-    def _allocate_store(self, previous: Instance | None) -> ServerLayout:
+    def _prepare_store_layout(self, previous: Instance | None) -> ServerLayout:
         spec, ports = self._context.spec, self._context.ports
         if previous is None:
             while (self._context.data_dir / f"tikv-{self._next_store_number}").exists():  # kept from a removed store
@@ -263,7 +263,7 @@ class ProcessBackend(ABC):
         return layout
 
     def _start_server(self, layout: ServerLayout, role: Role) -> _ServerProcess:
-        self._check_stopping()
+        self._raise_if_stopping()
         self._context.notify(f"Start {role} instance: {self._program_label(role)}")
         launch = self._pd_launch_spec(layout) if role is Role.PD else self._store_launch_spec(layout)
         started_at = time.time()
@@ -309,7 +309,7 @@ class ProcessBackend(ABC):
         """Wait until ``condition()`` is true. Raises ``ClusterError`` at the deadline or if a ``needed`` process has
         ended."""
         while True:
-            self._check_stopping()
+            self._raise_if_stopping()
             for running in needed:
                 status = running.child.returncode
                 if status is not None:
@@ -320,7 +320,7 @@ class ProcessBackend(ABC):
                 raise ClusterError(f"{timeout_message} after {self._context.spec.wait_s:g} s")
             self._context.stopping.wait(POLL_INTERVAL_S)
 
-    def _check_stopping(self) -> None:
+    def _raise_if_stopping(self) -> None:
         if self._context.stopping.is_set():
             raise ClusterError("the start was cancelled before the cluster was ready")
 
@@ -337,7 +337,7 @@ class ProcessBackend(ABC):
         """Return the startup error that the child reported, or an empty string if its program reports none."""
         return ""
 
-    def _never_joined(self, running: _ServerProcess) -> bool:
+    def _is_absent_from_pd(self, running: _ServerProcess) -> bool:
         """Return whether PD confirms that the store is not registered, so that its data are safe to delete."""
         if self._context.stopping.is_set():
             return False
@@ -348,7 +348,7 @@ class ProcessBackend(ABC):
         """Stop a store that is not part of the cluster, and remove its data."""
         running.child.stop()
         self._context.supervisor.untrack(running.child)
-        if self._never_joined(running):  # it may have joined just before it ended
+        if self._is_absent_from_pd(running):  # it may have joined just before it ended
             self._stores.remove(running)
             self._context.remove_store_folder(running.layout.folder)
 
@@ -369,7 +369,7 @@ def _unstarted_instance(layout: ServerLayout, role: Role) -> Instance:
     )
 
 
-def _current_instance(running: _ServerProcess) -> Instance:
+def _instance_with_exit_status(running: _ServerProcess) -> Instance:
     status = running.child.returncode
     return running.instance if status is None else replace(running.instance, ended=describe_exit_status(status))
 

@@ -74,7 +74,7 @@ def parse_display(text: str) -> list[tuple[int, str, str]]:
     return [(int(row[1]), row[2], row[3]) for row in rows if row]
 
 
-def _first_failure(output: str) -> str:
+def _first_exit_message(output: str) -> str:
     """Describe the first process exit in TiUP's output, with its last log line. Return "" if no process has exited."""
     plain = ANSI_ESCAPE_PATTERN.sub("", output)
     if (ended := PROCESS_EXIT_PATTERN.search(plain)) is None:
@@ -167,10 +167,10 @@ class TiupBackend:
             "warning: TiUP opens its command port (9527, or another free one) on all interfaces, without a password. "
             "Whoever can reach it can start programs as you; use a firewall or --backend binaries"
         )
-        environment = {**os.environ, "NO_PROXY": _no_proxy(), "no_proxy": _no_proxy()}
+        environment = {**os.environ, "NO_PROXY": _no_proxy_hosts(), "no_proxy": _no_proxy_hosts()}
         self._child = self._context.supervisor.start(
             "tiup",
-            self._command(folder),
+            self._build_command_line(folder),
             folder / "output.log",
             environment=environment,
             stop_signal=signal.SIGINT,
@@ -182,7 +182,7 @@ class TiupBackend:
         self._wait_until(lambda: _count_up_stores(pd) >= self._store_count(), deadline, "not every store is Up")
         self._wait_until(lambda: answer_or(pd.leaderless, 1) == 0, deadline, "some Regions have no leader")
         self._forward_output()
-        self._refresh()
+        self._refresh_instances()
 
     def scale_out(self, store_count: int) -> Sequence[Instance]:
         deadline = time.monotonic() + self._context.spec.wait_s
@@ -201,12 +201,12 @@ class TiupBackend:
 
         try:
             for _ in range(store_count):  # one request per store, as tiup does
-                self._post(command_body("scale-out", ComponentID="tikv", **fields))
+                self._post_command(command_body("scale-out", ComponentID="tikv", **fields))
             self._wait_until(joined, deadline, "TiUP's new stores are not Up")
         except ClusterError as error:
-            self._refresh()
+            self._refresh_instances()
             raise ClusterError(f"only {len(added)} of {store_count} new stores joined: {error}") from None
-        self._refresh()
+        self._refresh_instances()
         return [instance for instance in self._instances.values() if instance.store_id in added]
 
     def scale_in(self, instance: Instance) -> str:
@@ -215,7 +215,7 @@ class TiupBackend:
                 "TiUP cannot start a playground again after a store has left it, "
                 "so stores can only be removed from a TiUP playground without --tag"
             )
-        return self._post(command_body("scale-in", PID=instance.pid, ComponentID="tikv")).strip()
+        return self._post_command(command_body("scale-in", PID=instance.pid, ComponentID="tikv")).strip()
 
     def restart_store(self, instance: Instance, down_s: float) -> Instance:
         raise NotSupportedError("tiup playground cannot restart a store")
@@ -231,7 +231,7 @@ class TiupBackend:
     def check_processes(self) -> None:
         status = self._exit_status()
         if status is None:
-            answer_or(self._refresh, None)
+            answer_or(self._refresh_instances, None)
         elif not self._exit_reported and self._child is not None:
             self._exit_reported = True
             self._context.notify(f"tiup quit: {describe_exit_status(status)}")
@@ -252,7 +252,7 @@ class TiupBackend:
 
     # ---- internals ----
 
-    def _command(self, folder: Path) -> list[str]:
+    def _build_command_line(self, folder: Path) -> list[str]:
         spec = self._context.spec
         kv = write_toml(folder / "tikv.toml", tikv_config(read_toml(spec.kv_config), spec.region_split_size))
         pd = write_toml(folder / "pd.toml", pd_config(read_toml(spec.pd_config)))
@@ -295,9 +295,9 @@ class TiupBackend:
             if self._context.stopping.is_set():
                 raise ClusterError("the start was cancelled before the cluster was ready")
             # TiUP keeps running when one of its processes exits
-            if _first_failure(self._read_output()[self._command_output_offset :]):
+            if _first_exit_message(self._read_output()[self._command_output_offset :]):
                 self._context.stopping.wait(POLL_INTERVAL_S)  # let TiUP print the process's log
-                raise ClusterError(_first_failure(self._read_output()[self._command_output_offset :]))
+                raise ClusterError(_first_exit_message(self._read_output()[self._command_output_offset :]))
             status = self._exit_status()
             if status is not None:
                 tail = " | ".join(ANSI_ESCAPE_PATTERN.sub("", log_tail(self._child.log, 3)).split("\n"))
@@ -312,7 +312,7 @@ class TiupBackend:
         for line in lines:
             self._context.notify(line)
 
-    def _post(self, body: dict[str, Any]) -> str:
+    def _post_command(self, body: dict[str, Any]) -> str:
         try:
             port = int((self._folder / "port").read_text())
         except (OSError, ValueError):
@@ -331,12 +331,12 @@ class TiupBackend:
         except OSError as error:
             raise ClusterError(f"tiup does not respond: {getattr(error, 'reason', error)}") from None
 
-    def _refresh(self) -> None:
+    def _refresh_instances(self) -> None:
         """Update the list of processes from TiUP (pids) and PD (addresses).
 
         New processes are registered with the supervisor, so that they are killed if this process dies.
         """
-        rows = parse_display(self._post(command_body("display")))
+        rows = parse_display(self._post_command(command_body("display")))
         views = {view.address: view for view in PdHttp(self._endpoints).stores()}
         known, instances = self._instances, dict[int, Instance]()
         for pid, role, uptime in rows:
@@ -357,7 +357,7 @@ class TiupBackend:
             if start and pid not in self._watched_pids:
                 self._watched_pids.add(pid)
                 self._context.supervisor.watch(pid)
-        self._instances = _assign_remaining_addresses(instances, list(views.values()))
+        self._instances = _guess_store_addresses(instances, list(views.values()))
 
     def _inspect_process(self, pid: int, start: str, role: Role) -> Instance:
         assert self._child is not None
@@ -380,7 +380,7 @@ class TiupBackend:
         )  # fmt: skip
 
 
-def _assign_remaining_addresses(instances: dict[int, Instance], views: Sequence[StoreView]) -> dict[int, Instance]:
+def _guess_store_addresses(instances: dict[int, Instance], views: Sequence[StoreView]) -> dict[int, Instance]:
     """Guess the addresses of TiKV processes whose command line cannot be read.
 
     The stores that PD lists and no process has claimed are assigned to these processes in order of store id.
@@ -473,7 +473,7 @@ def _find_tiup(spec: Spec) -> str:
     return str(Path(path).absolute())
 
 
-def _no_proxy() -> str:
+def _no_proxy_hosts() -> str:
     return ",".join(filter(None, ["127.0.0.1,localhost", os.environ.get("NO_PROXY") or os.environ.get("no_proxy")]))
 
 

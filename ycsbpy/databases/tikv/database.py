@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.cluster.benchmark_feed import BenchmarkFeed, playground_at
+from ycsbpy.cluster.benchmark_feed import BenchmarkFeed, find_playground_by_pd
 from ycsbpy.config import TikvSettings
 from ycsbpy.config.values import format_value, printable
 from ycsbpy.databases.tikv.disk_space import check_free_space, watch_disks
@@ -213,7 +213,7 @@ class TikvDatabase(Database):
     @contextmanager
     def with_dashboard(self, observer: Observer) -> Iterator[Observer]:
         """Yield an observer that also feeds the playground's web page, if the cluster is this user's playground."""
-        home = None if self._discovered_pd is None else playground_at(self.tikv.pd)
+        home = None if self._discovered_pd is None else find_playground_by_pd(self.tikv.pd)
         if home is None:
             yield observer
             return

@@ -7,7 +7,7 @@ import os
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from ycsbpy.cluster.benchmark_feed import playground_at
+from ycsbpy.cluster.benchmark_feed import find_playground_by_pd
 from ycsbpy.config import Rank
 from ycsbpy.databases.tikv.driver import TikvDriver
 from ycsbpy.databases.tikv.keyspace import TIDB_RESERVED_TABLES, KeyCodec
@@ -134,4 +134,4 @@ class ClusterGuard:
         pd = self.cluster.tikv.pd
         if self.cluster.fresh or set(pd) <= set(os.environ.get(OWN_CLUSTERS_ENV_VAR, "").split(",")):
             return True
-        return all(playground_at([address, address.replace("localhost:", "127.0.0.1:")]) for address in pd)
+        return all(find_playground_by_pd([address, address.replace("localhost:", "127.0.0.1:")]) for address in pd)
