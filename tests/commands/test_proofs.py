@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import reportkit
 
-from ycsbpy.commands.chaos import REPLICATED_MESSAGE, with_check_results
+from ycsbpy.commands.chaos import REPLICATION_OK_MESSAGE, with_check_results
 from ycsbpy.errors import ClusterError, DataIntegrityError, UsageError
 from ycsbpy.measure.events import ClusterEvent
 from ycsbpy.measure.recovery import Recovery
@@ -42,7 +42,7 @@ def test_the_page_begins_with_the_verdict_and_does_not_contradict_it() -> None:
     run = reportkit.document()
     phase = replace(run.phases[0], problems=(), recovery=Recovery(0, 100, 0, None, 0, 0, replicas_missing=True))
     run = replace(run, phases=(phase,), events=(ClusterEvent(0, "fault", "chaos: kill store 1"),))
-    page = run_report(with_check_results([lambda: REPLICATED_MESSAGE], run))
+    page = run_report(with_check_results([lambda: REPLICATION_OK_MESSAGE], run))
     assert '<h1 class="good">The cluster survived 1 fault' in page
     assert "still missing" not in page
     page = run_report(

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.report.document import Document
 
 __all__ = [
-    "REPLICATED_MESSAGE",
+    "REPLICATION_OK_MESSAGE",
     "Fault",
     "inject_faults",
     "planned_faults",
@@ -48,7 +48,7 @@ __all__ = [
     "with_check_results",
 ]
 
-REPLICATED_MESSAGE = "every Region has its replicas and a leader"
+REPLICATION_OK_MESSAGE = "every Region has its replicas and a leader"
 """The message that a successful replication check returns."""
 
 _FAULT_KINDS = ("pause", "kill", "cut connections", "move leaders", "split")
@@ -143,7 +143,7 @@ def with_check_results(checks: Iterable[Callable[[], str]], document: Document) 
             problems.append(make_problem(ProblemKind.NOT_PROVEN, str(error), code))
         else:
             proofs.append(f"after {faults}, {proof}")
-            document = _mark_replicas_recovered(document) if proof == REPLICATED_MESSAGE else document
+            document = _mark_replicas_recovered(document) if proof == REPLICATION_OK_MESSAGE else document
     return replace(document, proofs=tuple(proofs), problems=(*document.problems, *problems))
 
 
@@ -187,11 +187,11 @@ class FaultInjector:
         A fault that has begun stays in the report even if a later step fails, such as restarting a killed store.
         """
         methods = {
-            "pause": self._pause,
-            "kill": self._kill,
+            "pause": self._pause_store,
+            "kill": self._kill_store,
             "cut connections": self._cut_connections,
             "move leaders": self._move_leaders,
-            "split": self._split,
+            "split": self._split_region,
         }
         elapsed_s = 0.0
         for fault in faults:
@@ -220,11 +220,11 @@ class FaultInjector:
         Successive calls rotate through the tables.
         """
         stores = {store.store_id: store for store in self._playground.display().topology.instances if store.store_id}
-        leaders = [region.leader for region in self._regions(next(self._table_cycle)) if region.leader in stores]
+        leaders = [region.leader for region in self._fetch_regions(next(self._table_cycle)) if region.leader in stores]
         candidates = leaders or list(stores)
         return stores[candidates[fault.target_selector % len(candidates)]]
 
-    def _pause(self, fault: Fault) -> None:
+    def _pause_store(self, fault: Fault) -> None:
         store = self._choose_store(fault)
         self._record_fault(f"pause store {store.store_id} for {fault.seconds:.1f} s", store.store_id)
         os.kill(store.pid, signal.SIGSTOP)
@@ -233,7 +233,7 @@ class FaultInjector:
         finally:
             os.kill(store.pid, signal.SIGCONT)
 
-    def _kill(self, fault: Fault) -> None:
+    def _kill_store(self, fault: Fault) -> None:
         if self._playground.display().topology.backend == "tiup":
             raise UsageError("TiUP cannot restart a store")
         store = self._choose_store(fault)
@@ -249,7 +249,7 @@ class FaultInjector:
 
     def _move_leaders(self, fault: Fault) -> None:
         moved, refused = 0, list[ClusterError]()
-        for region in self._regions(*self._tables):
+        for region in self._fetch_regions(*self._tables):
             others = [peer.store_id for peer in region.peers if peer.store_id != region.leader]
             if not others:
                 continue
@@ -265,18 +265,18 @@ class FaultInjector:
         if refused:
             raise ClusterError(f"not possible for {format_count(len(refused), 'Region')}: {refused[0]}")
 
-    def _split(self, fault: Fault) -> None:
+    def _split_region(self, fault: Fault) -> None:
         table = self._tables[0]
         whole = f"{table}:".encode() + self._split_keys[fault.target_selector % len(self._split_keys)]
         name, key = repr(whole)[2:-1], self._codec.to_pd(whole)
-        for region in self._regions(table):
+        for region in self._fetch_regions(table):
             if region.start <= key and (key < region.end or not region.end):
                 self._pd.start_operator("split-region", region.id, policy="usekey", keys=[key.hex()])
                 self._record_fault(f"split Region {region.id} at {name}")
                 return
         raise ClusterError(f"PD lists no Region with {name}")
 
-    def _regions(self, *tables: str) -> list[RegionFacts]:
+    def _fetch_regions(self, *tables: str) -> list[RegionFacts]:
         """Fetch the Regions that overlap the given tables."""
         ranges = [tuple(self._codec.to_pd(f"{table}{end}".encode()) for end in ":;") for table in tables]
         return [

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.commands.chaos import (
-    REPLICATED_MESSAGE,
+    REPLICATION_OK_MESSAGE,
     inject_faults,
     planned_faults,
     run_jobs_under_faults,
@@ -41,8 +41,8 @@ if TYPE_CHECKING:
 __all__ = ["ChaosPlan", "ChaosRun"]
 
 _REPLICATION_TIMEOUT_S = 120.0
-_HISTORY_TABLE = {"table": "history", "recordcount": "10"}
-_ECONOMY_TABLE = {"table": "economy", "recordcount": "100"}
+_HISTORY_TABLE_PROPERTIES = {"table": "history", "recordcount": "10"}
+_ECONOMY_TABLE_PROPERTIES = {"table": "economy", "recordcount": "100"}
 _TRANSACTION_PROPERTIES = {"tikv.type": "txn", "txn.retries": "1000"}
 
 
@@ -97,8 +97,8 @@ class ChaosPlan:
             properties = {"tikv.pd": ",".join(playground.endpoints), **self._common_properties}
             strict = {"recordcount": str(self._records or 1000), "dataintegrity": "strict"}
             config = load_config(["workloada"], flags=properties | strict)
-            _load(_with_properties(config, writelog=logs[0]))
-            recorded = load_config(["workloada"], flags=properties | _HISTORY_TABLE)
+            _load_table(_with_properties(config, writelog=logs[0]))
+            recorded = load_config(["workloada"], flags=properties | _HISTORY_TABLE_PROPERTIES)
             others = [Job.from_config("run", "tikv", _with_properties(recorded, **tolerant, history=str(file)))]
             checks: list[Callable[[], str]] = [
                 partial(_check_replication, playground),
@@ -106,8 +106,8 @@ class ChaosPlan:
                 partial(check_history, file, show),
             ]
             if self._transactions:
-                economy = load_config(["closedeconomy"], flags=properties | _ECONOMY_TABLE)
-                _load(economy)
+                economy = load_config(["closedeconomy"], flags=properties | _ECONOMY_TABLE_PROPERTIES)
+                _load_table(economy)
                 others.append(Job.from_config("run", "tikv", _with_properties(economy, **tolerant)))
                 checks.append(lambda: asyncio.run(verify_total_balance("tikv", economy)))
             tables = [config.text("table"), *(other.config.text("table") for other in others)]
@@ -132,14 +132,14 @@ class ChaosPlan:
             job = Job.from_config("run", "tikv", _with_properties(config, **self._error_tolerant_properties))
             if job.workload.operation_names(Phase.LOAD):
                 notify("loading the records …")
-                _load(config.without("target", "slo"))
+                _load_table(config.without("target", "slo"))
             codec, keys = KeyCodec(is_txn=config.text("tikv.type") == "txn"), sorted(job.workload.load_keys())
             inject = partial(inject_faults, playground, self._faults, [job.workload.table], codec, keys=keys)
             checked = partial(with_scenario_checks, config, partial(_check_replication, playground))
             yield ChaosRun(job, partial(run_jobs_under_faults, (), inject), checked)
 
 
-def _load(config: Config) -> None:
+def _load_table(config: Config) -> None:
     if (problem := exit_error(run_job(Job.from_config("load", "tikv", config)))) is not None:
         raise problem
 
@@ -154,4 +154,4 @@ def _check_replication(playground: Playground) -> str:
     result = verify_replication(PdHttp(playground.endpoints), timeout_s=_REPLICATION_TIMEOUT_S)
     if not result.good:
         raise ClusterError(f"the cluster has not recovered: {result.why}")
-    return REPLICATED_MESSAGE
+    return REPLICATION_OK_MESSAGE

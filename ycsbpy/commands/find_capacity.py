@@ -66,7 +66,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RateSearch", "build_search_job", "capacity_job", "capacity_search", "validate_slos"]
 
-_PROBE_SECONDS = 2
+_PEAK_RATE_PROBE_S = 2
 _CLIENT_HEADROOM_FACTOR = 4
 """How many times more clients to start than the target rate would need at low-load latency.
 
@@ -74,8 +74,8 @@ Latency grows with load, and spare clients are cheap.
 """
 _MIN_CLIENTS, _MAX_CLIENTS, _MAX_THREADS = 64, 4096, 256
 _SATURATED_UTILIZATION, _MAX_SLOWDOWN_RATIO = 0.95, 1.2
-_SAME_RATE_RATIO = 1.005
-_WIDE_INTERVAL_RATIO = 1.12
+_MAX_MERGED_RATE_RATIO = 1.005
+_WIDE_CONFIDENCE_INTERVAL_RATIO = 1.12
 """The high/low ratio of the result's confidence interval above which a warning is issued."""
 _MAX_SLO_LATENCY_NS = NS_PER_SECOND
 """The largest latency SLO that a capacity search accepts.
@@ -142,13 +142,13 @@ def capacity_search(
         document = await (executor or run_job_async)(job, observer=observer, notify=notify, stop=stop)
         document = replace(document, command="capacity", problems=(*document.problems, *measurement.problems))
         if measurement.capacity is None:
-            return _without_result(document)
+            return _report_without_capacity(document)
         return replace(document, capacity=measurement.capacity)
 
     return search
 
 
-def _without_result(document: Document) -> Document:
+def _report_without_capacity(document: Document) -> Document:
     """Return the report of a capacity search that ended before it had tested any rate.
 
     The measurements are removed, because their throughput could be mistaken for the capacity.
@@ -182,7 +182,7 @@ class _StepMeasurements:
     """The measurements of one capacity search step: a short run at one target rate.
 
     ``violations`` counts the violations of each SLO. The step's first seconds are a warm-up and are excluded;
-    ``settling_counts`` has the counts at the end of the warm-up.
+    ``warmup_counts`` has the counts at the end of the warm-up.
     """
 
     rate: float
@@ -190,11 +190,11 @@ class _StepMeasurements:
     seconds: int = 0
     series: Mapping[str, Series] = field(default_factory=dict)
     inner_series: Mapping[str, Series] = field(default_factory=dict)
-    settling_counts: PhaseCounts = field(default_factory=PhaseCounts)
+    warmup_counts: PhaseCounts = field(default_factory=PhaseCounts)
 
-    def add(self, late: Sequence[SloMissCount], seconds: int, series: Mapping[str, Series]) -> None:
+    def add(self, violations: Sequence[SloMissCount], seconds: int, series: Mapping[str, Series]) -> None:
         self.violations = [
-            SloMissCount(a.late + b.late, a.total + b.total) for a, b in zip(self.violations, late, strict=True)
+            SloMissCount(a.late + b.late, a.total + b.total) for a, b in zip(self.violations, violations, strict=True)
         ]
         self.seconds += seconds
         self.series = added((self.series, series))
@@ -245,7 +245,7 @@ def _count_slo_violations(slos: Sequence[Objective], series: Mapping[str, Series
     return [slo.late(series, with_failed=limited.isdisjoint((TOTAL, slo.kind))) for slo in slos]
 
 
-class _StepCounter(NullObserver):
+class _SloViolationCounter(NullObserver):
     """Passes per-second SLO violation counts to the capacity search, and ends the step once the data suffice."""
 
     def __init__(self, step: SearchStep, search: CapacitySearch, slos: Sequence[Objective]) -> None:
@@ -281,7 +281,7 @@ class _StepCounter(NullObserver):
         """
         window = progress.window
         if window is not None and (window.start_ns + window.end_ns) // 2 < self._begin_ns:
-            self.measurements.settling_counts = replace(progress.counts, elapsed_ns=window.end_ns)
+            self.measurements.warmup_counts = replace(progress.counts, elapsed_ns=window.end_ns)
 
 
 class _ProgressOnlyObserver(NullObserver):
@@ -297,9 +297,9 @@ class _ProgressOnlyObserver(NullObserver):
 class _StepRunner:
     """Runs the phases of a capacity search: a short run at full speed, then one step per target rate."""
 
-    def __init__(self, run: PhaseRunner, order: PhaseRequest, notify: Notify) -> None:
-        plan, driver = order.plan, order.driver
-        self.stop = order.stop
+    def __init__(self, run: PhaseRunner, request: PhaseRequest, notify: Notify) -> None:
+        plan, driver = request.plan, request.driver
+        self.stop = request.stop
         self._notify = notify
         self._accepted_clients = plan.clients
         """The highest client count that the database has accepted; initially the configured count."""
@@ -314,20 +314,20 @@ class _StepRunner:
             abort_after=0.0,
             allowed_errors=AllowedErrors(percent=100),  # errors count as SLO violations instead
         )
-        self._workload = self._previous_workload = order.workload
+        self._workload = self._previous_workload = request.workload
         self._driver = driver
-        self._order = replace(order, observer=_ProgressOnlyObserver(order.observer), sinks=Sinks(), start=None)
+        self._order = replace(request, observer=_ProgressOnlyObserver(request.observer), sinks=Sinks(), start=None)
         self._max_clients = max(plan.clients, _MAX_THREADS if isinstance(driver, SyncDriver) else _MAX_CLIENTS)
         self._min_service_ns = 0.0
         """The lowest mean service time of any phase so far, used as the service time at low load."""
         self._steps_started = 0
 
-    async def probe(self, max_rate: float | None) -> Summary:
+    async def probe_peak_rate(self, max_rate: float | None) -> Summary:
         """Estimate peak throughput with a short run at full speed, or at ``max_rate`` if given."""
-        plan = replace(self._plan, target=max_rate, seconds=_PROBE_SECONDS, clients=self.clients, arrival_seed=None)
+        plan = replace(self._plan, target=max_rate, seconds=_PEAK_RATE_PROBE_S, clients=self.clients, arrival_seed=None)
         return await self._run_phase(replace(self._order, plan=plan))
 
-    async def run(self, step: SearchStep, counter: _StepCounter) -> Summary:
+    async def run(self, step: SearchStep, counter: _SloViolationCounter) -> Summary:
         """Run the workload at a search step's target rate. ``counter`` or the user may stop it early."""
         self._steps_started += 1
         seed = self._plan.arrival_seed
@@ -364,10 +364,10 @@ class _StepRunner:
         is_fast = total.service.sum_ns / total.service.total < _MAX_SLOWDOWN_RATIO * self._min_service_ns
         return is_fast and total.service.sum_ns > _SATURATED_UTILIZATION * self.clients * summary.elapsed_ns
 
-    async def _run_phase(self, order: PhaseRequest) -> Summary:
-        plan = order.plan
+    async def _run_phase(self, request: PhaseRequest) -> Summary:
+        plan = request.plan
         try:
-            summary = await self._run(order)
+            summary = await self._run(request)
         except ClusterError as error:  # SQL servers limit their connections
             if plan.clients <= self._accepted_clients:
                 raise
@@ -375,7 +375,7 @@ class _StepRunner:
             self._notify(
                 f"warning: {error}; the search goes on with {format_count(self.clients, 'client')} (--threads)"
             )
-            return await self._run_phase(replace(order, plan=replace(plan, clients=self.clients)))
+            return await self._run_phase(replace(request, plan=replace(plan, clients=self.clients)))
         self._accepted_clients = plan.clients
         total = summary.series.get(TOTAL)
         if total is not None and total.service.total:
@@ -421,7 +421,7 @@ class RateSearch:
     async def __call__(self, run: PhaseRunner, order: PhaseRequest) -> Summary:
         plan, stop = order.plan, order.stop
         steps = _StepRunner(run, order, self._notify)
-        summary = _with_script_errors(await steps.probe(self._max_rate), plan)
+        summary = _with_script_errors(await steps.probe_peak_rate(self._max_rate), plan)
         if _has_fatal_problem(summary):
             return summary
         if not summary.accounting.ok:
@@ -435,7 +435,7 @@ class RateSearch:
         search = CapacitySearch(fractions, first_rate, seconds=self._seconds, max_rate=self._max_rate or math.inf)
         limit, client_rate = Limit.CLUSTER, 0.0
         while limit is Limit.CLUSTER and (step := search.next_step()) is not None:
-            counter = _StepCounter(step, search, self._slos)
+            counter = _SloViolationCounter(step, search, self._slos)
             summary = await steps.run(step, counter)
             if stop.reason:
                 limit = Limit.INTERRUPT
@@ -462,11 +462,11 @@ class RateSearch:
         nearest, whole_step = min(reversed(self._completed_steps), key=lambda done: abs(done[0].rate - estimate.rate))
         self.capacity = self._build_result(estimate, limit, client_rate, steps.clients, nearest)
         self.problems = tuple(_result_problems(self.capacity, estimate, self._seconds / 60, summary))
-        limiting = summary if limit is Limit.CLIENT else self._slowest_failing_step(estimate.rate)
+        limiting = summary if limit is Limit.CLIENT else self._lowest_rate_failing_step(estimate.rate)
         result = self._summarize_step(nearest, whole_step, plan)
-        return result if limiting is None else replace(result, diagnosis=self._diagnosis(limiting))
+        return result if limiting is None else replace(result, diagnosis=self._diagnose_with_slos(limiting))
 
-    def _diagnosis(self, step: Summary) -> Diagnosis | None:
+    def _diagnose_with_slos(self, step: Summary) -> Diagnosis | None:
         """Redo a search step's bottleneck diagnosis, focusing on the operations that missed their SLOs.
 
         The first diagnosis could not do so, because steps run without SLOs.
@@ -477,7 +477,7 @@ class RateSearch:
         judged = replace(step, objectives=tuple(slo.judge(step) for slo in self._slos))
         return diagnose_recorded(judged, known)
 
-    def _slowest_failing_step(self, rate: float) -> Summary | None:
+    def _lowest_rate_failing_step(self, rate: float) -> Summary | None:
         """Return the step with the lowest target rate, from ``rate`` up, that missed an SLO, to diagnose the
         bottleneck."""
         missed = [done for done in self._completed_steps if done[0].rate >= rate and not self._meets_slos(done[0])]
@@ -519,7 +519,7 @@ class RateSearch:
             client_rate=client_rate,
         )
 
-    def _curve_points(self, slo: int, nearest: _StepMeasurements) -> tuple[CapacityPoint, ...]:
+    def _curve_points(self, slo_index: int, nearest: _StepMeasurements) -> tuple[CapacityPoint, ...]:
         """Build the points of the latency-versus-rate curve, sorted by rate.
 
         Steps with nearly the same rate and the same outcome are merged. ``nearest``, the step closest to the capacity,
@@ -527,21 +527,21 @@ class RateSearch:
         """
         joined: list[_StepMeasurements] = []
         for step, _ in sorted(self._completed_steps, key=lambda done: done[0].rate):
-            is_same = bool(joined) and step.rate <= joined[-1].rate * _SAME_RATE_RATIO
+            is_same = bool(joined) and step.rate <= joined[-1].rate * _MAX_MERGED_RATE_RATIO
             if not is_same or self._meets_slos(step) != self._meets_slos(joined[-1]):
                 joined.append(_StepMeasurements(step.rate, [SloMissCount(0, 0)] * len(self._slos)))
             if step is nearest:
                 joined[-1] = step
             elif joined[-1] is not nearest:
                 joined[-1].add(step.violations, step.seconds, step.series)
-        displayed_slo = _displayed_slo(self._slos, slo)
+        displayed_slo = _displayed_slo(self._slos, slo_index)
         ranks = [50.0, 99.0, *(float(each.figure[1:]) for each in self._slos if each.figure != "errors")]
         return tuple(
             CapacityPoint(
                 each.rate,
                 each.seconds,
                 self._meets_slos(each),
-                each.violations[slo].late / max(1, each.violations[slo].total),
+                each.violations[slo_index].late / max(1, each.violations[slo_index].total),
                 each.percentiles(displayed_slo.kind, ranks),
                 each.miss_reason(self._slos, displayed_slo),
             )
@@ -553,12 +553,12 @@ class RateSearch:
 
         The summary reports a problem if more operations failed than the user's ``plan`` allows.
         """
-        summary = summary_of(counts_of(full_summary).since(step.settling_counts, step.series, step.inner_series))
+        summary = summary_of(counts_of(full_summary).since(step.warmup_counts, step.series, step.inner_series))
         if (known := full_summary.diagnosis) is not None:
             if (counters := counters_of(known)) is not None:
                 # The server's counters include the settling period. Drop its wait samples, which would be attributed to
                 # the measured seconds.
-                lag_s = counters.lag_s + step.settling_counts.elapsed_ns / NS_PER_SECOND
+                lag_s = counters.lag_s + step.warmup_counts.elapsed_ns / NS_PER_SECOND
                 known = replace(known, _counters=replace(counters, lag_s=lag_s, waits=None))
             summary = replace(summary, diagnosis=diagnose_recorded(summary, known))
         if any(slo.figure == "errors" for slo in self._slos):
@@ -567,12 +567,12 @@ class RateSearch:
         return replace(summary, problems=find_problems(plan, summary, seen))
 
 
-def _displayed_slo(slos: Sequence[Objective], limiting: int = 0) -> Objective:
+def _displayed_slo(slos: Sequence[Objective], limiting_index: int = 0) -> Objective:
     """Choose the latency SLO to display: the one that limits the capacity, else the first.
 
     The choice matches ``Capacity.shown_objective``.
     """
-    return next(each for each in (slos[limiting], *slos) if each.figure != "errors")
+    return next(each for each in (slos[limiting_index], *slos) if each.figure != "errors")
 
 
 def _with_script_errors(probe: Summary, plan: PhasePlan) -> Summary:
@@ -592,7 +592,7 @@ def _has_fatal_problem(summary: Summary) -> bool:
 
 
 def _no_success_problem(summary: Summary) -> Problem:
-    text = f"none succeeded in {_PROBE_SECONDS} s{describe_top_error(summary.errors, summary.calls)}"
+    text = f"none succeeded in {_PEAK_RATE_PROBE_S} s{describe_top_error(summary.errors, summary.calls)}"
     return make_problem(ProblemKind.OPERATIONS_FAILED, text, RunError.exit_code)
 
 
@@ -642,7 +642,7 @@ def _result_problems(capacity: Capacity, estimate: SearchResult, minutes: float,
             yield make_problem(ProblemKind.RARE_STALLS, f"{text}; {longer} averages over more of them")
         elif (
             estimate.end_reason is not SearchEndReason.NOT_CONFIRMED
-            and estimate.high / estimate.low > _WIDE_INTERVAL_RATIO
+            and estimate.high / estimate.low > _WIDE_CONFIDENCE_INTERVAL_RATIO
         ):
             yield make_problem(
                 ProblemKind.WIDE_INTERVAL, f"the time was too short to narrow it down; {longer} gives more time"

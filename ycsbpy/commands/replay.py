@@ -54,7 +54,7 @@ A faster run repeats the operations, with a warning.
 _MIN_RATE = 0.001
 _READ_AHEAD_OPERATIONS = 10_000
 """The number of extra operations to read ahead, because timestamps may be out of order."""
-_SAMPLE_OPERATIONS = 50_000
+_PREVALIDATED_OPERATIONS = 50_000
 """The number of operations validated up front when a trace is streamed during the run."""
 _MIN_KEY_WAITS_TO_WARN, _KEY_WAIT_WARNING_FRACTION = 100, 0.1
 _PROGRESS_INTERVAL_S = 2.0
@@ -95,7 +95,7 @@ def replay_job(
             is_timed = speed_used and first.at is not None
             are_files = all(str(file) != "-" and Path(file).is_file() for file in files)
             can_stream = is_limited and are_files and not is_timed and not preload
-            store.fill(islice(chain([first], needed), _SAMPLE_OPERATIONS if can_stream else None))
+            store.fill(islice(chain([first], needed), _PREVALIDATED_OPERATIONS if can_stream else None))
             streams = next(needed, None) is not None
         _check_memory(store, config)
         times = _recorded_schedule(reader, store, speed_used)
@@ -114,7 +114,7 @@ def replay_job(
             store, config, with_ttls=with_ttls, stream=stream if streams else None, as_text=not data_limits.any_bytes
         )
         config = _fit_to_data_limits(store, config, data_limits, database)
-        warnings = _warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
+        warnings = _trace_warnings(reader, store, config, can_expire=can_expire, is_sorted=not streams)
         workload.warnings = tuple(f"{reader.name}: {line}" for line in warnings)
         records = workload.plan_preload(keep_misses=keep_misses) if preload else 0
         job = Job.from_config("run", database, config, driver=driver, workload=workload)
@@ -220,7 +220,7 @@ def _recorded_schedule(reader: TraceReader, store: TraceStore, speed: float | No
     return times
 
 
-def _warnings(
+def _trace_warnings(
     reader: TraceReader, store: TraceStore, config: Config, *, can_expire: bool, is_sorted: bool
 ) -> Iterator[str]:
     yield from reader.warnings()
@@ -242,7 +242,7 @@ def _explain_missing_records(store: TraceStore, *, preload: bool) -> str:
 
 
 async def _run_replay(
-    times: TraceSchedule | None, stream: TraceStream, truncated_at: int | None, why_missing: str, order: PhaseRequest
+    schedule: TraceSchedule | None, stream: TraceStream, truncated_at: int | None, why_missing: str, order: PhaseRequest
 ) -> Summary:
     """Run the replay phase, and add replay-specific problems to its summary.
 
@@ -251,7 +251,7 @@ async def _run_replay(
     plan, workload = order.plan, order.workload
     assert isinstance(workload, ReplayWorkload)
     workload.key_order.waits = 0
-    summary = await run_in_process(replace(order, plan=replace(plan, trace_schedule=times)))
+    summary = await run_in_process(replace(order, plan=replace(plan, trace_schedule=schedule)))
     ended, problems = summary.accounting, list(summary.problems)
     waits = min(workload.key_order.waits, ended.done)
     if waits > _KEY_WAIT_WARNING_FRACTION * ended.done:

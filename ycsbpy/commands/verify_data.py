@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.base import DriverBase
     from ycsbpy.report.document import Document
 
-__all__ = ["READ_EVERY_RECORD", "Verification", "check_all_records_read", "check_table", "verify_data"]
+__all__ = ["READ_ALL_PROPERTIES", "Verification", "check_all_records_read", "check_table", "verify_data"]
 
-READ_EVERY_RECORD = {
+READ_ALL_PROPERTIES = {
     "requestdistribution": "sequential",
     "readproportion": "1",
     "updateproportion": "0",
@@ -90,34 +90,34 @@ def verify_data(
             return Verification(check_table(database, config, notify, driver))
         if isinstance(config, ConfigWithWorkload):
             raise UsageError(f"the {config.text('workload')} has no checks; add one with its decorator check")
-    remaining = ExpectedRecords([config])
+    expected_records = ExpectedRecords([config])
     with suppress(ClusterError, DriverError):  # perhaps only workers reach the database; else the job reports it
-        remaining = fetch_expected_records(database, config, notify, driver=driver)
+        expected_records = fetch_expected_records(database, config, notify, driver=driver)
     if logs:  # the logs determine which records must exist
-        remaining = ExpectedRecords([config], gaps=remaining.gaps)
-    for warning in remaining.parts[0].warnings:
+        expected_records = ExpectedRecords([config], gaps=expected_records.gaps)
+    for warning in expected_records.parts[0].warnings:
         notify(f"warning: {warning}")
     results = []
-    for part in remaining.parts:
-        results.append(_verify_range(database, part, remaining.gaps, execute_job, logs, driver))
+    for part in expected_records.parts:
+        results.append(_verify_range(database, part, expected_records.gaps, execute_job, logs, driver))
         if results[-1].error is not None:  # its report must not be replaced by that of the next part
             break
-    return _merge_results(results, remaining)
+    return _merge_results(results, expected_records)
 
 
-def _merge_results(results: Sequence[Verification], remaining: ExpectedRecords) -> Verification:
+def _merge_results(results: Sequence[Verification], expected_records: ExpectedRecords) -> Verification:
     """Merge the verification results of all record ranges. The text begins with any warning about absent records."""
     texts, error = [result.text for result in results], results[-1].error
-    if len(remaining.parts) > 1:
-        starts = (part.integer("insertstart") for part in remaining.parts)
+    if len(expected_records.parts) > 1:
+        starts = (part.integer("insertstart") for part in expected_records.parts)
         texts = [f"from record {start:,} on, {text}" for start, text in zip(starts, texts, strict=False) if text]
-    if error is None and remaining.suggests_data_loss:
-        advice = f"-p insertstart={remaining.parts[-1].integer('insertstart')} verifies only the later ones"
+    if error is None and expected_records.suggests_data_loss:
+        advice = f"-p insertstart={expected_records.parts[-1].integer('insertstart')} verifies only the later ones"
         error = RunError(
-            f"{remaining.in_doubt_message}; that is more than the table's metadata explains, "
+            f"{expected_records.in_doubt_message}; that is more than the table's metadata explains, "
             f"so they may be lost ({advice})"
         )
-    text = "; ".join(filter(None, (remaining.in_doubt_message, *texts)))
+    text = "; ".join(filter(None, (expected_records.in_doubt_message, *texts)))
     return replace(results[-1], text=text, records=sum(result.records for result in results), error=error)
 
 
@@ -130,7 +130,9 @@ def _verify_range(
     driver: DriverBase | None,
 ) -> Verification:
     workload, config = (
-        workload_from_write_logs(logs, _read_all_config(config), gaps) if logs else (None, _read_all_config(config))
+        workload_from_write_logs(logs, _config_for_full_read(config), gaps)
+        if logs
+        else (None, _config_for_full_read(config))
     )
     settings = WorkloadSettings.from_config(config)
     excluded = (
@@ -174,10 +176,10 @@ def check_table(
         return run_blocking(check())
 
 
-def _read_all_config(config: Config) -> Config:
+def _config_for_full_read(config: Config) -> Config:
     if not config.integer("recordcount"):
         raise UsageError("recordcount: is not set; set it to the number of loaded records")
-    for name, text in READ_EVERY_RECORD.items():
+    for name, text in READ_ALL_PROPERTIES.items():
         config = config.with_value(name, text, "verify data")
     return config.without(*IGNORED_PROPERTIES)
 

@@ -28,7 +28,7 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.cluster.logs import save_logs
 from ycsbpy.cluster.playground import Playground
 from ycsbpy.cluster.topology import Spec
-from ycsbpy.commands.verify_data import READ_EVERY_RECORD, check_all_records_read
+from ycsbpy.commands.verify_data import READ_ALL_PROPERTIES, check_all_records_read
 from ycsbpy.config import load_config
 from ycsbpy.config.user_folders import state_folder
 from ycsbpy.deprecated import keep_old_names
@@ -163,7 +163,7 @@ def walk(
         except YcsbpyError as error:
             walker.proof.error = error
             if error.exit_code != Interrupted.exit_code:
-                walker.keep_logs()
+                walker.save_server_logs()
     return walker.proof
 
 
@@ -188,7 +188,7 @@ class _TutorialRunner:
         self._logs = state_folder() / f"walk-logs-{time.strftime('%Y%m%d')}-{secrets.token_hex(3)}"
         self._playground._failure_logs = self._logs  # noqa: SLF001  hidden from users
 
-    def keep_logs(self) -> None:
+    def save_server_logs(self) -> None:
         """Save the servers' logs after a failed step, and report their location."""
         with suppress(ClusterError):  # a playground that did not start has saved them itself
             topology = self._playground.topology
@@ -257,7 +257,7 @@ class _TutorialRunner:
 
     def _verify_replication(self, step: Step) -> None:
         result = verify_replication(self._pd, timeout_s=REPLICATION_TIMEOUT_S, progress=self._on_poll)
-        self._record_verdict(step, result)
+        self._record_check_result(step, result)
         step.saw = f"{_format_region_count(result.snapshot)}, {result.snapshot.max_replicas} voters each"
 
     def _scale_out(self, step: Step) -> None:
@@ -279,7 +279,7 @@ class _TutorialRunner:
                 progress=self._on_poll,
             )
             step.facts["added"] = list(added)
-            self._record_verdict(step, result)
+            self._record_check_result(step, result)
             load.stop(STOP_GRACE_S)
             document = read_document(str(report)) if report.exists() else None
             if document is None or not document.phases:
@@ -301,7 +301,7 @@ class _TutorialRunner:
 
     def _verify_data(self, step: Step) -> None:
         document = self._run_job("run", {
-            "recordcount": self.plan.all_records, "operationcount": self.plan.all_records, **READ_EVERY_RECORD,
+            "recordcount": self.plan.all_records, "operationcount": self.plan.all_records, **READ_ALL_PROPERTIES,
         })  # fmt: skip
         count = check_all_records_read(document, self.plan.all_records)
         step.facts = {"records": count}
@@ -325,7 +325,7 @@ class _TutorialRunner:
     def _on_poll(self, _snapshot: Snapshot, verdict: Verdict) -> None:
         self._progress(self.proof.timeline, verdict)
 
-    def _record_verdict(self, step: Step, result: VerificationResult) -> None:
+    def _record_check_result(self, step: Step, result: VerificationResult) -> None:
         self.proof.timeline.add(
             Sample.from_snapshot(result.snapshot)
         )  # so that the chart ends with the state that was checked

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["walk_report"]
 
-SNAPSHOT_TITLES = {
+COLUMN_TITLE_BY_STEP = {
     "replication": "After the first load",
     "replication again": "After the second load",
     "scale out": "After the scale-out",
@@ -123,12 +123,14 @@ def _render_scale_out(metrics: dict[str, Any], timeline: Timeline) -> str:
 def _render_regions(result: Proof, *, with_chart: bool) -> str:
     """Render the HTML section on Region distribution after the main steps; ``with_chart`` adds a chart over time."""
     replicas = {
-        step.name: _replicas_after(step, result.timeline) for step in result.steps if step.name in SNAPSHOT_TITLES
+        step.name: _replica_counts_after_step(step, result.timeline)
+        for step in result.steps
+        if step.name in COLUMN_TITLE_BY_STEP
     }
     replicas = {name: by_store for name, by_store in replicas.items() if by_store}
     if not replicas:
         return ""
-    head = "".join(f'<th class="number">{SNAPSHOT_TITLES[name]}</th>' for name in replicas)
+    head = "".join(f'<th class="number">{COLUMN_TITLE_BY_STEP[name]}</th>' for name in replicas)
     rows = [f"<tr><th>Region replicas</th>{head}</tr>"]
     for store in sorted({store for by_store in replicas.values() for store in by_store}):
         cells = ""
@@ -141,7 +143,7 @@ def _render_regions(result: Proof, *, with_chart: bool) -> str:
     return f"<section>\n<h2>Regions</h2>\n{table}\n{chart}\n{render_events(result.timeline)}\n</section>"
 
 
-def _replicas_after(step: Step, timeline: Timeline) -> dict[int, int]:
+def _replica_counts_after_step(step: Step, timeline: Timeline) -> dict[int, int]:
     """Return each store's number of Region replicas at the time when the step checked the cluster.
 
     The end of the step would be too late, because PD keeps moving replicas. If the step failed before its check, the

@@ -40,12 +40,12 @@ _SCRAPER_START_DELAY_S = 0.5
 _SCRAPER_TIMEOUT_S = 5.0
 
 
-async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, order: PhaseRequest) -> Summary:
+async def run_diagnosed(run: PhaseRunner, pd: Sequence[str], tls: TlsFiles | None, request: PhaseRequest) -> Summary:
     """Run a phase while scraping the TiKV stores, and return its summary with a diagnosis."""
     watcher = StoreWatcher(pd, tls)
     try:
-        summary = await run(order.with_observer(watcher))
-        diagnosis = await asyncio.to_thread(watcher.diagnosis, summary, is_whole=order.plan.shard.is_unsharded)
+        summary = await run(request.with_observer(watcher))
+        diagnosis = await asyncio.to_thread(watcher.diagnosis, summary, is_whole=request.plan.shard.is_unsharded)
     finally:
         watcher.close()
     return with_diagnosis(summary, diagnosis)

@@ -167,11 +167,11 @@ class Job:
             has_workload_object=is_object,
         )
 
-    async def measure(self, order: PhaseRequest) -> Summary:
+    async def measure(self, request: PhaseRequest) -> Summary:
         """Run the measured phase, or the capacity search if the job has one."""
         if self.search is None:
-            return await self.phase_runner(order)
-        return await self.search(self.phase_runner, order)
+            return await self.phase_runner(request)
+        return await self.search(self.phase_runner, request)
 
     def with_resolved_config(self, config: Config) -> Job:
         """Rebuild the job with ``config``, which now includes the manifest's properties. Raises ``UsageError``."""

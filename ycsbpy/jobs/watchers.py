@@ -54,13 +54,15 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
     if new_watcher is None or job.settings.shard.index:
         return job
 
-    async def run_watched(order: PhaseRequest) -> Summary:
+    async def run_watched(request: PhaseRequest) -> Summary:
         watcher = database.extend_watcher(new_watcher(driver), job)
         prober = LivenessProber(watcher, database.second_driver if database.user_driver is None else None)
         if job.config.boolean("diagnosis"):
-            order = order.with_observer(ObserverGroup(prober, watcher) if isinstance(watcher, NullObserver) else prober)
+            request = request.with_observer(
+                ObserverGroup(prober, watcher) if isinstance(watcher, NullObserver) else prober
+            )
         try:
-            summary = await _start_watcher_and_run(watcher, job, order)
+            summary = await _start_watcher_and_run(watcher, job, request)
         finally:
             await watcher.stop()
             probes = await prober.finish()
@@ -72,14 +74,14 @@ def with_watcher(job: Job, database: Database, driver: DriverBase) -> Job:
     return replace(job, phase_runner=run_watched)
 
 
-async def _start_watcher_and_run(watcher: Watcher, job: Job, order: PhaseRequest) -> Summary:
+async def _start_watcher_and_run(watcher: Watcher, job: Job, request: PhaseRequest) -> Summary:
     """Start the server monitoring and run the phase. If ``--start-at`` delays the phase, monitoring starts shortly
     before that time."""
     begin = partial(watcher.begin, reads=job.config.boolean("diagnosis"))
     pause_s = ((job.settings.start_at_ns or 0) - time.time_ns()) / NS_PER_SECOND - _WATCHER_LEAD_TIME_S
     if pause_s <= 0:
         await begin()
-        return await job.phase_runner(order)
+        return await job.phase_runner(request)
 
     async def begin_later() -> None:
         await asyncio.sleep(pause_s)
@@ -87,7 +89,7 @@ async def _start_watcher_and_run(watcher: Watcher, job: Job, order: PhaseRequest
 
     later = asyncio.create_task(begin_later())
     try:
-        return await job.phase_runner(order)
+        return await job.phase_runner(request)
     finally:
         later.cancel()
         await asyncio.wait([later])

@@ -97,8 +97,8 @@ async def run_on_workers(running: RunningJob, workers: StartedWorkers, files: Me
     plan = phase_plans(job, load_first=False)[-1]
     sinks = job.journal.attach(files.sinks, plan, replace(running.build_report(), driver={}), running.notify)
     with closing(SystemClock()) as clock, suppress(Interrupted):
-        order = PhaseRequest(plan, job.workload, None, clock, running.stop, running.observer, sinks)
-        running.phases.append(await job.measure(order))
+        request = PhaseRequest(plan, job.workload, None, clock, running.stop, running.observer, sinks)
+        running.phases.append(await job.measure(request))
         running.has_measured = True
     shards = await workers.finish()
     running.cluster = {**shards.cluster, **running.cluster}
