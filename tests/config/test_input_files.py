@@ -12,7 +12,7 @@ import pytest
 from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
-from ycsbpy.config.input_files import MAX_NESTING, MIB, numbered_lines, parse_json, read_json, read_text
+from ycsbpy.config.input_files import MAX_JSON_DEPTH, MIB, numbered_lines, parse_json, read_json, read_text
 from ycsbpy.errors import UsageError
 
 if sys.version_info >= (3, 14):
@@ -80,8 +80,8 @@ def test_numbers_are_finite(text):
 
 def test_nesting_is_limited():
     accepted = []
-    for depth in (1, MAX_NESTING, MAX_NESTING + 1, 100_000):
+    for depth in (1, MAX_JSON_DEPTH, MAX_JSON_DEPTH + 1, 100_000):
         with suppress(ValueError):
             parse_json("[" * depth + '"[{"' + "]" * depth)
             accepted.append(depth)
-    assert accepted == [1, MAX_NESTING]
+    assert accepted == [1, MAX_JSON_DEPTH]

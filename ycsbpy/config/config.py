@@ -234,7 +234,7 @@ class Config:
         """Return a copy with `name` set to `text`. `where` describes the source. Raises the same errors as
         ``load_config``."""
         register_secrets(name, text, secret=self.properties[name].secret)
-        setting = _checked_setting(self.properties[name], _RawSetting(name, text, where, Rank.FLAG))
+        setting = _parse_and_validate(self.properties[name], _RawSetting(name, text, where, Rank.FLAG))
         return self._with_settings({name: dataclasses.replace(setting, _is_derived=True)})
 
     def without(self, *names: str) -> Config:
@@ -301,7 +301,7 @@ def load_config(
     config = dataclasses.replace(config, as_go_ycsb=as_go_ycsb, files=tuple(str(path) for path in paths if path))
     for host in hosts.values():
         config = host.apply_client_defaults(config, is_url=bool(in_url))
-    return _with_go_ycsb_workload_warning(_with_implied_records(config))
+    return _with_go_ycsb_workload_warning(_with_implied_recordcount(config))
 
 
 def make_config(
@@ -328,7 +328,7 @@ def written_value(
         *_settings_from_overrides(overrides),
         *_settings_from_flags(flags or {}),
     ]
-    last_by_name = _last_by_name(raw)
+    last_by_name = _last_assignment_by_name(raw)
     if name.lower() not in last_by_name:
         return None
     return _expand_variables(last_by_name[name.lower()], last_by_name).item.text
@@ -353,10 +353,10 @@ def _settings_from_files(
 
 
 def _resolve_files(files: Sequence[str]) -> Iterator[tuple[Path, str]]:
-    return (_find_file(name) for argument in files for name in _file_names(os.fspath(argument)))
+    return (_find_file(name) for argument in files for name in _split_file_list(os.fspath(argument)))
 
 
-def _file_names(argument: str) -> list[str]:
+def _split_file_list(argument: str) -> list[str]:
     """Split a ``-P`` argument such as ``a,b`` or ``=a`` into file names, unless a file has exactly that name."""
     if os.access(os.path.expanduser(argument.replace("\0", "")), os.F_OK):  # noqa: PTH111  this one raises nothing
         return [argument]
@@ -467,7 +467,7 @@ def _origin_of(text: str, default: str) -> str:
     return text.place if isinstance(text, Placed) else default
 
 
-def _last_by_name(raw: Iterable[_RawSetting]) -> dict[str, _RawSetting]:
+def _last_assignment_by_name(raw: Iterable[_RawSetting]) -> dict[str, _RawSetting]:
     """Return the last assignment of each property, keyed by lower-case name."""
     last_by_name: dict[str, _RawSetting] = {}
     for item in raw:
@@ -501,9 +501,9 @@ def _build_config(
     raw: Sequence[_RawSetting], warnings: list[str], *, lenient: bool, extra: Sequence[Property]
 ) -> Config:
     """Build a ``Config`` by parsing the last assignment of each property. Warnings are appended to ``warnings``."""
-    table = _property_table_with(extra)
+    table = _merge_driver_properties(extra)
     settings = {name: _default_setting(entry) for name, entry in table.items()}
-    last_by_name, in_lower_case = _last_by_name(raw), {name.lower(): entry for name, entry in table.items()}
+    last_by_name, in_lower_case = _last_assignment_by_name(raw), {name.lower(): entry for name, entry in table.items()}
     variables = {name.lower() for item in raw for name in find_references(item.text)}
     foreign = go_ycsb.OTHER_DATABASE_PREFIXES - {name.partition(".")[0] for name in in_lower_case}
     secrets = {name for name, entry in in_lower_case.items() if entry.secret}
@@ -545,9 +545,9 @@ def _build_config(
     return Config(table, settings, tuple(warnings), unknown, _unused=unused)
 
 
-def _instantiate_wildcard(family: Property, item: _RawSetting) -> Property:
+def _instantiate_wildcard(wildcard: Property, item: _RawSetting) -> Property:
     """Create a concrete property from a wildcard such as ``mysql.session.*``, so that reports and sweeps show it."""
-    member, prefix = copy.copy(family), family.name.removesuffix("*")
+    member, prefix = copy.copy(wildcard), wildcard.name.removesuffix("*")
     object.__setattr__(member, "name", prefix + item.name[len(prefix) :])  # the driver decides which names are valid
     return member
 
@@ -596,10 +596,10 @@ def _parse_setting(entry: Property, item: _RawSetting, warnings: list[str]) -> S
         )
         return _default_setting(entry)
     warnings.extend(_suspicious_text_warnings(entry, item))
-    return _checked_setting(entry, item)
+    return _parse_and_validate(entry, item)
 
 
-def _with_implied_records(config: Config) -> Config:
+def _with_implied_recordcount(config: Config) -> Config:
     """Default ``recordcount`` to ``insertstart + insertcount`` if ``insertcount`` is set."""
     if config.integer("recordcount") or not config.value("insertcount"):
         return config
@@ -620,7 +620,7 @@ def _with_go_ycsb_workload_warning(config: Config) -> Config:
     return config
 
 
-def _property_table_with(extra: Sequence[Property]) -> dict[str, Property]:
+def _merge_driver_properties(extra: Sequence[Property]) -> dict[str, Property]:
     table = dict(PROPERTY_TABLE)
     for entry in extra:
         if isinstance(entry, ForeignProperty):
@@ -637,7 +637,7 @@ def _default_setting(entry: Property) -> Setting:
     return Setting(entry.default_value, "default", Rank.DEFAULT)
 
 
-def _checked_setting(entry: Property, raw: _RawSetting) -> Setting:
+def _parse_and_validate(entry: Property, raw: _RawSetting) -> Setting:
     try:
         value = entry.parse(go_ycsb.normalize_disabled_value(entry.name, raw.text))
     except ValueError as error:

@@ -15,14 +15,14 @@ from urllib.parse import unquote
 from ycsbpy.config.origins import Origin
 from ycsbpy.errors import UsageError
 
-__all__ = ["DatabaseUrl", "is_url", "scheme_of", "without_empty"]
+__all__ = ["DatabaseUrl", "drop_empty_values", "is_url", "scheme_of"]
 
 _SCHEME_PATTERN = re.compile(r"([A-Za-z][A-Za-z0-9+.:_-]{0,40})://")
 _URL_PATTERN = re.compile(
     r"(?:(?P<user>[^:/?]*)(?::(?P<password>[^/?]*))?@)?(?P<address>[^/?@]*)(?:/(?P<db>[^?@]*))?(?:\?(?P<query>.*))?",
     re.DOTALL,
 )
-_HOST_AND_PORT = re.compile(r"(?:\[(?P<ipv6>[^]]+)\]|(?P<host>[^:,[\]]*))(?::(?P<port>[0-9]*))?")
+_HOST_PORT_PATTERN = re.compile(r"(?:\[(?P<ipv6>[^]]+)\]|(?P<host>[^:,[\]]*))(?::(?P<port>[0-9]*))?")
 _QUERY_OPTION_PATTERN = re.compile(r"([A-Za-z][\w.-]*)=(.*)", re.DOTALL)
 _ESCAPING_HINT = "in a password, write / as %2F, ? as %3F and % as %25"
 
@@ -35,7 +35,7 @@ def scheme_of(url: str) -> str:
     return url.partition("://")[0].lower()
 
 
-def without_empty(**values: str) -> dict[str, str]:
+def drop_empty_values(**values: str) -> dict[str, str]:
     """Return the keyword arguments whose values are not empty."""
     return {name: value for name, value in values.items() if value}
 
@@ -48,26 +48,26 @@ class DatabaseUrl:
         self.text = f"{self.scheme}://{rest}"
         self._parts = self._match(_URL_PATTERN, rest)
         self.address: str = self._parts["address"]
-        self.db = _decode(self._parts["db"])
+        self.db = _percent_decode(self._parts["db"])
         options = [
             self._match(_QUERY_OPTION_PATTERN, written)
             for written in (self._parts["query"] or "").split("&")
             if written
         ]
-        self.options = {option[1]: _decode(option[2]) for option in options}
+        self.options = {option[1]: _percent_decode(option[2]) for option in options}
 
     @property
     def user(self) -> str:
-        return _decode(self._parts["user"])
+        return _percent_decode(self._parts["user"])
 
     @property
     def password(self) -> str:
-        return _decode(self._parts["password"])
+        return _percent_decode(self._parts["password"])
 
     def host_and_port(self, address: str) -> tuple[str, str]:
         """Split one of the URL's addresses into host and port."""
-        parts = self._match(_HOST_AND_PORT, address)
-        return _decode(parts["ipv6"] or parts["host"]), parts["port"] or ""
+        parts = self._match(_HOST_PORT_PATTERN, address)
+        return _percent_decode(parts["ipv6"] or parts["host"]), parts["port"] or ""
 
     def _match(self, pattern: re.Pattern[str], text: str) -> re.Match[str]:
         if (parts := pattern.fullmatch(text)) is None:
@@ -76,7 +76,7 @@ class DatabaseUrl:
         return parts
 
 
-def _decode(text: str | None) -> str:
+def _percent_decode(text: str | None) -> str:
     try:
         return unquote(text or "", errors="strict")
     except UnicodeDecodeError:

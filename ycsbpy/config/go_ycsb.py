@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from ycsbpy.config.property_class import Property
 
 __all__ = [
-    "ONLY_IN_GO_YCSB",
+    "GO_YCSB_ONLY_DATABASES",
     "OTHER_DATABASE_PREFIXES",
     "PROGRAM_DEFAULTS",
     "PROGRAM_NAME",
@@ -35,13 +35,13 @@ OTHER_DATABASE_PREFIXES = frozenset({
 })  # fmt: skip
 """The property prefixes of go-ycsb's databases other than TiKV."""
 
-ONLY_IN_GO_YCSB = frozenset({
+GO_YCSB_ONLY_DATABASES = frozenset({
     "aerospike", "badger", "boltdb", "cassandra", "dynamodb", "elastic", "fdb", "foundationdb", "minio", "pegasus",
     "rocksdb", "s3", "scylla", "spanner", "sqlite",
 })  # fmt: skip
 """The databases that go-ycsb supports, and for which ycsbpy needs a plugin."""
 
-_DISABLED_VALUES = {
+_OFF_VALUE_BY_PROPERTY = {
     "target": "0",
     "warmuptime": "0",
     "maxexecutiontime": "0",
@@ -49,8 +49,8 @@ _DISABLED_VALUES = {
     "batch.size": "1",
     "tikv.batchsize": "1",  # client-go then sends each request by itself
 }
-_UNSET_AT_ZERO = ("minscanlength", "maxscanlength")
-_UNSET_IF_EMPTY = ("fieldlengthhistogram", "hdrhistogram.percentiles")
+_PROPERTIES_UNSET_IF_ZERO = ("minscanlength", "maxscanlength")
+_PROPERTIES_UNSET_IF_EMPTY = ("fieldlengthhistogram", "hdrhistogram.percentiles")
 
 
 def means_default(entry: Property, text: str) -> bool:
@@ -58,9 +58,9 @@ def means_default(entry: Property, text: str) -> bool:
 
     Empty addresses and names do not qualify, because a default could send a load to the wrong destination.
     """
-    if text.strip() == "0" and entry.name in _UNSET_AT_ZERO:
+    if text.strip() == "0" and entry.name in _PROPERTIES_UNSET_IF_ZERO:
         return True
-    is_name = entry.kind in (Kind.TEXT, Kind.PATH, Kind.LIST) and entry.name not in _UNSET_IF_EMPTY
+    is_name = entry.kind in (Kind.TEXT, Kind.PATH, Kind.LIST) and entry.name not in _PROPERTIES_UNSET_IF_EMPTY
     return bool(entry.tools) and not text.strip() and not is_name
 
 
@@ -68,4 +68,4 @@ def normalize_disabled_value(name: str, text: str) -> str:
     """Convert a zero or negative number, which means "off" in go-ycsb, to ycsbpy's value. Other text is unchanged."""
     number = text.strip()
     is_off = number == "0" or (number.startswith("-") and number[1:].isdecimal())
-    return _DISABLED_VALUES.get(name, text) if is_off else text
+    return _OFF_VALUE_BY_PROPERTY.get(name, text) if is_off else text

@@ -24,13 +24,13 @@ if TYPE_CHECKING:
     from collections.abc import Generator, Iterator
     from os import PathLike
 
-__all__ = ["MAX_NESTING", "MIB", "file_name", "numbered_lines", "parse_json", "read_json", "read_text"]
+__all__ = ["MAX_JSON_DEPTH", "MIB", "file_name", "numbered_lines", "parse_json", "read_json", "read_text"]
 
 MIB = 2**20
-MAX_NESTING = 32
+MAX_JSON_DEPTH = 32
 """The maximum nesting depth of JSON arrays and objects."""
 
-_MAX_DIGITS = 40
+_MAX_JSON_INT_DIGITS = 40
 _READ_CHUNK_SIZE = 2**16
 _ZSTD_MODULE = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
 _DECOMPRESSOR_BY_MAGIC = {
@@ -111,21 +111,21 @@ def read_json(path: str | PathLike[str], limit: int) -> Any:
 def parse_json(text: str) -> Any:
     """Parse JSON with finite numbers and limited nesting. Raises ``ValueError`` with a reason for the user."""
     try:
-        value = _DECODER.decode(text)
-        too_deep = text.count("[") + text.count("{") > MAX_NESTING and _is_too_deep(value)
+        value = _JSON_DECODER.decode(text)
+        too_deep = text.count("[") + text.count("{") > MAX_JSON_DEPTH and _is_too_deep(value)
     except RecursionError:
         too_deep = True
     except json.JSONDecodeError as error:
         position = f"line {error.lineno}, column {error.colno}" if "\n" in text.strip() else f"column {error.pos + 1}"
         raise ValueError(f"not JSON: {error.msg.lower().removesuffix(' at')} at {position}") from None
     if too_deep:
-        raise ValueError(f"arrays and objects are nested too deeply; the limit is {MAX_NESTING} levels")
+        raise ValueError(f"arrays and objects are nested too deeply; the limit is {MAX_JSON_DEPTH} levels")
     return value
 
 
 def _is_too_deep(value: object) -> bool:
     level = [value] if isinstance(value, (list, dict)) else []
-    for _ in range(MAX_NESTING):
+    for _ in range(MAX_JSON_DEPTH):
         contents = (outer.values() if isinstance(outer, dict) else outer for outer in level)
         level = [inner for content in contents for inner in content if isinstance(inner, (list, dict))]
     return bool(level)
@@ -138,12 +138,12 @@ def _parse_finite_float(text: str) -> float:
 
 
 def _parse_bounded_int(text: str) -> int:
-    if len(text) > _MAX_DIGITS:
-        raise ValueError(f"the number {printable(text, 20)} is too long; the limit is {_MAX_DIGITS} digits")
+    if len(text) > _MAX_JSON_INT_DIGITS:
+        raise ValueError(f"the number {printable(text, 20)} is too long; the limit is {_MAX_JSON_INT_DIGITS} digits")
     return int(text)
 
 
-_DECODER = json.JSONDecoder(
+_JSON_DECODER = json.JSONDecoder(
     parse_float=_parse_finite_float, parse_constant=_parse_finite_float, parse_int=_parse_bounded_int
 )
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.input_files import MIB, read_text
-from ycsbpy.config.properties import MAX_COUNT, MAX_LENGTH
+from ycsbpy.config.properties import MAX_COUNT, MAX_FIELD_BYTES
 from ycsbpy.config.values import Bounds, Kind, parse_value
 from ycsbpy.errors import UsageError
 
@@ -64,7 +64,7 @@ def _parse_block_size(line: str) -> int:
     title, *size = _CELL_PATTERN.findall(line)
     if title.lower() != "blocksize":
         raise ValueError("the first line has to be BlockSize, a tab and a number of bytes")
-    return _parse_int(" ".join(size), "the block size", minimum=1, maximum=MAX_LENGTH)
+    return _parse_int(" ".join(size), "the block size", minimum=1, maximum=MAX_FIELD_BYTES)
 
 
 def _parse_bucket(line: str, block_size: int, counts: dict[int, int]) -> tuple[int, int]:
@@ -75,8 +75,8 @@ def _parse_bucket(line: str, block_size: int, counts: dict[int, int]) -> tuple[i
     if bucket in counts:
         raise ValueError(f"bucket {bucket} occurs twice")
     count = _parse_int(columns[1], "the count", minimum=0, maximum=MAX_COUNT)
-    if count and (length := (bucket + 1) * block_size) > MAX_LENGTH:
-        raise ValueError(f"its values have {length} bytes; the maximum is {MAX_LENGTH}")
+    if count and (length := (bucket + 1) * block_size) > MAX_FIELD_BYTES:
+        raise ValueError(f"its values have {length} bytes; the maximum is {MAX_FIELD_BYTES}")
     return bucket, count
 
 

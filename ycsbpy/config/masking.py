@@ -63,33 +63,33 @@ _NUMERIC_VALUE_PATTERN = re.compile(
     r"(?>[+-]?[0-9][0-9._]*+(?:e[+-]?[0-9]+)?(?:[kmg%]|ms|s|h)?[,;:)]*+ ?)++", re.IGNORECASE
 )
 _BOOLEAN_VALUE_PATTERN = re.compile(r"(?:true|false|none)[,;:.)]*", re.IGNORECASE)
-_ADDRESS_NAME = re.compile(
+_ADDRESS_NAME_PATTERN = re.compile(
     r"ur[il]|dsn|addr|host|endpoint|conn|server|proxy|instances|(^|[._-])(pd|db)$", re.IGNORECASE
 )
-_LABEL_NAME = re.compile(r"(label|image|tag|version|build|branch|commit|title|note|comment)s?$", re.IGNORECASE)
-_ACCOUNT_NAME = re.compile(r"\.(user|username|db|authdb|database|host)$|^database$", re.IGNORECASE)
-_SCHEME_OR_DSN = re.compile(r"^\s*[\w+:.-]++://|@(?:tcp|unix)\(")
+_LABEL_NAME_PATTERN = re.compile(r"(label|image|tag|version|build|branch|commit|title|note|comment)s?$", re.IGNORECASE)
+_ACCOUNT_NAME_PATTERN = re.compile(r"\.(user|username|db|authdb|database|host)$|^database$", re.IGNORECASE)
+_SCHEME_OR_DSN_PATTERN = re.compile(r"^\s*[\w+:.-]++://|@(?:tcp|unix)\(")
 _ENDS_INSIDE_URL_PATTERN = re.compile(r"://\S*\Z")
 _AT_HOST_PATTERN = re.compile(r"@(?!sha\d+:)(?:[\w.-]*+(?::[0-9]|/|\()|\[|(?:[0-9]+\.){3}[0-9])")
 """Matches an ``@`` followed by an unmistakable server address, which shows that a password precedes it."""
 _IMAGE_TAG_OR_TIME_PATTERN = re.compile(
     r"[^@]*@sha\d+:|(?:[0-9]+/[^@:]*:)?(?:v?[0-9]+\.[0-9][\w.+-]*|latest|nightly)@|[0-5][0-9](?::[0-5][0-9])?@"
 )
-_PORT_AND_PATH = re.compile(r"[0-9]{2,5}/(?:[^@]*/|[^@]*[?&]\w+=[^@&]*)?")
+_PORT_AND_PATH_PATTERN = re.compile(r"[0-9]{2,5}/(?:[^@]*/|[^@]*[?&]\w+=[^@&]*)?")
 _ASSIGNED_NAME_PATTERN = re.compile(r"""(?<![\w.-])(?P<name>[\w.-]++)(?: ?= ?|["']: ?(?=["']))""")
 _QUOTED_VALUE_PATTERN = r"""'((?>\\.|''|[^'\\])++)'|"((?>\\.|""|[^"\\])++)"|\{((?>\}\}|[^}])++)\}"""
-_VALUE_IN_QUERY = re.compile(r"([^&\s]+)")
-_SEMICOLON_DELIMITED_VALUE = re.compile(rf"{_QUOTED_VALUE_PATTERN}|([^;\n]+)")
-_SPACE_DELIMITED_VALUE = re.compile(rf"{_QUOTED_VALUE_PATTERN}|((?:\\ |\S)+)")
+_URL_QUERY_VALUE_PATTERN = re.compile(r"([^&\s]+)")
+_VALUE_TO_SEMICOLON_PATTERN = re.compile(rf"{_QUOTED_VALUE_PATTERN}|([^;\n]+)")
+_VALUE_TO_SPACE_PATTERN = re.compile(rf"{_QUOTED_VALUE_PATTERN}|((?:\\ |\S)+)")
 _AUTH_TOKEN_PATTERN = re.compile(r"\b(?:Bearer|Authorization: Basic) ([\w.~+/=-]{8,})")
 _AUTH_MECHANISM_PATTERN = re.compile(r"authMechanismProperties=([^&;\s]+)", re.IGNORECASE)
-_MECHANISM_PROPERTY = re.compile(r"(\w+)(?::|%3A)([^,]+)", re.IGNORECASE)
+_AUTH_PROPERTY_PATTERN = re.compile(r"(\w+)(?::|%3A)([^,]+)", re.IGNORECASE)
 _ADDRESS_IN_VALUE_PATTERN, _ADDRESS_IN_TEXT_PATTERN = (
     re.compile(r"(?:://)?((?>(?!://).)++)"),
     re.compile(r"(?:://)?((?>(?!://)\S)++)"),
 )
 _DOTTED_NAME_PATTERN = re.compile(r"[a-z]+(?:[._][a-z]+)+")
-_PROPERTY_FLAG = re.compile(r"--prop=|-[a-oq-z]*p=?|")
+_PROPERTY_FLAG_PATTERN = re.compile(r"--prop=|-[a-oq-z]*p=?|")
 _CONTROL_CHARS_PATTERN = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff]")
 _MIN_SECRET_LENGTH = 4
 """The minimum length for masking a secret wherever it occurs.
@@ -171,7 +171,7 @@ def masked(name: str, text: str) -> str:
     # The password "ycsb" must not hide profile=ycsb or mysql.user=ycsb, which would even give it away.
     is_setting = (
         (name in PROPERTY_TABLE and name != "label")
-        or _ACCOUNT_NAME.search(name)
+        or _ACCOUNT_NAME_PATTERN.search(name)
         or _NUMERIC_VALUE_PATTERN.fullmatch(text)
     )
     return _mask_detected_secrets(text if is_setting else _mask_known_secrets(text), name)
@@ -225,7 +225,7 @@ def masked_arguments(arguments: Sequence[str], secret: Collection[str] = ()) -> 
     shown = []
     hide_next = False
     for argument in arguments:
-        name, equals, value = _PROPERTY_FLAG.sub("", argument, count=1).partition("=")
+        name, equals, value = _PROPERTY_FLAG_PATTERN.sub("", argument, count=1).partition("=")
         name = name.strip()
         if hide_next:
             shown.append(MASK)
@@ -286,11 +286,15 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
     yield from _named_secret_spans(text, is_secret)
     yield from (token.span(1) for token in _AUTH_TOKEN_PATTERN.finditer(text))
     for option in _AUTH_MECHANISM_PATTERN.finditer(text):  # MongoDB's AWS_SESSION_TOKEN:S
-        yield from (one.span(2) for one in _MECHANISM_PROPERTY.finditer(text, *option.span(1)) if is_secret(one[1]))
-    is_address = bool(name) and not _is_label(name) and bool(_ADDRESS_NAME.search(name) or _SCHEME_OR_DSN.search(text))
+        yield from (one.span(2) for one in _AUTH_PROPERTY_PATTERN.finditer(text, *option.span(1)) if is_secret(one[1]))
+    is_address = (
+        bool(name)
+        and not _is_label(name)
+        and bool(_ADDRESS_NAME_PATTERN.search(name) or _SCHEME_OR_DSN_PATTERN.search(text))
+    )
     for begin, end in _password_spans(text, _ADDRESS_IN_VALUE_PATTERN if is_address else _ADDRESS_IN_TEXT_PATTERN):
         if _ENDS_INSIDE_URL_PATTERN.search(text, max(0, begin - 300), begin) or _AT_HOST_PATTERN.match(text, end):
-            is_password = not _PORT_AND_PATH.fullmatch(text, begin, end)
+            is_password = not _PORT_AND_PATH_PATTERN.fullmatch(text, begin, end)
         elif is_address:
             is_password = True
         else:
@@ -305,7 +309,9 @@ def _secret_spans(text: str, name: str) -> Iterator[tuple[int, int]]:
 
 def _is_label(name: str) -> bool:
     """Return whether a property holds a plain name, such as a label, an image or a key prefix, not an address."""
-    return not _ADDRESS_NAME.search(name) and (name in PROPERTY_TABLE or _LABEL_NAME.search(name) is not None)
+    return not _ADDRESS_NAME_PATTERN.search(name) and (
+        name in PROPERTY_TABLE or _LABEL_NAME_PATTERN.search(name) is not None
+    )
 
 
 def _named_secret_spans(text: str, is_hidden: Callable[[str, str], object]) -> Iterator[tuple[int, int]]:
@@ -313,8 +319,8 @@ def _named_secret_spans(text: str, is_hidden: Callable[[str, str], object]) -> I
     for name in _ASSIGNED_NAME_PATTERN.finditer(text):
         if name.start() >= end and is_hidden(name["name"], ""):
             before = text[max(0, name.start() - 2) : name.start()].rstrip()[-1:]
-            form = {"?": _VALUE_IN_QUERY, "&": _VALUE_IN_QUERY, ";": _SEMICOLON_DELIMITED_VALUE}.get(
-                before, _SPACE_DELIMITED_VALUE
+            form = {"?": _URL_QUERY_VALUE_PATTERN, "&": _URL_QUERY_VALUE_PATTERN, ";": _VALUE_TO_SEMICOLON_PATTERN}.get(
+                before, _VALUE_TO_SPACE_PATTERN
             )
             value = form.match(text, name.end())
             if value and is_hidden(name["name"], value[value.lastindex or 0]):
@@ -324,9 +330,9 @@ def _named_secret_spans(text: str, is_hidden: Callable[[str, str], object]) -> I
                     yield begin, first
 
 
-def _password_spans(text: str, parts: re.Pattern[str]) -> Iterator[tuple[int, int]]:
-    """Yield the (start, end) offsets of each password in ``:password@``. ``parts`` matches the candidate addresses."""
-    for part in parts.finditer(text) if "@" in text else ():
+def _password_spans(text: str, address_pattern: re.Pattern[str]) -> Iterator[tuple[int, int]]:
+    """Yield the (start, end) offsets of each password in ``:password@``. ``address_pattern`` matches the candidate addresses."""
+    for part in address_pattern.finditer(text) if "@" in text else ():
         colon, at = text.find(":", *part.span(1)), text.rfind("@", *part.span(1))
         if 0 <= colon < at - 1:
             yield colon + 1, at

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
 
 __all__ = ["load_backoff", "max_load_outage", "max_timed_run_outage"]
 
-_BACKOFF_S = (0.05, 0.1, 0.2, 0.4, 0.8)
+_LOAD_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8)
 _MAX_LOAD_OUTAGE_S = 600.0
 
 
@@ -22,7 +22,7 @@ def load_backoff(config: Config) -> tuple[float, ...]:
         return ()
     if config.was_set("core_workload_insertion_retry_interval"):
         return (config.number("core_workload_insertion_retry_interval"),)
-    return _BACKOFF_S
+    return _LOAD_RETRY_DELAYS_S
 
 
 def max_load_outage(config: Config) -> float:

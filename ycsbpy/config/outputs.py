@@ -88,7 +88,7 @@ class OutputSettings:
             metrics=_parse_listen_address(config, "metrics.listen"),
             logs=_prefix_if_enabled(config, "hdrhistogram.fileoutput", "hdrhistogram.output.path"),
             log_unit=config.text("hdrhistogram.unit"),
-            warnings=_warnings(config),
+            warnings=_histogram_unit_warnings(config),
         )
 
     @property
@@ -105,7 +105,7 @@ class OutputSettings:
         return not self.as_go_ycsb and (self.raw_on_stdout or tables)
 
 
-def _warnings(config: Config) -> tuple[str, ...]:
+def _histogram_unit_warnings(config: Config) -> tuple[str, ...]:
     if config.boolean("hdrhistogram.fileoutput") and not config.was_set("hdrhistogram.unit"):
         return (
             "the .hdr logs are in nanoseconds; tools for YCSB's logs need -p hdrhistogram.unit=us (ns hides this note)",

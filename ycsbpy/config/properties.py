@@ -22,19 +22,19 @@ from ycsbpy.config.values import Kind
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["MAX_COUNT", "MAX_LENGTH", "MAX_PRE_SPLIT", "PROPERTIES", "PROPERTY_TABLE", "find_property"]
+__all__ = ["MAX_COUNT", "MAX_FIELD_BYTES", "MAX_PRE_SPLIT_REGIONS", "PROPERTIES", "PROPERTY_TABLE", "find_property"]
 
 MAX_COUNT = 2**60
 """The maximum number of records or operations. It is far below 2^64, so sums of counts cannot overflow."""
-MAX_LENGTH = 2**30
+MAX_FIELD_BYTES = 2**30
 """The maximum length of a value in bytes."""
 
-MAX_PRE_SPLIT = 10_000
+MAX_PRE_SPLIT_REGIONS = 10_000
 """The maximum number of Regions into which a load splits its table."""
 
-_GO, _JAVA, _BOTH = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
-_RECORDS, _OPERATIONS, _RUN = Section.RECORDS, Section.OPERATIONS, Section.RUN
-_PEERS = Section.PEERS
+_GO_YCSB_ONLY, _JAVA_YCSB_ONLY, _GO_AND_JAVA_YCSB = (Tool.GO,), (Tool.JAVA,), (Tool.GO, Tool.JAVA)
+_RECORDS_SECTION, _OPERATIONS_SECTION, _RUN_SECTION = Section.RECORDS, Section.OPERATIONS, Section.RUN
+_OTHER_TOOLS_SECTION = Section.PEERS
 _JAVA_WORKLOADS = tuple(
     f"site.ycsb.workloads.{name}" for name in ("ConstantOccupancyWorkload", "RestWorkload", "TimeSeriesWorkload")
 )
@@ -57,7 +57,7 @@ def _count_property(
         default,
         meaning,
         section,
-        _BOTH,
+        _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=MAX_COUNT,
         example=example,
@@ -67,17 +67,17 @@ def _count_property(
     )
 
 
-def _fraction_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _BOTH) -> Property:
-    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS, tools, minimum=0, maximum=1)
+def _fraction_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _GO_AND_JAVA_YCSB) -> Property:
+    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS_SECTION, tools, minimum=0, maximum=1)
 
 
-def _weight_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _BOTH) -> Property:
+def _weight_property(name: str, default: str, meaning: str, tools: tuple[Tool, ...] = _GO_AND_JAVA_YCSB) -> Property:
     """Define an operation's weight in the mix. The weights are normalised to a sum of 1."""
-    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS, tools, minimum=0, maximum=1e9)
+    return Property(name, Kind.FLOAT, default, meaning, _OPERATIONS_SECTION, tools, minimum=0, maximum=1e9)
 
 
 def _bool_property(
-    name: str, default: str, meaning: str, section: Section, tools: tuple[Tool, ...] = _BOTH
+    name: str, default: str, meaning: str, section: Section, tools: tuple[Tool, ...] = _GO_AND_JAVA_YCSB
 ) -> Property:
     return Property(name, Kind.BOOL, default, meaning, section, tools)
 
@@ -85,7 +85,7 @@ def _bool_property(
 def _ignored_property(
     name: str, why: str, tools: tuple[Tool, ...], default: str | None = None, kind: Kind = Kind.TEXT
 ) -> Property:
-    return Property(name, kind, default, "", _PEERS, tools, ignored=why, affects_result=False)
+    return Property(name, kind, default, "", _OTHER_TOOLS_SECTION, tools, ignored=why, affects_result=False)
 
 
 _RECORD_PROPERTIES = (
@@ -95,7 +95,7 @@ _RECORD_PROPERTIES = (
         "false",
         "A load stores a manifest of the table in the database, from which later commands take the properties of the "
         "records. With true, the manifest is neither written nor used.",
-        _RECORDS,
+        _RECORDS_SECTION,
         flag="--ignore-manifest",
     ),
     Property(
@@ -104,7 +104,7 @@ _RECORD_PROPERTIES = (
         "false",
         "Continue although a safety check says that the command can harm the cluster: raw calls beside transactional "
         "data, writes with tikv.cf, or a load that cannot fit. The report records it. It has no effect in a file.",
-        _RECORDS,
+        _RECORDS_SECTION,
         flag="--force",
         affects_result=False,
     ),
@@ -114,8 +114,8 @@ _RECORD_PROPERTIES = (
         "core",
         "The workload: core, to which all other properties belong; closedeconomy, which transfers money between "
         "accounts; the name of a workload registered by a package; or your own class as MODULE:CLASS.",
-        _RECORDS,
-        _BOTH,
+        _RECORDS_SECTION,
+        _GO_AND_JAVA_YCSB,
         aliases=(("site.ycsb.workloads.CoreWorkload", "core"), ("com.yahoo.ycsb.workloads.CoreWorkload", "core")),
         minimum=1,
         differs="YCSB has none and refuses to start",
@@ -127,7 +127,7 @@ _RECORD_PROPERTIES = (
         "ycsb",
         "Which tool's keys and distributions to use: ycsb is compatible with Java YCSB; go-ycsb writes keys like "
         "go-ycsb; exact is like ycsb, but zipfian means zipfian-exact.",
-        _RECORDS,
+        _RECORDS_SECTION,
         choices=("ycsb", "go-ycsb", "exact"),
     ),
     Property(
@@ -136,7 +136,7 @@ _RECORD_PROPERTIES = (
         None,
         "Seed of the operations. The same seed and properties give the same kinds, keys and sizes, for any number of "
         "clients.",
-        _RECORDS,
+        _RECORDS_SECTION,
         minimum=0,
         maximum=2**64 - 1,
         flag="--seed",
@@ -150,7 +150,7 @@ _RECORD_PROPERTIES = (
         None,
         "Seed for the contents of values. Together with seed, it makes each run write the same values; some databases "
         "then skip the writes.",
-        _RECORDS,
+        _RECORDS_SECTION,
         minimum=0,
         maximum=2**64 - 1,
         example="0",
@@ -162,7 +162,7 @@ _RECORD_PROPERTIES = (
         "1%",
         "Number or percentage of operations that may find no record. With more than 1%, the database counts as a "
         "cache, which may evict records and ycsbpy's metadata during a load too.",
-        _RECORDS,
+        _RECORDS_SECTION,
         example="100%",
         affects_result=False,
     ),
@@ -171,8 +171,8 @@ _RECORD_PROPERTIES = (
         Kind.TEXT,
         "usertable",
         "The table. In TiKV, it is the part of each key before the colon.",
-        _RECORDS,
-        _BOTH,
+        _RECORDS_SECTION,
+        _GO_AND_JAVA_YCSB,
         minimum=1,
         flag="--table",
     ),
@@ -180,7 +180,7 @@ _RECORD_PROPERTIES = (
         "recordcount",
         "0",
         "Number of records in the table: a load writes them, and a run uses them.",
-        _RECORDS,
+        _RECORDS_SECTION,
         example="1000",
         differs="0 is an error where records are needed; other tools assume 2147483647 and read records that do "
         "not exist",
@@ -189,13 +189,13 @@ _RECORD_PROPERTIES = (
         "insertstart",
         "0",
         "Number of the first record to load or to use in a run.",
-        _RECORDS,
+        _RECORDS_SECTION,
     ),
     _count_property(
         "insertcount",
         None,
         "Number of records to load or to use in a run, starting at insertstart.",
-        _RECORDS,
+        _RECORDS_SECTION,
         unset="recordcount minus insertstart",
         example="500",
     ),
@@ -204,8 +204,8 @@ _RECORD_PROPERTIES = (
         Kind.INT,
         "10",
         "Fields in a record.",
-        _RECORDS,
-        _BOTH,
+        _RECORDS_SECTION,
+        _GO_AND_JAVA_YCSB,
         minimum=1,
         maximum=100_000,
     ),
@@ -214,8 +214,8 @@ _RECORD_PROPERTIES = (
         Kind.TEXT,
         "field",
         "Prefix of the field names; a number from 0 follows.",
-        _RECORDS,
-        _JAVA,
+        _RECORDS_SECTION,
+        _JAVA_YCSB_ONLY,
         maximum=1024,
     ),
     Property(
@@ -223,20 +223,20 @@ _RECORD_PROPERTIES = (
         Kind.INT,
         "100",
         "Length of each value in bytes; the maximum if lengths vary.",
-        _RECORDS,
-        _BOTH,
+        _RECORDS_SECTION,
+        _GO_AND_JAVA_YCSB,
         minimum=0,
-        maximum=MAX_LENGTH,
+        maximum=MAX_FIELD_BYTES,
     ),
     Property(
         "minfieldlength",
         Kind.INT,
         "1",
         "Minimum length of a value in bytes, if lengths are uniform or zipfian.",
-        _RECORDS,
-        _JAVA,
+        _RECORDS_SECTION,
+        _JAVA_YCSB_ONLY,
         minimum=0,
-        maximum=MAX_LENGTH,
+        maximum=MAX_FIELD_BYTES,
     ),
     Property(
         "fieldlengthdistribution",
@@ -244,8 +244,8 @@ _RECORD_PROPERTIES = (
         "constant",
         "Distribution of value lengths: always fieldlength (constant), between minfieldlength and fieldlength "
         "(uniform, or zipfian with more short values), or as defined by a histogram file.",
-        _RECORDS,
-        _BOTH,
+        _RECORDS_SECTION,
+        _GO_AND_JAVA_YCSB,
         choices=("constant", "uniform", "zipfian", "histogram"),
     ),
     Property(
@@ -255,8 +255,8 @@ _RECORD_PROPERTIES = (
         "File with the distribution of value lengths. The first line has BlockSize, a tab and a number of bytes; "
         "further lines have a bucket, a tab and a count. Bucket 0 stands for BlockSize bytes, bucket 1 for twice "
         "as many, and so on.",
-        _RECORDS,
-        _BOTH,
+        _RECORDS_SECTION,
+        _GO_AND_JAVA_YCSB,
         minimum=1,
     ),
     Property(
@@ -264,8 +264,8 @@ _RECORD_PROPERTIES = (
         Kind.TEXT,
         "user",
         "Prefix of each key.",
-        _RECORDS,
-        _GO,
+        _RECORDS_SECTION,
+        _GO_YCSB_ONLY,
         maximum=8192,
     ),
     Property(
@@ -274,7 +274,7 @@ _RECORD_PROPERTIES = (
         "0",
         "Maximum length of a key in bytes, without the table's name. Letters after the number give each key its "
         "length. 0 means that keys end with their number.",
-        _RECORDS,
+        _RECORDS_SECTION,
         minimum=0,
         maximum=8192,
     ),
@@ -283,7 +283,7 @@ _RECORD_PROPERTIES = (
         Kind.INT,
         "0",
         "Minimum length of a key in bytes. 0 means that all keys have maxkeylength.",
-        _RECORDS,
+        _RECORDS_SECTION,
         minimum=0,
         maximum=8192,
     ),
@@ -292,7 +292,7 @@ _RECORD_PROPERTIES = (
         Kind.CHOICE,
         "uniform",
         "Distribution of key lengths between minkeylength and maxkeylength: uniform, or zipfian (more short keys).",
-        _RECORDS,
+        _RECORDS_SECTION,
         choices=("uniform", "zipfian"),
     ),
     Property(
@@ -300,8 +300,8 @@ _RECORD_PROPERTIES = (
         Kind.INT,
         "1",
         "Minimum number of digits in a key; shorter numbers are padded with zeros.",
-        _RECORDS,
-        _BOTH,
+        _RECORDS_SECTION,
+        _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=4096,
     ),
@@ -311,8 +311,8 @@ _RECORD_PROPERTIES = (
         "hashed",
         "Whether keys contain the hash of the record number, which spreads neighbours over the table, or the "
         "number itself.",
-        _RECORDS,
-        _BOTH,
+        _RECORDS_SECTION,
+        _GO_AND_JAVA_YCSB,
         choices=("hashed", "ordered"),
     ),
     Property(
@@ -321,7 +321,7 @@ _RECORD_PROPERTIES = (
         "0",
         "Share of each value that consists of spaces, from 0 to 1. With 0, 0.5 and 0.75, zstd compresses values to 75, "
         "39 and 20 %, and lz4 to 100, 55 and 29 %.",
-        _RECORDS,
+        _RECORDS_SECTION,
         minimum=0,
         maximum=1,
     ),
@@ -332,8 +332,8 @@ _RECORD_PROPERTIES = (
         "Check all values that are read. true: values are computed from key and field. strict: each row has a stamp "
         "with its record, its writer, a sequence number and a checksum, and --log lists the acknowledged writes for "
         "ycsbpy verify data. Use the same setting for load and run.",
-        _RECORDS,
-        _BOTH,
+        _RECORDS_SECTION,
+        _GO_AND_JAVA_YCSB,
         choices=("false", "true", "strict"),
         aliases=(("no", "false"), ("off", "false"), ("0", "false"), ("yes", "true"), ("on", "true"), ("1", "true")),
     ),
@@ -348,16 +348,18 @@ _OPERATION_PROPERTIES = (
         "readmodifywriteproportion", "0", "Share of operations that read a record, change it and write it back."
     ),
     _weight_property("deleteproportion", "0", "Share of operations that delete the oldest remaining record.", ()),
-    _bool_property("readallfields", "true", "Read all fields of a record; if false, one random field.", _OPERATIONS),
+    _bool_property(
+        "readallfields", "true", "Read all fields of a record; if false, one random field.", _OPERATIONS_SECTION
+    ),
     _bool_property(
         "readallfieldsbyname",
         "false",
         "List all field names when all fields are read; this matters for some databases.",
-        _OPERATIONS,
-        _JAVA,
+        _OPERATIONS_SECTION,
+        _JAVA_YCSB_ONLY,
     ),
     _bool_property(
-        "writeallfields", "false", "Update all fields of a record; if false, one random field.", _OPERATIONS
+        "writeallfields", "false", "Update all fields of a record; if false, one random field.", _OPERATIONS_SECTION
     ),
     Property(
         "requestdistribution",
@@ -367,8 +369,8 @@ _OPERATION_PROPERTIES = (
         "which hashes 10,000,000,000 ranks onto the table as YCSB does, or zipfian-exact with one rank per "
         "record), the newest (latest), a hot set (hotspot), newer ones more often (exponential), or each in turn "
         "(sequential).",
-        _OPERATIONS,
-        _BOTH,
+        _OPERATIONS_SECTION,
+        _GO_AND_JAVA_YCSB,
         choices=("uniform", "zipfian", "zipfian-exact", "latest", "hotspot", "exponential", "sequential"),
     ),
     Property(
@@ -377,7 +379,7 @@ _OPERATION_PROPERTIES = (
         "0.99",
         "zipfian, zipfian-exact and latest: the exponent of Zipf's law. 0 is uniform; the larger it is, the more "
         "requests go to a few records. With another value than 0.99, zipfian means zipfian-exact.",
-        _OPERATIONS,
+        _OPERATIONS_SECTION,
         minimum=0,
         maximum=100,
     ),
@@ -386,7 +388,7 @@ _OPERATION_PROPERTIES = (
         Kind.FLOAT,
         "0",
         "Share of the reads that ask for a key that does not exist. They succeed, under the name READ_ABSENT.",
-        _OPERATIONS,
+        _OPERATIONS_SECTION,
         minimum=0,
         maximum=1,
     ),
@@ -395,7 +397,7 @@ _OPERATION_PROPERTIES = (
         Kind.BOOL,
         "false",
         "Whether an update overwrites the whole record without reading it first.",
-        _OPERATIONS,
+        _OPERATIONS_SECTION,
     ),
     _fraction_property("hotspotdatafraction", "0.2", "hotspot: share of the records that are hot."),
     _fraction_property("hotspotopnfraction", "0.8", "hotspot: share of the operations that go to the hot set."),
@@ -405,8 +407,8 @@ _OPERATION_PROPERTIES = (
         "95",
         "exponential: percentage of operations on the newest part of the table. As in YCSB, the actual percentage "
         "is slightly higher.",
-        _OPERATIONS,
-        _BOTH,
+        _OPERATIONS_SECTION,
+        _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=100,
     ),
@@ -418,8 +420,8 @@ _OPERATION_PROPERTIES = (
         Kind.INT,
         "1",
         "Minimum number of records in a scan.",
-        _OPERATIONS,
-        _BOTH,
+        _OPERATIONS_SECTION,
+        _GO_AND_JAVA_YCSB,
         minimum=1,
         maximum=2**31 - 1,
     ),
@@ -428,8 +430,8 @@ _OPERATION_PROPERTIES = (
         Kind.INT,
         "1000",
         "Maximum number of records in a scan.",
-        _OPERATIONS,
-        _BOTH,
+        _OPERATIONS_SECTION,
+        _GO_AND_JAVA_YCSB,
         minimum=1,
         maximum=2**31 - 1,
     ),
@@ -439,8 +441,8 @@ _OPERATION_PROPERTIES = (
         "uniform",
         "Distribution of scan lengths between minscanlength and maxscanlength: uniform, or zipfian (short scans "
         "more often).",
-        _OPERATIONS,
-        _BOTH,
+        _OPERATIONS_SECTION,
+        _GO_AND_JAVA_YCSB,
         choices=("uniform", "zipfian"),
     ),
 )
@@ -450,7 +452,7 @@ _RUN_PROPERTIES = (
         "operationcount",
         "0",
         "Number of operations in a run, across all clients. 0 means no limit; maxexecutiontime must then be set.",
-        _RUN,
+        _RUN_SECTION,
         example="1000",
         affects_result=False,
     ),
@@ -459,8 +461,8 @@ _RUN_PROPERTIES = (
         Kind.INT,
         "1",
         "Number of concurrent clients. Each has one operation in flight.",
-        _RUN,
-        _BOTH,
+        _RUN_SECTION,
+        _GO_AND_JAVA_YCSB,
         minimum=1,
         maximum=100_000,
         flag="--threads",
@@ -471,7 +473,7 @@ _RUN_PROPERTIES = (
         "auto",
         "Where the clients run. auto uses the native engine if it supports the workload, and otherwise Python; the "
         "result says which, and why. With native, an unsupported workload is an error.",
-        _RUN,
+        _RUN_SECTION,
         choices=("auto", "native", "python"),
     ),
     Property(
@@ -481,7 +483,7 @@ _RUN_PROPERTIES = (
         "Maximum number of OS threads of the native engine. Clients and connections are divided among them. 0 means "
         "one thread per core, each with at least 16 clients; on etcd 256, and on TiKV 8 for each store. "
         "A few clients of a local SQL server get a thread each.",
-        _RUN,
+        _RUN_SECTION,
         minimum=0,
         maximum=1024,
     ),
@@ -493,10 +495,10 @@ _RUN_PROPERTIES = (
         "Number of Regions into which a load first splits the table, with the same number of records in each. PD "
         "distributes them, so all stores are used from the start. auto derives it from the size of the records. "
         "For TiKV and TiDB.",
-        _RUN,
+        _RUN_SECTION,
         aliases=(("auto", "0"),),
         minimum=0,
-        maximum=MAX_PRE_SPLIT,
+        maximum=MAX_PRE_SPLIT_REGIONS,
         flag="--pre-split",
         example="64",
     ),
@@ -506,8 +508,8 @@ _RUN_PROPERTIES = (
         "0",
         "Maximum duration of a load or run; 0 means no limit. The flag also overrides an operationcount from property "
         "files.",
-        _RUN,
-        _BOTH,
+        _RUN_SECTION,
+        _GO_AND_JAVA_YCSB,
         flag="--duration",
         minimum=0,
         maximum=1e9,
@@ -518,8 +520,8 @@ _RUN_PROPERTIES = (
         Kind.DURATION,
         "0",
         "Seconds of unmeasured warm-up before a run, with the same operations and target rate. A load has no warm-up.",
-        _RUN,
-        _GO,
+        _RUN_SECTION,
+        _GO_YCSB_ONLY,
         minimum=0,
         maximum=1e9,
         flag="--warmup",
@@ -530,7 +532,7 @@ _RUN_PROPERTIES = (
         None,
         "The part that this load generator does if several share a load or run: 0/8 is the first of 8. All other "
         "properties describe the whole benchmark; threadcount and target are divided. All shards need the same seed.",
-        _RUN,
+        _RUN_SECTION,
         flag="--shard",
         example="0/8",
         unset="the whole",
@@ -541,7 +543,7 @@ _RUN_PROPERTIES = (
         None,
         "When the first phase begins, as a time with its zone or as seconds since 1970, at most 30 days ahead. It lets "
         "several load generators begin together; their clocks must agree.",
-        _RUN,
+        _RUN_SECTION,
         flag="--start-at",
         example="2027-01-31T14:00:00Z",
         unset="at once",
@@ -552,7 +554,7 @@ _RUN_PROPERTIES = (
         Kind.ERRORS,
         "0",
         "Number or percentage of failed or unknown operations that still give exit code 0.",
-        _RUN,
+        _RUN_SECTION,
         flag="--allow-errors",
         example="0.1%",
         differs="YCSB and go-ycsb always exit with 0",
@@ -564,7 +566,7 @@ _RUN_PROPERTIES = (
         "true",
         "Whether to ask PD once a second what happens in the cluster: splits, new leaders, moved replicas, and stores "
         "that fail.",
-        _RUN,
+        _RUN_SECTION,
         flag="--no-events",
         affects_result=False,
     ),
@@ -573,7 +575,7 @@ _RUN_PROPERTIES = (
         Kind.BOOL,
         "true",
         "Whether to report the bottleneck of the run. This reads the servers' settings and counters.",
-        _RUN,
+        _RUN_SECTION,
         flag="--no-diagnosis",
         affects_result=False,
     ),
@@ -582,7 +584,7 @@ _RUN_PROPERTIES = (
         Kind.BOOL,
         "false",
         "Run the checks of a scenario afterwards. The exit code is 3 if one fails.",
-        _RUN,
+        _RUN_SECTION,
         flag="--check",
         affects_result=False,
     ),
@@ -593,7 +595,7 @@ _RUN_PROPERTIES = (
         "A phase ends with exit code 1 after this many seconds without a successful operation; 0 means never. Unless "
         "you set this, a load that has made progress waits for 10 minutes, and a timed run that allows all errors "
         "waits until its end.",
-        _RUN,
+        _RUN_SECTION,
         minimum=0,
         maximum=1e9,
         flag="--give-up-after",
@@ -606,8 +608,8 @@ _RUN_PROPERTIES = (
         "1",
         "Batch size: the records per request, all with the same kind of operation. operationcount, recordcount and "
         "target count records; the last request may be smaller.",
-        _RUN,
-        _GO,
+        _RUN_SECTION,
+        _GO_YCSB_ONLY,
         minimum=1,
         maximum=65536,
     ),
@@ -617,8 +619,8 @@ _RUN_PROPERTIES = (
         "0",
         "Maximum number of retries of a failed insert, after any error. Unless you set this, a load retries transient "
         "errors until it gives up.",
-        _RUN,
-        _BOTH,
+        _RUN_SECTION,
+        _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=2**31 - 1,
     ),
@@ -627,8 +629,8 @@ _RUN_PROPERTIES = (
         Kind.DURATION,
         "3",
         "Seconds before each retry, varied randomly by 20 %.",
-        _RUN,
-        _BOTH,
+        _RUN_SECTION,
+        _GO_AND_JAVA_YCSB,
         minimum=0,
         maximum=3600,
     ),
@@ -638,60 +640,76 @@ _RUN_PROPERTIES = (
         "found",
         "Where the inserts of a run start: after the records that exist in the table (found), or at recordcount "
         "(recordcount). YCSB does the latter, so a second run overwrites the records that the first one inserted.",
-        _RUN,
+        _RUN_SECTION,
         choices=("found", "recordcount"),
     ),
 )
 
 _IGNORED_PROPERTIES = (
-    _ignored_property("db", "the database is an argument of load and run", _BOTH),
-    _ignored_property("dotransactions", "the command, load or run, decides", _BOTH),
-    _ignored_property("command", "the command, load or run, decides", _GO),
-    _ignored_property("silence", "errors are always counted and shown by name", _GO, "true", Kind.BOOL),
-    _ignored_property("verbose", "ycsbpy trace prints the operations, and -v all properties", _GO, "false", Kind.BOOL),
+    _ignored_property("db", "the database is an argument of load and run", _GO_AND_JAVA_YCSB),
+    _ignored_property("dotransactions", "the command, load or run, decides", _GO_AND_JAVA_YCSB),
+    _ignored_property("command", "the command, load or run, decides", _GO_YCSB_ONLY),
+    _ignored_property("silence", "errors are always counted and shown by name", _GO_YCSB_ONLY, "true", Kind.BOOL),
+    _ignored_property(
+        "verbose", "ycsbpy trace prints the operations, and -v all properties", _GO_YCSB_ONLY, "false", Kind.BOOL
+    ),
     Property(
         "dropdata",
         Kind.BOOL,
         "false",
         "",
-        _PEERS,
-        _GO,
+        _OTHER_TOOLS_SECTION,
+        _GO_YCSB_ONLY,
         ignored="TiKV's tables are never dropped before a load; ycsbpy drop deletes a table",
         extensible=True,  # other databases replace this property
     ),
-    _ignored_property("debug.pprof", "there is no profiler", _GO),
+    _ignored_property("debug.pprof", "there is no profiler", _GO_YCSB_ONLY),
     _ignored_property(
         "core_workload_insertion_keep_going_on_error",
         "a failed insert is counted and the load goes on; see allowerrors",
-        _JAVA,
+        _JAVA_YCSB_ONLY,
         "true",
         Kind.BOOL,
     ),
     _ignored_property(
-        "spin.sleep", "the timer is accurate to tens of microseconds without spinning", _JAVA, "false", Kind.BOOL
-    ),
-    _ignored_property(
-        "histogram.buckets", "histograms have a fixed resolution: 3 digits from 1 ns to 1 h", _JAVA, "1000", Kind.INT
-    ),
-    _ignored_property("measurement.histogram.verbose", "--json FILE keeps the histograms", _JAVA, "false", Kind.BOOL),
-    _ignored_property("measurement.trackjvm", "there is no JVM", _JAVA, "false", Kind.BOOL),
-    _ignored_property("timeseries.granularity", "see status.interval", _JAVA, "1000", Kind.INT),
-    _ignored_property(
-        "reportlatencyforeacherror",
-        "the latencies of failed operations are always recorded separately",
-        _JAVA,
+        "spin.sleep",
+        "the timer is accurate to tens of microseconds without spinning",
+        _JAVA_YCSB_ONLY,
         "false",
         Kind.BOOL,
     ),
     _ignored_property(
-        "latencytrackederrors", "the latencies of failed operations are always recorded separately", _JAVA
+        "histogram.buckets",
+        "histograms have a fixed resolution: 3 digits from 1 ns to 1 h",
+        _JAVA_YCSB_ONLY,
+        "1000",
+        Kind.INT,
     ),
-    _ignored_property("htrace.*", "there is no HTrace", _JAVA),
-    _ignored_property("basicdb.*", "the memory driver has no settings; ycsbpy trace prints the operations", _JAVA),
-    _ignored_property("columnfamily", "only some of YCSB's databases read it", _JAVA),
-    _ignored_property("maxscanrate", "only YCSB's Bigtable client reads it", _JAVA, "0", Kind.FLOAT),
-    _ignored_property("scanoptimelimit", "only YCSB's Bigtable client reads it", _JAVA, "0", Kind.FLOAT),
-    _ignored_property("discardscannedrecord", "only YCSB's Bigtable client reads it", _JAVA, "false", Kind.BOOL),
+    _ignored_property(
+        "measurement.histogram.verbose", "--json FILE keeps the histograms", _JAVA_YCSB_ONLY, "false", Kind.BOOL
+    ),
+    _ignored_property("measurement.trackjvm", "there is no JVM", _JAVA_YCSB_ONLY, "false", Kind.BOOL),
+    _ignored_property("timeseries.granularity", "see status.interval", _JAVA_YCSB_ONLY, "1000", Kind.INT),
+    _ignored_property(
+        "reportlatencyforeacherror",
+        "the latencies of failed operations are always recorded separately",
+        _JAVA_YCSB_ONLY,
+        "false",
+        Kind.BOOL,
+    ),
+    _ignored_property(
+        "latencytrackederrors", "the latencies of failed operations are always recorded separately", _JAVA_YCSB_ONLY
+    ),
+    _ignored_property("htrace.*", "there is no HTrace", _JAVA_YCSB_ONLY),
+    _ignored_property(
+        "basicdb.*", "the memory driver has no settings; ycsbpy trace prints the operations", _JAVA_YCSB_ONLY
+    ),
+    _ignored_property("columnfamily", "only some of YCSB's databases read it", _JAVA_YCSB_ONLY),
+    _ignored_property("maxscanrate", "only YCSB's Bigtable client reads it", _JAVA_YCSB_ONLY, "0", Kind.FLOAT),
+    _ignored_property("scanoptimelimit", "only YCSB's Bigtable client reads it", _JAVA_YCSB_ONLY, "0", Kind.FLOAT),
+    _ignored_property(
+        "discardscannedrecord", "only YCSB's Bigtable client reads it", _JAVA_YCSB_ONLY, "false", Kind.BOOL
+    ),
 )
 
 PROPERTIES: tuple[Property, ...] = (

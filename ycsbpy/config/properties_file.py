@@ -26,8 +26,8 @@ __all__ = ["PropertyEntry", "format_properties", "parse_properties", "read_prope
 _MAX_FILE_SIZE = MIB
 _MAX_PROPERTIES = 10_000
 _WHITESPACE = " \t\f"
-_LINE_END = re.compile(r"\r\n|\r|\n")
-_NAME_AND_VALUE = re.compile(r"((?>[^\\=: \t\f]|\\.?)*+)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
+_LINE_END_PATTERN = re.compile(r"\r\n|\r|\n")
+_NAME_AND_VALUE_PATTERN = re.compile(r"((?>[^\\=: \t\f]|\\.?)*+)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
 _ESCAPE_PATTERN = re.compile(r"\\(?:u([0-9A-Fa-f]{4})|(u)|(.)|\Z)", re.DOTALL)
 _CHAR_BY_ESCAPE = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 _ESCAPE_BY_CHAR = {"\t": "\\t", "\n": "\\n", "\r": "\\r", "\f": "\\f", "\\": "\\\\"}
@@ -48,7 +48,9 @@ def read_properties(path: Path, display_name: str = "") -> list[PropertyEntry]:
     """
     display_name = display_name or str(path)
     pipe = _pipe_identity(path)
-    text = read_text(path, _MAX_FILE_SIZE, display_name) if pipe is None else _read_once(path, display_name, pipe)
+    text = (
+        read_text(path, _MAX_FILE_SIZE, display_name) if pipe is None else _read_pipe_cached(path, display_name, pipe)
+    )
     try:
         text.encode()
     except UnicodeEncodeError:
@@ -67,7 +69,7 @@ def _pipe_identity(path: Path) -> object:
 
 
 @lru_cache(maxsize=16)
-def _read_once(path: Path, display_name: str, _identity: object) -> str:
+def _read_pipe_cached(path: Path, display_name: str, _identity: object) -> str:
     """Read a property file from a pipe, and cache the text.
 
     A pipe can be read only once, but property files are parsed twice: first to find the driver, then in full.
@@ -94,13 +96,13 @@ def parse_properties(text: str, display_name: str = "") -> list[PropertyEntry]:
 
 def format_properties(properties: Iterable[tuple[str, str]]) -> str:
     """Format properties one per line, escaped so that ``parse_properties`` (and Java, for ASCII) reads them back."""
-    return "".join(f"{_escape(name, name=True)}={_escape(value)}\n" for name, value in properties)
+    return "".join(f"{_escape(name, is_name=True)}={_escape(value)}\n" for name, value in properties)
 
 
 def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
     """Yield ``(first line number, text)`` for each entry, joining continued lines and skipping comments and blanks."""
     logical, first = "", 0  # first is 0 between logical lines
-    for number, natural in enumerate(_LINE_END.split(text), start=1):
+    for number, natural in enumerate(_LINE_END_PATTERN.split(text), start=1):
         line = natural.lstrip(_WHITESPACE)
         if not first:
             if not line or line[0] in "#!":
@@ -120,7 +122,7 @@ def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
 
 def _split_name_and_value(logical: str) -> tuple[str, str]:
     """Split a line at the first separator that is not escaped by a backslash."""
-    match = _NAME_AND_VALUE.match(logical)
+    match = _NAME_AND_VALUE_PATTERN.match(logical)
     assert match is not None  # it matches the empty text too
     return match[1], match[2]
 
@@ -144,9 +146,9 @@ def _escaped_character(match: re.Match[str]) -> str:
     return _CHAR_BY_ESCAPE.get(plain, plain) if plain else ""
 
 
-def _escape(text: str, *, name: bool = False) -> str:
-    special = "=: #!" if name else ""
+def _escape(text: str, *, is_name: bool = False) -> str:
+    special = "=: #!" if is_name else ""
     written = "".join(_ESCAPE_BY_CHAR.get(c) or (f"\\{c}" if c in special else c) for c in text)
-    if not name and written.startswith(" "):  # otherwise it would count as part of the separator
+    if not is_name and written.startswith(" "):  # otherwise it would count as part of the separator
         written = "\\" + written
     return written

@@ -31,8 +31,8 @@ _PROPERTY_SYNONYMS = {
 }
 _MIN_SIMILARITY = 0.7
 """The minimum similarity for a suggestion. Below it, names share only a few letters, like ``smile`` and ``silence``."""
-_TYPO_SIMILARITY = 0.85
-_SEPARATOR = re.compile(r"[._-]")
+_MIN_TYPO_SIMILARITY = 0.85
+_SEPARATOR_PATTERN = re.compile(r"[._-]")
 
 _OPTION_SYNONYMS = {
     "passwd": ("password",),
@@ -55,7 +55,7 @@ _TLS_OPTION_SYNONYMS = {
 
 Spelling similarity would mislead here: ``ssl_ca`` is closer to ``sslcert`` than to ``sslrootcert``.
 """
-_PYTHON_ARGUMENTS = {
+_RUN_ARGUMENT_SYNONYMS = {
     "save": ("report", "json", "html", "out", "output"),
     "database": ("db", "url", "uri", "dsn"),
     "files": ("propertyfile", "scenario", "script"),
@@ -101,11 +101,11 @@ def hint_for_property(name: str, table: Mapping[str, Property], extra: Sequence[
 
 def hint_for_argument(name: str) -> str:
     """Return a hint if an unknown Python keyword resembles an argument of ``ycsbpy.run``, else an empty string."""
-    if name in (*_PYTHON_ARGUMENTS, "junit"):
+    if name in (*_RUN_ARGUMENT_SYNONYMS, "junit"):
         return f"; {name}= is an argument of some functions, such as ycsbpy.run"
-    for argument, synonyms in _PYTHON_ARGUMENTS.items():
+    for argument, synonyms in _RUN_ARGUMENT_SYNONYMS.items():
         if get_close_matches(
-            _strip_separators(name.lower()).removesuffix("path"), (argument, *synonyms), cutoff=_TYPO_SIMILARITY
+            _strip_separators(name.lower()).removesuffix("path"), (argument, *synonyms), cutoff=_MIN_TYPO_SIMILARITY
         ):
             return f"; did you mean {argument}=?"
     return ""
@@ -126,7 +126,7 @@ def guess_property(name: str, table: Mapping[str, Property]) -> str:
     name = name.lower()
     spellings = [name, name.removeprefix("tikv.")]
     if name.startswith(("tikv.", "pd.")):  # tikv.pd.addresses, tikv.tls.ca
-        spellings += [f"tikv.{word}" for word in _SEPARATOR.split(name)]
+        spellings += [f"tikv.{word}" for word in _SEPARATOR_PATTERN.split(name)]
     return next((meanings[spelling] for spelling in map(_strip_separators, spellings) if spelling in meanings), "")
 
 
@@ -148,7 +148,7 @@ def _hint_for_database(name: str, table: Mapping[str, Property], extra: Sequence
     if option in ("url", "uri", "dsn") and (is_jdbc or prefix in driver_prefixes):
         return '; write the URL, without "jdbc:", in place of the database\'s name'
     may_be_variable = f"{prefix}.session.*" in table and (option or name.startswith(("tidb_", "innodb_")))
-    if may_be_variable and not get_close_matches(name, table, cutoff=_TYPO_SIMILARITY):
+    if may_be_variable and not get_close_matches(name, table, cutoff=_MIN_TYPO_SIMILARITY):
         return f"; a session variable is set with -p {prefix}.session.NAME=VALUE"
     return ""
 
@@ -162,4 +162,4 @@ def _option_synonyms(option: str) -> tuple[str, ...]:
 
 
 def _strip_separators(name: str) -> str:
-    return _SEPARATOR.sub("", name)
+    return _SEPARATOR_PATTERN.sub("", name)

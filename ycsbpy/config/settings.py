@@ -56,9 +56,9 @@ MAX_ROW_BYTES = 64 * 2**20
 """The maximum record size: eight times TiKV's default limit."""
 MAX_BATCH_BYTES = 256 * 2**20
 _MAX_KEY_DIGITS = 19  # of 2^63, the largest hash; record numbers are smaller
-_MAX_WAIT_DAYS = 30
+_MAX_START_DELAY_DAYS = 30
 _MIN_TARGET_RATE = 0.001  # operations per second
-_HOST_PORT = re.compile(r"(?P<host>\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(?P<port>[0-9]{1,5})")
+_HOST_PORT_PATTERN = re.compile(r"(?P<host>\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(?P<port>[0-9]{1,5})")
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,8 +125,8 @@ class WorkloadSettings:
         fieldlengths = _field_lengths(config)
         longest = config.integer("fieldlength") if fieldlengths is None else fieldlengths.max_length
         _check_row_size(config, longest)
-        warnings = _exponent_warnings(config)
-        shard = _shard(config)
+        warnings = _zipfian_exponent_warnings(config)
+        shard = _read_shard(config)
         prefix = config.text("fieldnameprefix")
         strict = config.text("dataintegrity") == "strict"
         computed: dict[str, Any] = {
@@ -222,7 +222,7 @@ class RunSettings:
         ``paced`` means that the caller will supply a target rate later. Raises ``PropertyError`` for invalid settings,
         or if there is nothing to do.
         """
-        stages, warnings = _stages(config, command)
+        stages, warnings = _read_rate_stages(config, command)
         operations = _records_to_load(config) if command == "load" else _operations_to_run(config, staged=bool(stages))
         target = config.number("target")
         if 0 < target < _MIN_TARGET_RATE:
@@ -233,10 +233,10 @@ class RunSettings:
         latency, latency_warnings = _displayed_latency(config, paced=paced)
         warnings += [*latency_warnings, *_missing_prerequisite_warnings(config, paced=paced)]
         if command == "run":
-            _check_mix(config)
+            _check_operation_mix(config)
             warnings += [*_mix_warnings(config), *_duration_warnings(config, operations)]
-            _check_batches(config)
-            _check_misses(config)
+            _reject_batched_scans(config)
+            _check_allowmisses(config)
         return cls(
             command=command,
             label=config.text("label"),
@@ -250,7 +250,7 @@ class RunSettings:
             shown_latency=latency,
             seed=config.optional_integer("seed"),
             batch=config.integer("batch.size"),
-            shard=_shard(config),
+            shard=_read_shard(config),
             start_at_ns=_start_at_ns(config),
             insert_retries=config.integer("core_workload_insertion_retry_limit"),
             insert_retry_seconds=config.number("core_workload_insertion_retry_interval"),
@@ -371,7 +371,7 @@ def _request_distribution(config: Config) -> str:
     return "zipfian-exact" if distribution == "zipfian" and is_exact else distribution
 
 
-def _exponent_warnings(config: Config) -> list[str]:
+def _zipfian_exponent_warnings(config: Config) -> list[str]:
     uses_exponent = _request_distribution(config) in ("zipfian-exact", "latest")
     if uses_exponent or config.number("zipfian.exponent") == YCSB_ZIPFIAN_EXPONENT:
         return []
@@ -429,7 +429,7 @@ def _records_to_load(config: Config) -> int:
     return insertcount
 
 
-def _stages(config: Config, command: Command) -> tuple[tuple[Stage, ...], list[str]]:
+def _read_rate_stages(config: Config, command: Command) -> tuple[tuple[Stage, ...], list[str]]:
     """Parse the ``stages`` property. Return the stages and any warnings."""
     texts = config.items("stages")
     if not texts:
@@ -474,7 +474,7 @@ def _describe_zero_or_unset(config: Config, name: str) -> str:
     return "is 0" if config.was_set(name) else "is not set"
 
 
-def _shard(config: Config) -> Shard:
+def _read_shard(config: Config) -> Shard:
     if config.value("shard") is None:
         return UNSHARDED
     try:
@@ -498,8 +498,8 @@ def _start_at_ns(config: Config) -> int | None:
         start_ns = start_time_ns(text)
     except ValueError as error:
         raise config.error("startat", printable(str(error))) from None
-    if start_ns - time.time_ns() > _MAX_WAIT_DAYS * 86_400 * NS_PER_SECOND:
-        raise config.error("startat", f"{text} is more than {_MAX_WAIT_DAYS} days ahead; numbers are in seconds")
+    if start_ns - time.time_ns() > _MAX_START_DELAY_DAYS * 86_400 * NS_PER_SECOND:
+        raise config.error("startat", f"{text} is more than {_MAX_START_DELAY_DAYS} days ahead; numbers are in seconds")
     return start_ns
 
 
@@ -509,12 +509,12 @@ def _proportions(config: Config) -> tuple[float, ...]:
     return weights if any(weights) else (1.0, *weights[1:])
 
 
-def _check_mix(config: Config) -> None:
+def _check_operation_mix(config: Config) -> None:
     if not any(config.number(name) > 0 for name in PROPORTION_PROPERTIES):
         raise conflict_error(config, "all proportions are 0, so there is nothing to do", *PROPORTION_PROPERTIES)
 
 
-def _check_batches(config: Config) -> None:
+def _reject_batched_scans(config: Config) -> None:
     if config.integer("batch.size") > 1 and config.number("scanproportion") > 0:
         raise conflict_error(config, "scans do not support batches", "batch.size", "scanproportion")
 
@@ -524,7 +524,7 @@ def is_cache(config: Config) -> bool:
     return (config.allowed_errors("allowmisses").percent or 0) > 1
 
 
-def _check_misses(config: Config) -> None:
+def _check_allowmisses(config: Config) -> None:
     if is_cache(config) and config.text("dataintegrity") != "false":
         raise conflict_error(
             config, "a run that checks values counts each missing record as wrong data", "allowmisses", "dataintegrity"
@@ -556,7 +556,7 @@ def _check_integrity(config: Config) -> None:
     if config.integer("tikv.ttl"):
         raise conflict_error(config, "records that expire would count as lost", "dataintegrity", "tikv.ttl")
     if kind == "strict":
-        _check_strict(config)
+        _check_strict_integrity(config)
         return
     if config.number("value.compressibility"):
         raise conflict_error(config, "checked values cannot be compressible", "dataintegrity", "value.compressibility")
@@ -567,7 +567,7 @@ def _check_integrity(config: Config) -> None:
             )
 
 
-def _check_strict(config: Config) -> None:
+def _check_strict_integrity(config: Config) -> None:
     if config.integer("fieldlength") < STAMP_SIZE:
         raise conflict_error(
             config, f"stamps need values of {STAMP_SIZE} bytes or more", "dataintegrity", "fieldlength"
@@ -709,7 +709,7 @@ def _parse_pd_endpoint(config: Config, text: str) -> str:
     address = text.removeprefix("http://").rstrip("/")
     if address.startswith("https://"):
         raise config.error("tikv.pd", f'"{printable(text)}" is not HOST:PORT; for TLS, also set tikv.ca')
-    match = _HOST_PORT.fullmatch(address)
+    match = _HOST_PORT_PATTERN.fullmatch(address)
     if match is None or not 0 < int(match["port"]) < 65536:
         hint = f"; write {address}:2379" if re.fullmatch(r"[A-Za-z0-9._-]*[A-Za-z.][A-Za-z0-9._-]*", address) else ""
         raise config.error("tikv.pd", f'"{printable(text)}" is not HOST:PORT{hint}')

@@ -110,8 +110,8 @@ _SECONDS_PER_UNIT = {
     "us": 1e-6,
     "µs": 1e-6,
 }
-_DURATION_PART = re.compile(rf"([0-9]+(?:\.[0-9]+)?|\.[0-9]+) ?({'|'.join(_SECONDS_PER_UNIT)}) ?")
-_DURATION_PATTERN = re.compile(f"(?:{_DURATION_PART.pattern})+")
+_DURATION_TERM_PATTERN = re.compile(rf"([0-9]+(?:\.[0-9]+)?|\.[0-9]+) ?({'|'.join(_SECONDS_PER_UNIT)}) ?")
+_DURATION_PATTERN = re.compile(f"(?:{_DURATION_TERM_PATTERN.pattern})+")
 _MAX_DURATION_S = 1e8
 _MAX_NUMBER_CHARS = 64  # int() has a limit as well
 
@@ -141,7 +141,7 @@ def parse_duration(text: str) -> float:
         return float(text)
     if len(text) > _MAX_NUMBER_CHARS or not _DURATION_PATTERN.fullmatch(text):
         raise ValueError(f"{_quoted(text)} is not a duration; write for example 30s, 5m or 1h")
-    seconds = sum(float(number) * _SECONDS_PER_UNIT[unit] for number, unit in _DURATION_PART.findall(text))
+    seconds = sum(float(number) * _SECONDS_PER_UNIT[unit] for number, unit in _DURATION_TERM_PATTERN.findall(text))
     if seconds > _MAX_DURATION_S:
         raise ValueError(f"{_quoted(text)} is too long; the maximum is {format_value(_MAX_DURATION_S)} s")
     return round(seconds, 9)

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.config import PROPERTY_TABLE, TikvSettings
-from ycsbpy.config.go_ycsb import ONLY_IN_GO_YCSB
+from ycsbpy.config.go_ycsb import GO_YCSB_ONLY_DATABASES
 from ycsbpy.config.property_hints import ForeignProperty
 from ycsbpy.config.values import Kind
 from ycsbpy.deprecated import OLD_DRIVERS, current_driver_name
@@ -158,7 +158,7 @@ def _other_tools_properties(database: str) -> list[ForeignProperty]:
 
 def _unknown_driver_error(name: str) -> UsageError:
     names = driver_names()
-    if name in ONLY_IN_GO_YCSB:
+    if name in GO_YCSB_ONLY_DATABASES:
         return NotSupportedError(
             f"{name} is not built in: go-ycsb's embedded stores, cloud services and rarer databases need a plugin; "
             "install one, or write one as the manual's page on plugins shows"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.properties import MAX_PRE_SPLIT
+from ycsbpy.config.properties import MAX_PRE_SPLIT_REGIONS
 from ycsbpy.errors import NotSupportedError
 from ycsbpy.workload.explain import OLD_TIKV_REGION_MIB
 
@@ -44,7 +44,7 @@ def suggested_regions(workload: Workload, stores: int) -> int:
 def regions_for_size(table_bytes: int, stores: int) -> int:
     """Return how many Regions a table of this size would fill, but at least a few for each store."""
     size = -(-table_bytes // (OLD_TIKV_REGION_MIB << 20))
-    return min(MAX_PRE_SPLIT, max(size, _MIN_REGIONS_PER_STORE * stores))
+    return min(MAX_PRE_SPLIT_REGIONS, max(size, _MIN_REGIONS_PER_STORE * stores))
 
 
 def region_boundaries(workload: Workload, regions: int) -> list[bytes]:

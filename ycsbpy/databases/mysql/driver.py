@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self
 from asyncmy.constants import CLIENT, ER
 from asyncmy.errors import MySQLError
 
-from ycsbpy.config.database_url import without_empty
+from ycsbpy.config.database_url import drop_empty_values
 from ycsbpy.config.masking import safe_text
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.origins import Origin, is_origin
@@ -612,7 +612,7 @@ class MysqlDriver(SqlDriver):
         return server
 
     def describe(self) -> Mapping[str, str]:
-        return {**super().describe(), **without_empty(session=self._session_variables)}
+        return {**super().describe(), **drop_empty_values(session=self._session_variables)}
 
     async def read_server_stats(self) -> ServerReading:
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
 import asyncpg
 
-from ycsbpy.config.database_url import without_empty
+from ycsbpy.config.database_url import drop_empty_values
 from ycsbpy.config.masking import safe_text
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.postgres.cancel import PostgresAbandonedCall
@@ -430,7 +430,7 @@ class PostgresDriver(SqlDriver):
 
     def describe(self) -> Mapping[str, str]:
         session = describe_timeouts(self.dialect.settings.startup.get("options", ""))
-        return {**super().describe(), **without_empty(session=safe_text(session))}
+        return {**super().describe(), **drop_empty_values(session=safe_text(session))}
 
     async def read_server_stats(self) -> ServerReading:
         def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:

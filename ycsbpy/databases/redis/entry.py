@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.database_url import without_empty
+from ycsbpy.config.database_url import drop_empty_values
 from ycsbpy.drivers.server_entry import ServerEntry, UrlSyntax
 
 if TYPE_CHECKING:
@@ -14,7 +14,7 @@ __all__ = ["REDIS"]
 
 
 def _read_url(url: DatabaseUrl) -> dict[str, str]:
-    values = without_empty(addr=url.address, username=url.user, password=url.password, db=url.db)
+    values = drop_empty_values(addr=url.address, username=url.user, password=url.password, db=url.db)
     if url.scheme == "rediss":
         values["tls"] = "true"
     return values | url.options

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ycsbpy.config.database_url import without_empty
+from ycsbpy.config.database_url import drop_empty_values
 
 if TYPE_CHECKING:
     from ycsbpy.config.database_url import DatabaseUrl
@@ -32,7 +32,7 @@ _MYSQL_SSL_MODES = {
 def read_url(url: DatabaseUrl, addresses: list[str]) -> dict[str, str]:
     hosts, ports = zip(*map(url.host_and_port, addresses), strict=True)
     port = ",".join(ports) if any(ports) else ""
-    values = without_empty(host=",".join(hosts), port=port, user=url.user, password=url.password, db=url.db)
+    values = drop_empty_values(host=",".join(hosts), port=port, user=url.user, password=url.password, db=url.db)
     for written, value in url.options.items():
         name = _OPTION_ALIASES.get(written, written)
         values[name] = _MYSQL_SSL_MODES.get(value.lower(), value) if name == "sslmode" else value

@@ -10,7 +10,7 @@ import asyncio
 import math
 from typing import TYPE_CHECKING, NamedTuple
 
-from ycsbpy.config.properties import MAX_PRE_SPLIT
+from ycsbpy.config.properties import MAX_PRE_SPLIT_REGIONS
 from ycsbpy.databases.mysql.table_design import NONCLUSTERED
 from ycsbpy.errors import ClusterError, NotSupportedError
 from ycsbpy.jobs.offline_checks import job_intent
@@ -59,9 +59,9 @@ def check_pre_split(job: Job) -> None:
         return
     if not (tables := lifecycle_for(job.workload).key_ranges()):
         raise NotSupportedError("presplit: needs a scenario that loads its tables and declares traits(key_ranges=…)")
-    if job.settings.pre_split * len(tables) > MAX_PRE_SPLIT:
+    if job.settings.pre_split * len(tables) > MAX_PRE_SPLIT_REGIONS:
         raise job.config.error(
-            "presplit", f"counts for each table, and all together can have {MAX_PRE_SPLIT:,} Regions"
+            "presplit", f"counts for each table, and all together can have {MAX_PRE_SPLIT_REGIONS:,} Regions"
         )
 
 
@@ -94,7 +94,7 @@ async def _split_scenario(job: Job, driver: MysqlDriver, key_ranges: Mapping[str
     splits, planned, stores = {}, 0, await _count_stores(driver)
     for table, limits in key_ranges.items():
         keys = math.prod(limits)
-        suggested = min(regions_for_size(keys * _ROW_BYTES, stores), MAX_PRE_SPLIT // len(key_ranges))
+        suggested = min(regions_for_size(keys * _ROW_BYTES, stores), MAX_PRE_SPLIT_REGIONS // len(key_ranges))
         parts = min(job.settings.pre_split or suggested, keys)
         points = ", ".join(_key_at(part * keys // parts, limits) for part in range(1, parts))
         splits[table] = [f"BY {points}"] if points else []
