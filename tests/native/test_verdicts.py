@@ -16,7 +16,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 from native.http2_harness import build
 
-from ycsbpy.databases.tikv.errors import REGION_ERRORS, ApplyGuarantee, Failure, region_failure, store_failure
+from ycsbpy.databases.tikv.errors import (
+    REGION_ERRORS,
+    ApplyGuarantee,
+    Failure,
+    classify_region_error,
+    classify_store_error,
+)
 from ycsbpy.proto import errorpb_pb2 as errorpb
 
 if TYPE_CHECKING:
@@ -91,7 +97,7 @@ def test_region_errors(program: Path) -> None:
     assert set(KINDS) == set(REGION_ERRORS)
     cases = list(product(["", *KINDS], MESSAGES))
     found = natively(program, [("region", region_error(*filter(None, [k]), message=m)) for k, m in cases])
-    assert found == [expected(region_failure(*case)) for case in cases]
+    assert found == [expected(classify_region_error(*case)) for case in cases]
     assert [proof for _, proof in found[: len(MESSAGES)]] == [ApplyGuarantee.NOT_APPLIED] * 3 + [
         ApplyGuarantee.NOTHING
     ] * 6
@@ -100,12 +106,12 @@ def test_region_errors(program: Path) -> None:
 def test_an_error_that_says_two_things_proves_nothing(program: Path) -> None:
     pairs = list(combinations(KINDS, 2))
     found = natively(program, [("region", region_error(*pair)) for pair in pairs])
-    assert found == [expected(region_failure(""))] * len(pairs)
+    assert found == [expected(classify_region_error(""))] * len(pairs)
 
 
 def test_one_that_says_one_thing_twice_says_it(program: Path) -> None:
     found = natively(program, [("region", region_error(kind) * 2) for kind in KINDS])
-    assert found == [expected(region_failure(kind)) for kind in KINDS]
+    assert found == [expected(classify_region_error(kind)) for kind in KINDS]
 
 
 def test_unknown_fields_are_ignored(program: Path) -> None:
@@ -113,13 +119,13 @@ def test_unknown_fields_are_ignored(program: Path) -> None:
     cases = [(kind, extra) for kind, extra in product(["", *KINDS], unknown)]
     before = natively(program, [("region", extra + region_error(*filter(None, [k]))) for k, extra in cases])
     behind = natively(program, [("region", region_error(*filter(None, [k])) + extra) for k, extra in cases])
-    assert before == behind == [expected(region_failure(kind)) for kind, _ in cases]
+    assert before == behind == [expected(classify_region_error(kind)) for kind, _ in cases]
 
 
 def test_texts_of_a_store(program: Path) -> None:
     texts = [form for text in TEXTS for form in (text, text.upper(), text.lower(), f"a: {text} (b)", text[1:])]
     found = natively(program, [("store", text.encode()) for text in texts])
-    assert found == [expected(store_failure(text)) for text in texts]
+    assert found == [expected(classify_store_error(text)) for text in texts]
     assert {name for name, _ in found} >= {"key_too_large", "invalid_cf", "ttl_not_enabled", "store_error"}
 
 
@@ -130,4 +136,4 @@ def test_texts_of_a_store(program: Path) -> None:
 )
 def test_texts_made_of_such_texts(program: Path, parts: list[str]) -> None:
     text = "".join(parts)
-    assert natively(program, [("store", text.encode())]) == [expected(store_failure(text))]
+    assert natively(program, [("store", text.encode())]) == [expected(classify_store_error(text))]

@@ -64,7 +64,7 @@ def run_engine(
     locks = None if resolver is None else LockRequestDispatcher(engine, resolver, 5.0)
     recorder = Recorder(KINDS, 4, response=False)
     if connects_first:
-        lookups.load(b"usertable:", b"usertable;")
+        lookups.preload_regions(b"usertable:", b"usertable;")
         engine.connect(time.monotonic_ns() + 20_000_000_000)
     engine.start(time.monotonic_ns())
     lookups.start()

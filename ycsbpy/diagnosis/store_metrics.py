@@ -121,7 +121,7 @@ def _trie_regex(names: Iterable[str]) -> str:
     return f"(?:{'|'.join(first + (_trie_regex(rest) if any(rest) else '') for first, rest in rests.items())})"
 
 
-_METRIC_LINE = re.compile(rf"\n({_trie_regex(_METRIC_NAMES)})(\{{.*\}})? (?!0\n)(\S+)".encode())
+_METRIC_LINE_PATTERN = re.compile(rf"\n({_trie_regex(_METRIC_NAMES)})(\{{.*\}})? (?!0\n)(\S+)".encode())
 _LABEL = re.compile(r'(\w+)="([^"]*)"')
 _MAX_LINE_BYTES = 1 << 16
 
@@ -132,10 +132,10 @@ def parse_metrics(chunks: Iterable[bytes]) -> dict[str, float]:
     for chunk in chunks:
         text = rest + chunk
         end = max(0, text.rfind(b"\n"))
-        lines += _METRIC_LINE.findall(text, 0, end)
+        lines += _METRIC_LINE_PATTERN.findall(text, 0, end)
         rest = text[end : end + _MAX_LINE_BYTES]
     metrics: dict[str, float] = defaultdict(float)
-    for metric, labels, number in (*lines, *_METRIC_LINE.findall(rest)):
+    for metric, labels, number in (*lines, *_METRIC_LINE_PATTERN.findall(rest)):
         try:
             name = _metric_name(_METRIC_NAMES[metric.decode()], dict(_LABEL.findall(labels.decode())))
             value = float(number)

@@ -43,7 +43,7 @@ class EngineRequirements:
     """The features that a phase needs from the engine. ``operations`` are names such as ``READ``, also for batches."""
 
     operations: frozenset[str]
-    batch: int = 1
+    batch_size: int = 1
     is_strict: bool = False
 
 

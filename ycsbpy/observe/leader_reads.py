@@ -108,7 +108,7 @@ class _RegionReader:
             time.sleep(RETRY_PAUSE_S)
             snapshot = fetch_snapshot()
 
-    def read(self, snapshot: Snapshot, seconds: float) -> None:
+    def read(self, snapshot: Snapshot, timeout_s: float) -> None:
         """Read the Regions that have not been read yet, from all stores in parallel."""
         region_keys, api = self._group_by_leader(snapshot), self._api
         calls = [
@@ -120,14 +120,14 @@ class _RegionReader:
             # On Ctrl-C the channels close before the pool does, which ends the calls.
             addresses = [snapshot.stores[call.store_id].address for call in calls]
             channels = [stack.enter_context(open_channel(address, self._tls)) for address in addresses]
-            for _ in pool.map(lambda call, channel: call.run(channel, max(0.1, seconds), self._tls), calls, channels):
+            for _ in pool.map(lambda call, channel: call.run(channel, max(0.1, timeout_s), self._tls), calls, channels):
                 pass
         self.store_errors = {call.store_id: call.problem for call in calls if call.problem}
         for call in calls:
             if region_keys[call.store_id]:
                 self._record_outcomes(call.outcomes)
         if self._api != api and not self.store_errors:
-            self.read(snapshot, seconds)
+            self.read(snapshot, timeout_s)
 
     def _group_by_leader(self, snapshot: Snapshot) -> dict[int, list[tuple[RegionFacts, bytes]]]:
         """Group the unread Regions, each with a key to read, by leader. Every store with a voter gets an entry."""
@@ -183,15 +183,15 @@ class _StoreReads:
         self._probed = threading.Event()
         self._done = threading.Event()
 
-    def run(self, channel: grpc.Channel, seconds: float, tls: TlsFiles | None) -> None:
-        """Send the reads and collect the responses within ``seconds``."""
+    def run(self, channel: grpc.Channel, timeout_s: float, tls: TlsFiles | None) -> None:
+        """Send the reads and collect the responses within ``timeout_s``."""
         method: Any = channel.stream_stream(
             "/tikvpb.Tikv/BatchCommands",
             request_serializer=lambda message: message.SerializeToString(),
             response_deserializer=tikvpb.BatchCommandsResponse.FromString,
         )
         try:
-            for batch in method(self._messages(), timeout=seconds):
+            for batch in method(self._messages(), timeout=timeout_s):
                 for region_id, response in zip(batch.request_ids, batch.responses, strict=True):
                     self.outcomes[region_id] = _read_error(getattr(response, response.WhichOneof("cmd")))
                 if len(self.outcomes) == len(self._region_keys):
@@ -202,7 +202,7 @@ class _StoreReads:
                     self._probed.set()
             self.problem = "it closed the connection"
         except grpc.RpcError as error:
-            self.problem = describe_rpc_error(error, seconds, tls=tls is not None)
+            self.problem = describe_rpc_error(error, timeout_s, tls=tls is not None)
         finally:
             self._done.set()
             self._probed.set()

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 __all__ = ["drop_with_hooks"]
 
 _SESSION_SETTING_PATTERN = re.compile(r"set\b|use\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
-_BEGIN_OR_COMMIT = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
+_BEGIN_OR_COMMIT_PATTERN = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
 _DEPENDENCY_ERROR = "dependent_objects_still_exist"
 _MISSING_OBJECT_ERRORS = frozenset({
     "no_such_table", "undefined_object", "undefined_function", "invalid_schema_name",  # PostgreSQL
@@ -75,7 +75,7 @@ class _BeforeDropDb(Db):
         for statement in statements:
             if _SESSION_SETTING_PATTERN.match(statement):
                 settings.append(statement)
-            elif not _BEGIN_OR_COMMIT.match(statement):
+            elif not _BEGIN_OR_COMMIT_PATTERN.match(statement):
                 await self._send_statement(";\n".join([*settings, statement]), ())
         return Rows()
 

@@ -236,11 +236,11 @@ class Heartbeat:
     def _is_overdue(self) -> bool:
         return time.monotonic() > self._renewed_s + HEARTBEAT_TIMEOUT_S / 2
 
-    async def poll(self, seconds: float) -> bool:
+    async def poll(self, timeout_s: float) -> bool:
         """Read the metadata, and stop the command if its table is lost. Return whether the read succeeded."""
         expected = set(self._table.known_entries)
         try:
-            async with asyncio.timeout(seconds):
+            async with asyncio.timeout(timeout_s):
                 await self._table.refresh()
                 if self._is_rolled_back():  # the response may have come from a replica
                     await asyncio.sleep(HEARTBEAT_INTERVAL_S)

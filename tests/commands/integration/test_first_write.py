@@ -9,7 +9,7 @@ from ycsbpy.cli.app import app
 from ycsbpy.config import TikvSettings
 from ycsbpy.databases.tikv import driver as tikv_driver
 from ycsbpy.databases.tikv import python_driver as tikv_python
-from ycsbpy.databases.tikv.errors import store_failure
+from ycsbpy.databases.tikv.errors import classify_store_error
 from ycsbpy.databases.tikv.storage_api import check_api_version
 from ycsbpy.errors import ClusterError, PropertyError, UsageError
 from ycsbpy.jobs.connection import connect_driver
@@ -51,7 +51,7 @@ def command(pd, line):
 )
 def test_the_property_for_the_api_of_the_stores_is_named(answer, properties, advice):
     with pytest.raises(PropertyError, match=advice):
-        check_api_version(store_failure(answer), TikvSettings.from_config(ycsbpy.make_config(properties)))
+        check_api_version(classify_store_error(answer), TikvSettings.from_config(ycsbpy.make_config(properties)))
 
 
 @pytest.mark.parametrize("dead", [[1], [1, 2]])

@@ -155,7 +155,7 @@ def test_the_other_signs_and_a_new_cluster():
     ],
 )
 def test_only_bounds_that_a_dropped_table_can_leave_are_no_sign(key, is_sign):
-    assert signs._proves_txn_data(memcomparable(key)) == is_sign
+    assert signs._boundary_implies_txn_data(memcomparable(key)) == is_sign
 
 
 def test_the_schema_of_tidb_is_neither_written_nor_dropped():

@@ -27,7 +27,7 @@ def pd(tikv_clusters):
 
 @pytest.fixture
 def table(pd, monkeypatch):
-    monkeypatch.setattr(pd_directory, "_PAGE_REGIONS", 4)
+    monkeypatch.setattr(pd_directory, "_REGIONS_PER_PAGE", 4)
     properties = {"tikv.pd": pd, "tikv.type": "txn", "recordcount": 90, "fieldcount": 1, "threadcount": 8}
     yield properties
     monkeypatch.undo()

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
+from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME, CallRunner
 from ycsbpy.databases.common.connections import Connector, Pool, SharedConnection
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.drivers.connection_log import ConnectionLog, use_connection_log
@@ -61,7 +61,10 @@ def test_calls_queue_in_their_order():
             order.append(number)
             return await answer(connection)
 
-        assert await asyncio.gather(*(calls.run(pool, READS, work, number) for number in range(20))) == [OK] * 20
+        assert (
+            await asyncio.gather(*(calls.run(pool, LOST_READ_OUTCOME, work, number) for number in range(20)))
+            == [OK] * 20
+        )
         assert (order, len(pool.connector.made)) == (list(range(20)), 2)
 
     asyncio.run(main())
@@ -71,13 +74,13 @@ def test_calls_queue_in_their_order():
 @pytest.mark.parametrize(
     ("work", "if_lost", "outcome", "error", "connections"),
     [
-        ((hang,), READS, Outcome.FAILED, "timeout", 2),
-        ((hang,), WRITES, Outcome.UNKNOWN, "timeout", 2),
-        ((fail, OSError()), READS, Outcome.FAILED, "connection_lost", 2),
-        ((fail, OSError()), WRITES, Outcome.UNKNOWN, "connection_lost", 2),
-        ((fail, KeyError("FAILED")), WRITES, Outcome.FAILED, "refused", 1),
-        ((fail, KeyError("UNKNOWN")), WRITES, Outcome.UNKNOWN, "refused", 1),
-        ((fail, KeyError("UNKNOWN")), READS, Outcome.FAILED, "refused", 1),
+        ((hang,), LOST_READ_OUTCOME, Outcome.FAILED, "timeout", 2),
+        ((hang,), LOST_WRITE_OUTCOME, Outcome.UNKNOWN, "timeout", 2),
+        ((fail, OSError()), LOST_READ_OUTCOME, Outcome.FAILED, "connection_lost", 2),
+        ((fail, OSError()), LOST_WRITE_OUTCOME, Outcome.UNKNOWN, "connection_lost", 2),
+        ((fail, KeyError("FAILED")), LOST_WRITE_OUTCOME, Outcome.FAILED, "refused", 1),
+        ((fail, KeyError("UNKNOWN")), LOST_WRITE_OUTCOME, Outcome.UNKNOWN, "refused", 1),
+        ((fail, KeyError("UNKNOWN")), LOST_READ_OUTCOME, Outcome.FAILED, "refused", 1),
     ],
 )
 def test_what_a_failure_means(kind, work, if_lost, outcome, error, connections):
@@ -86,8 +89,8 @@ def test_what_a_failure_means(kind, work, if_lost, outcome, error, connections):
         await pool.open()
         result = await calls.run(pool, if_lost, *work)
         assert (result.outcome, result.error, asyncio.current_task().cancelling()) == (outcome, error, 0)
-        calls.seconds = 60
-        assert await calls.run(pool, READS, answer) == OK
+        calls.timeout_s = 60
+        assert await calls.run(pool, LOST_READ_OUTCOME, answer) == OK
         assert len(pool.connector.made) == connections
 
     asyncio.run(main())
@@ -99,10 +102,10 @@ def test_a_write_that_found_no_server_has_failed_and_a_later_one_waits_for_it(ki
         pool = kind(Objects())
         await pool.open()
         pool.connector.made[0].open, pool.connector.room = False, 0
-        result = await CallRunner(0.2, refusal).run(pool, WRITES, answer)
+        result = await CallRunner(0.2, refusal).run(pool, LOST_WRITE_OUTCOME, answer)
         assert (result.outcome, result.error) == (Outcome.FAILED, "no_connection")
         asyncio.get_running_loop().call_later(0.02, setattr, pool.connector, "room", 1)
-        assert await CallRunner(60, refusal).run(pool, WRITES, answer) == OK
+        assert await CallRunner(60, refusal).run(pool, LOST_WRITE_OUTCOME, answer) == OK
 
     asyncio.run(main())
 
@@ -111,14 +114,14 @@ def test_cancelled_calls_stay_cancelled_and_leave_their_places():
     async def main():
         calls, pool = CallRunner(60, refusal), Pool(Objects(), 1)
         await pool.open()
-        tasks = [asyncio.create_task(calls.run(pool, WRITES, hang)) for _ in range(3)]
+        tasks = [asyncio.create_task(calls.run(pool, LOST_WRITE_OUTCOME, hang)) for _ in range(3)]
         await asyncio.sleep(0)
         for task in tasks:
             task.cancel()
             await asyncio.sleep(0)
         await asyncio.wait(tasks)
         assert all(task.cancelled() for task in tasks)
-        assert await calls.run(pool, READS, answer) == OK
+        assert await calls.run(pool, LOST_READ_OUTCOME, answer) == OK
         assert sum(one.open for one in pool.connector.made) == 1
 
     asyncio.run(main())
@@ -147,7 +150,7 @@ def test_lost_connections_are_reported_if_the_others_are_enough(lost, is_left_ou
         for number, connection in enumerate(pool.connector.made):
             connection.number, connection.open = number, not (is_idle and number in lost)
         for _ in range(8):
-            await calls.run(pool, READS, work)
+            await calls.run(pool, LOST_READ_OUTCOME, work)
 
     problems = reported(main())
     servers = ", ".join(sorted({f"server {number % 2}" for number in lost}))
@@ -162,11 +165,11 @@ def test_a_connection_that_we_give_up_is_not_lost(kind, asks):
     async def main():
         calls, pool = CallRunner(60, refusal), kind(Objects())
         await pool.open()
-        task = asyncio.create_task(calls.run_admin(pool, hang) if asks else calls.run(pool, READS, hang))
+        task = asyncio.create_task(calls.run_admin(pool, hang) if asks else calls.run(pool, LOST_READ_OUTCOME, hang))
         await asyncio.sleep(0)
         task.cancel()
         await asyncio.wait([task])
-        assert await calls.run(pool, READS, answer) == OK
+        assert await calls.run(pool, LOST_READ_OUTCOME, answer) == OK
         assert len(pool.connector.made) == 2
         pool.close()
 
@@ -201,7 +204,7 @@ def test_a_server_that_stays_read_only_gets_no_storm_of_connections(kind):
         calls, pool, for_notes = CallRunner(60, refusal), kind(connector), kind(connector)
         await for_notes.open()
         for _ in range(100):
-            assert (await calls.run(pool, WRITES, fail, KeyError("FAILED"))).outcome is Outcome.FAILED
+            assert (await calls.run(pool, LOST_WRITE_OUTCOME, fail, KeyError("FAILED"))).outcome is Outcome.FAILED
         assert await calls.run_admin(for_notes, answer) == OK
         assert [one.open for one in connector.made] == [False, False, True, True]
 
@@ -226,8 +229,8 @@ def test_a_call_without_a_connection_is_told_about_its_own_server():
     async def main():
         calls, dead, busy = CallRunner(0.05, refusal), Pool(Objects()), Pool(Objects(), 0)
         dead.connector.room = 0
-        await calls.run(dead, READS, answer)
-        assert (await calls.run(busy, READS, answer)).detail.startswith("no connection within")
+        await calls.run(dead, LOST_READ_OUTCOME, answer)
+        assert (await calls.run(busy, LOST_READ_OUTCOME, answer)).detail.startswith("no connection within")
 
     asyncio.run(main())
 
@@ -254,7 +257,7 @@ def test_the_limit_holds_if_a_library_swallows_the_cancellation(room):
     async def main():
         pool = Pool(Swallowing())
         pool.connector.room = room
-        result = await CallRunner(0.02, refusal).run(pool, WRITES, hang)
+        result = await CallRunner(0.02, refusal).run(pool, LOST_WRITE_OUTCOME, hang)
         assert (result.outcome, result.error) == (Outcome.FAILED, "no_connection")
 
     asyncio.run(main())

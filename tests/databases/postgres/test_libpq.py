@@ -81,7 +81,7 @@ def test_a_property_wins_over_a_service_and_that_over_a_variable(configure, tmp_
     assert place_of(config) == "cy@c:1,d:2/x"
     assert (config.text("pg.options"), config.origin("pg.options")) == ("-c a=b", f"{file}:9")
     assert config.non_default()["pg.application_name"] == "app"
-    assert "options" not in settings_of(configure("postgres://?service=a&options=")).startup
+    assert "options" not in settings_of(configure("postgres://?service=a&options=")).startup_parameters
     with pytest.raises(UsageError, match=r"services:11: pg\.service: write OPTION=VALUE"):
         configure("pg pg.service=c")
 
@@ -98,7 +98,7 @@ def test_a_property_wins_over_a_service_and_that_over_a_variable(configure, tmp_
 )
 def test_when_tls_is_used(configure, options, order, checks_name):
     settings = settings_of(configure(f"postgres://db?{options}"))
-    assert (settings.tls_order, settings.login.tls.check_hostname) == (order, checks_name)
+    assert (settings.use_tls_per_attempt, settings.login.tls.check_hostname) == (order, checks_name)
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from ycsbpy.errors import UsageError
 
 def read(script, syntax, unusual_quotes=""):
     reader = ScriptAnalyzer(syntax, SessionState("home", ("public",), unusual_quotes), {})
-    return [reader.read(step) for step in split_script(script, syntax) or [ScriptStatement(script, 1)]]
+    return [reader.analyze(step) for step in split_script(script, syntax) or [ScriptStatement(script, 1)]]
 
 
 def actions(script, syntax):

@@ -12,7 +12,7 @@ BUILDING = "index already exist by_k; a background job is trying to add the same
 
 
 def test_a_retry_waits_for_the_earlier_job(monkeypatch):
-    monkeypatch.setattr(script_session, "_POLL_S", 1e-6)
+    monkeypatch.setattr(script_session, "_INDEX_BUILD_POLL_S", 1e-6)
     responses = iter([BUILDING, BUILDING, "Duplicate key name 'by_k'"])
 
     async def send():

@@ -7,7 +7,7 @@ from unittest import mock
 import pytest
 
 from ycsbpy.config import load_config
-from ycsbpy.databases.mysql.table_design import parse_table_design
+from ycsbpy.databases.mysql.table_design import parse_table_features
 from ycsbpy.databases.sql.layout import TableLayout, TableName
 from ycsbpy.databases.sql.statements.parsing import MYSQL, StatementEffect, parse
 from ycsbpy.databases.tidb import pre_split
@@ -117,8 +117,8 @@ def test_a_check_may_inspect_a_table(text, reads):
 
 def design(kind, options=""):
     definition = TABLE.format(kind, options)
-    return KeyClustering(wants_clustered=True, was_set=False).applied_to(
-        parse_table_design(definition, "InnoDB"), definition
+    return KeyClustering(wants_clustered=True, is_set_by_user=False).add_to_table_features(
+        parse_table_features(definition, "InnoDB"), definition
     )
 
 
@@ -134,7 +134,7 @@ def design(kind, options=""):
     ],
 )
 def test_a_kind_of_key_that_the_table_lacks_is_named(wants_clustered, server_clusters, kind, warns):
-    choice = KeyClustering(wants_clustered, was_set=True, is_clustered_by_default=server_clusters)
+    choice = KeyClustering(wants_clustered, is_set_by_user=True, is_clustered_by_default=server_clusters)
     assert bool(choice.mismatch_warning(kind and design(kind))) == warns
 
 
@@ -147,4 +147,4 @@ def test_a_kind_of_key_that_the_table_lacks_is_named(wants_clustered, server_clu
     ],
 )
 def test_each_part_of_a_table_is_split(kind, options, splits):
-    assert pre_split._split_clauses(TableLayout(TableName("t"), design=design(kind, options)), [b"a"], 100) == splits
+    assert pre_split._split_clauses(TableLayout(TableName("t"), features=design(kind, options)), [b"a"], 100) == splits

@@ -86,6 +86,6 @@ def test_a_region_replaces_the_cached_one_that_held_its_key_and_no_other() -> No
         for key, start, end in asked:  # the last Region is the result of a merge
             directory.region_now = RegionRoute(7, start, end, 1, 1, PEERS, 11, {1: "host:1"})
             await calls._fetch_region(key)
-        assert calls._starts == [b"", b"b", b"m"] == sorted(calls._regions)
+        assert calls._region_start_keys == [b"", b"b", b"m"] == sorted(calls._regions)
 
     asyncio.run(test())

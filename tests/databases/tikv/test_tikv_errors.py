@@ -11,12 +11,12 @@ from ycsbpy.databases.tikv.errors import (
     REGION_ERRORS,
     ApplyGuarantee,
     Failure,
-    failure_by_status,
-    key_failure,
-    region_failure,
+    classify_grpc_status,
+    classify_key_error,
+    classify_region_error,
+    classify_store_error,
     result_from_failures,
     snake_case,
-    store_failure,
 )
 from ycsbpy.ops import Outcome
 from ycsbpy.proto import errorpb_pb2, kvrpcpb_pb2
@@ -96,12 +96,12 @@ def test_errors_that_also_answer_proposed_writes_prove_nothing() -> None:
     """Pending proposals get these errors when the leader changes or a peer is removed. The next leader may
     commit them."""
     for kind in ("stale_command", "region_not_found", "undetermined_result", "", "unheard_of"):
-        assert region_failure(kind).guarantee is NOTHING
-    assert region_failure("region_not_found", "region 7 not found").guarantee is NOTHING
+        assert classify_region_error(kind).guarantee is NOTHING
+    assert classify_region_error("region_not_found", "region 7 not found").guarantee is NOTHING
 
 
 def test_a_request_that_still_waited_when_the_peer_was_removed_was_never_proposed() -> None:
-    assert region_failure("region_not_found", "region is not found").guarantee is DEAD
+    assert classify_region_error("region_not_found", "region is not found").guarantee is DEAD
 
 
 @pytest.mark.parametrize(
@@ -113,7 +113,7 @@ def test_a_request_that_still_waited_when_the_peer_was_removed_was_never_propose
     ],
 )
 def test_errors_of_transactions(abort: str, name: str, proof: ApplyGuarantee) -> None:
-    failure = key_failure(kvrpcpb_pb2.KeyError(abort=abort))
+    failure = classify_key_error(kvrpcpb_pb2.KeyError(abort=abort))
     assert (failure.name, failure.guarantee) == (name, proof)
 
 
@@ -157,7 +157,7 @@ def test_a_read_is_never_unknown() -> None:
     ],
 )
 def test_statuses(status: str, message: str, name: str, proof: ApplyGuarantee) -> None:
-    failure = failure_by_status(status, message)
+    failure = classify_grpc_status(status, message)
     assert (failure.name, failure.guarantee) == (name, proof)
 
 
@@ -172,7 +172,7 @@ def test_statuses(status: str, message: str, name: str, proof: ApplyGuarantee) -
     ],
 )
 def test_errors_of_stores(text: str, name: str, proof: ApplyGuarantee) -> None:
-    assert store_failure(text) == Failure(name, proof, text)
+    assert classify_store_error(text) == Failure(name, proof, text)
 
 
 @pytest.mark.parametrize(

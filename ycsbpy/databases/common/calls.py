@@ -29,12 +29,12 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.common.connections import ConnectionSource
 
-__all__ = ["READS", "WRITES", "CallRunner", "take_connection"]
+__all__ = ["LOST_READ_OUTCOME", "LOST_WRITE_OUTCOME", "CallRunner", "take_connection"]
 
 C = TypeVar("C")
 T = TypeVar("T")
 
-READS, WRITES = Outcome.FAILED, Outcome.UNKNOWN
+LOST_READ_OUTCOME, LOST_WRITE_OUTCOME = Outcome.FAILED, Outcome.UNKNOWN
 """The outcome of a read and of a write whose response is lost."""
 
 _INITIAL_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
@@ -70,7 +70,7 @@ class CallRunner:
     """
 
     def __init__(self, seconds: float, classify_error: Callable[[Exception], Result | None]) -> None:
-        self.seconds = seconds
+        self.timeout_s = seconds
         self._classify_error = classify_error
         self._start_times: dict[asyncio.Task[Any], float] = {}
         self._timer: asyncio.TimerHandle | None = None
@@ -85,14 +85,14 @@ class CallRunner:
     ) -> T | Result:
         """Run one database call, ``work(connection, *arguments)``, with the timeout.
 
-        Return the call's value, or a ``Result`` if the call fails. ``outcome_if_lost`` is ``READS`` or ``WRITES``.
+        Return the call's value, or a ``Result`` if the call fails. ``outcome_if_lost`` is ``LOST_READ_OUTCOME`` or ``LOST_WRITE_OUTCOME``.
         ``work`` must not call ``run``.
         """
         task = asyncio.current_task()
         assert task is not None
         self._start_times[task] = monotonic()
         if self._timer is None:
-            self._timer = task.get_loop().call_later(self.seconds, self._expire)
+            self._timer = task.get_loop().call_later(self.timeout_s, self._cancel_expired_calls)
         connection = connections.take_idle()
         try:
             if connection is None:
@@ -129,9 +129,9 @@ class CallRunner:
         own errors. After a rejection such as "read only", the call is retried once on a new connection.
         """
         try:
-            return await self._run_admin_once(connections, work, arguments, seconds or self.seconds)
+            return await self._run_admin_once(connections, work, arguments, seconds or self.timeout_s)
         except _WrongServerError:
-            return await self._run_admin_once(connections, work, arguments, seconds or self.seconds)
+            return await self._run_admin_once(connections, work, arguments, seconds or self.timeout_s)
 
     async def _run_admin_once(
         self,
@@ -216,17 +216,17 @@ class CallRunner:
 
     def _timeout_result(self, connections: ConnectionSource[C], outcome_if_lost: Outcome, *, was_sent: bool) -> Result:
         if was_sent:
-            return Result(outcome_if_lost, error="timeout", detail=f"no response within {self.seconds:g} s")
-        detail = self._connect_errors.get(connections) or f"no connection within {self.seconds:g} s"
+            return Result(outcome_if_lost, error="timeout", detail=f"no response within {self.timeout_s:g} s")
+        detail = self._connect_errors.get(connections) or f"no connection within {self.timeout_s:g} s"
         return Result(Outcome.FAILED, error="no_connection", detail=detail)
 
-    def _expire(self) -> None:
+    def _cancel_expired_calls(self) -> None:
         self._timer = None
         now = monotonic()
         for task, begun in list(self._start_times.items()):
-            left = begun + self.seconds - now
+            left = begun + self.timeout_s - now
             if left > 0:
-                self._timer = task.get_loop().call_later(max(left, 0.001), self._expire)
+                self._timer = task.get_loop().call_later(max(left, 0.001), self._cancel_expired_calls)
                 return
             del self._start_times[task]
             task.cancel()

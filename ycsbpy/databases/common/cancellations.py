@@ -25,7 +25,7 @@ __all__ = ["AbandonedCall", "CallCanceller", "CannotCancelError", "duplicate_soc
 
 _MAX_CONCURRENT_CANCELS = 8
 """The maximum number of concurrent cancel attempts per server."""
-_MAX_ATTEMPTS = 20
+_MAX_CANCEL_ATTEMPTS = 20
 """The number of cancel attempts after which a call is given up. Several are needed, because a load balancer sends some
 to the wrong server. Only attempts that reach a server count, and the count restarts whenever another abandoned call
 ends."""
@@ -47,7 +47,7 @@ class AbandonedCall(ABC):
     """Instructions for the user to find and kill the call manually."""
     server_label: str
     """The server's label, such as ``mysql at 127.0.0.1:3306``."""
-    why_running = "the server has not confirmed its end"
+    cancel_failure_reason = "the server has not confirmed its end"
 
     @abstractmethod
     async def cancel(self) -> bool:
@@ -73,7 +73,7 @@ class CallCanceller:
         self._pending: dict[AbandonedCall, asyncio.Task[None]] = {}
         self._backoff_timers: dict[AbandonedCall, asyncio.Timeout] = {}
         """The backoff timer of each call that is waiting for its next cancel attempt."""
-        self._ended = self._failed = 0
+        self._ended_count = self._failed_count = 0
         self._last_failed: AbandonedCall | None = None
         self._server_semaphores: defaultdict[str, asyncio.Semaphore] = defaultdict(
             lambda: asyncio.Semaphore(_MAX_CONCURRENT_CANCELS)
@@ -96,17 +96,17 @@ class CallCanceller:
                 if not ended:
                     break
         finally:
-            await self._give_up()
-        count, example, self._failed, self._last_failed = self._failed, self._last_failed, 0, None
+            await self._stop_pending_cancels()
+        count, example, self._failed_count, self._last_failed = self._failed_count, self._last_failed, 0, None
         if example is None:
             return None
         what = (
             f"{format_count(count, 'call')} that ycsbpy has given up may still run, "
             f"or hold locks, on {example.server_label}"
         )
-        return make_problem(ProblemKind.NOT_CANCELLED, f"{what}: {example.why_running}; {example.advice}")
+        return make_problem(ProblemKind.NOT_CANCELLED, f"{what}: {example.cancel_failure_reason}; {example.advice}")
 
-    async def _give_up(self) -> None:
+    async def _stop_pending_cancels(self) -> None:
         pending, self._pending = self._pending, {}
         for call, task in pending.items():
             task.cancel()
@@ -118,7 +118,7 @@ class CallCanceller:
                 call.close()
 
     def _record_failure(self, call: AbandonedCall) -> None:
-        self._failed += 1
+        self._failed_count += 1
         self._last_failed = call
 
     async def _run_cancellation(self, call: AbandonedCall) -> None:
@@ -128,11 +128,11 @@ class CallCanceller:
             except ConnectionRefusedError:
                 has_ended = True
             except CannotCancelError as error:
-                has_ended, call.why_running = False, str(error)
+                has_ended, call.cancel_failure_reason = False, str(error)
         if self._pending.pop(call, None) is None:
             return
         if has_ended:
-            self._ended += 1
+            self._ended_count += 1
             self._retry_oldest_soon()
         else:
             self._record_failure(call)
@@ -151,13 +151,13 @@ class CallCanceller:
 
     async def _cancel_repeatedly(self, call: AbandonedCall) -> bool:
         attempts, seconds = 0, _INITIAL_BACKOFF_S
-        while attempts < _MAX_ATTEMPTS:
-            ended_before = self._ended
+        while attempts < _MAX_CANCEL_ATTEMPTS:
+            ended_before = self._ended_count
             # Without jitter, a round-robin balancer would send each retry to the same wrong server.
             pause_s = seconds * random.uniform(0.5, 1.5)  # noqa: S311  not for secrets
             if await self._cancel_when_reachable(call) or await self._ends_within(call, pause_s):
                 return True
-            attempts = attempts + 1 if self._ended == ended_before else 0
+            attempts = attempts + 1 if self._ended_count == ended_before else 0
             is_next = attempts == 0 and call in itertools.islice(self._pending, _MAX_CONCURRENT_CANCELS)
             seconds = _INITIAL_BACKOFF_S if is_next else min(2 * seconds, _MAX_BACKOFF_S)
         return False
@@ -177,7 +177,7 @@ class CallCanceller:
 
         A failed attempt holds its semaphore slot during the backoff, which limits the load on a full or frozen server.
         """
-        call.why_running = "it does not respond"
+        call.cancel_failure_reason = "it does not respond"
         while call in self._pending:  # a library can swallow the cancellation of this task
             async with self._server_semaphores[call.server_label]:
                 try:
@@ -186,10 +186,10 @@ class CallCanceller:
                 except (CannotCancelError, ConnectionRefusedError):
                     raise
                 except Exception as error:  # noqa: BLE001  each library has its own
-                    call.why_running = " ".join(str(error).split()) or "it does not respond"
+                    call.cancel_failure_reason = " ".join(str(error).split()) or "it does not respond"
                     await asyncio.sleep(_MAX_BACKOFF_S)
                 else:
-                    call.why_running = AbandonedCall.why_running
+                    call.cancel_failure_reason = AbandonedCall.cancel_failure_reason
                     return has_ended
         raise asyncio.CancelledError
 

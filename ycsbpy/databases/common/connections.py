@@ -33,7 +33,7 @@ class Connector(ABC, Generic[C]):
     address: str
     server_label: str
     """The server's label in messages, such as ``mysql at 127.0.0.1:3306``."""
-    seconds: float = 10.0
+    connect_timeout_s: float = 10.0
     """The timeout of ``connect``."""
     reconnects = ReconnectTracker()
     """Tracks reconnects after a failover. Each database sets an instance that recognises its errors such as "read
@@ -64,7 +64,7 @@ class Connector(ABC, Generic[C]):
         """Return the label of this connection's server. The connector's own label may list several servers."""
         return self.server_label
 
-    def lost_server(self, connection: C) -> str:
+    def lost_server_label(self, connection: C) -> str:
         """Return the server to report if this connection is lost. Override this if the library selects servers
         itself."""
         return self.server_label_of(connection)
@@ -76,14 +76,14 @@ class Connector(ABC, Generic[C]):
     async def connect_with_timeout(self) -> C:
         """Call ``connect`` with a timeout. Raises ``ClusterError`` on any failure."""
         try:
-            async with asyncio.timeout(self.seconds):
+            async with asyncio.timeout(self.connect_timeout_s):
                 return await self.connect()
         except NeedsPythonError as error:  # only scenarios connect through the engine here
             reason = f"a scenario needs the native engine, but {error}" + (f"; {error.remedy}" if error.remedy else "")
             raise ClusterError(f"cannot connect to {self.server_label}: {reason}") from error
         except TimeoutError:
             raise ClusterError(
-                f"cannot connect to {self.server_label}: no response within {self.seconds:g} s"
+                f"cannot connect to {self.server_label}: no response within {self.connect_timeout_s:g} s"
             ) from None
         except ClusterError:
             raise
@@ -144,7 +144,7 @@ class Pool(ConnectionSource[C]):
         super().__init__(connector)
         self.size = size
         self._idle: deque[C] = deque()
-        self._all: dict[int, C] = {}
+        self._connections: dict[int, C] = {}
         self._round_at_connect: dict[int, int] = {}
         """The number of failover reconnect rounds that had started when each connection was opened, by connection
         id."""
@@ -157,7 +157,7 @@ class Pool(ConnectionSource[C]):
         so later calls cannot overtake it."""
 
     def __len__(self) -> int:
-        return len(self._all)
+        return len(self._connections)
 
     async def fill(self, count: int) -> None:
         """Grow the pool to ``count`` open connections, so that no operation waits for a login.
@@ -168,7 +168,7 @@ class Pool(ConnectionSource[C]):
         self.size = max(size, count)
         while (missing := count - len(self) - self._connecting) > 0:
             some = min(missing, max_logins())
-            errors = await asyncio.gather(*(self._add() for _ in range(some)), return_exceptions=True)
+            errors = await asyncio.gather(*(self._add_connection() for _ in range(some)), return_exceptions=True)
             if error := next(filter(None, errors), None):
                 reason = str(error)
                 if len(self):  # otherwise the number of clients is not the cause
@@ -178,14 +178,14 @@ class Pool(ConnectionSource[C]):
                     self.discard(self._idle.pop(), is_lost=False)
                 raise ClusterError(reason) from error
 
-    async def _add(self) -> None:
+    async def _add_connection(self) -> None:
         self._connecting += 1
         self.give_back(await self._connect())
 
     def take_idle(self) -> C | None:
         while self._idle:
             connection = self._idle.popleft()
-            if self.connector.reconnects.rounds and self._is_outdated(connection):
+            if self.connector.reconnects.rounds and self._needs_reconnect(connection):
                 self.retire(connection)
             elif self.connector.is_open(connection):
                 return connection
@@ -193,7 +193,7 @@ class Pool(ConnectionSource[C]):
                 self.discard(connection)
         return None
 
-    def _is_outdated(self, connection: C) -> bool:
+    def _needs_reconnect(self, connection: C) -> bool:
         connector = self.connector
         return connector.reconnects.is_outdated(
             connector.server_label_of(connection), self._round_at_connect.get(id(connection), 0)
@@ -202,13 +202,13 @@ class Pool(ConnectionSource[C]):
     async def take(self) -> C:
         if (connection := self.take_idle()) is not None:
             return connection
-        if len(self._all) + self._connecting < self.size:
+        if len(self._connections) + self._connecting < self.size:
             self._connecting += 1
-        elif (connection := await self._wait()) is not None:
+        elif (connection := await self._wait_for_connection()) is not None:
             return connection
         return await self._connect()
 
-    async def _wait(self) -> C | None:
+    async def _wait_for_connection(self) -> C | None:
         waiter: asyncio.Future[C | None] = asyncio.get_running_loop().create_future()
         self._waiting.append(waiter)
         try:
@@ -233,21 +233,21 @@ class Pool(ConnectionSource[C]):
             self._offer_free_slot()
             raise
         self._connecting -= 1
-        self._all[id(connection)] = connection
+        self._connections[id(connection)] = connection
         self._round_at_connect[id(connection)] = rounds_before
         if self._unreplaced_losses:
             connection_log().record_connect(self._unreplaced_losses.pop())
         return connection
 
     def give_back(self, connection: C) -> None:
-        if self.connector.reconnects.rounds and self._is_outdated(connection):
+        if self.connector.reconnects.rounds and self._needs_reconnect(connection):
             self.retire(connection)
-        elif not (self._waiting and self._hand_over(connection)):
+        elif not (self._waiting and self._pass_to_waiter(connection)):
             self._idle.append(connection)
 
     def discard(self, connection: C, *, is_lost: bool = True) -> None:
         self.connector.abort(connection)
-        if self._all.pop(id(connection), None) is not None:
+        if self._connections.pop(id(connection), None) is not None:
             del self._round_at_connect[id(connection)]
             if is_lost:
                 self._log_loss(connection)
@@ -256,18 +256,20 @@ class Pool(ConnectionSource[C]):
     def _log_loss(self, connection: C) -> None:
         """Log a lost connection, and report its server if no connection to it remains. At a low rate, no later call
         might try that server."""
-        log, lost_server = connection_log(), self.connector.lost_server(connection)
+        log, lost_server = connection_log(), self.connector.lost_server_label(connection)
         log.record_loss(lost_server)
         self._unreplaced_losses.append(lost_server)
         server = self.connector.server_label_of(connection)
-        if self._all and all(self.connector.server_label_of(other) != server for other in self._all.values()):
+        if self._connections and all(
+            self.connector.server_label_of(other) != server for other in self._connections.values()
+        ):
             log.record_excluded_server(server, "its last connection broke or timed out")
 
     def _offer_free_slot(self) -> None:
-        if self._hand_over(None):
+        if self._pass_to_waiter(None):
             self._connecting += 1
 
-    def _hand_over(self, connection: C | None) -> bool:
+    def _pass_to_waiter(self, connection: C | None) -> bool:
         while self._waiting:
             waiter = self._waiting.popleft()
             if not waiter.done():
@@ -277,7 +279,7 @@ class Pool(ConnectionSource[C]):
 
     def close(self) -> None:
         self._idle.clear()
-        for connection in list(self._all.values()):
+        for connection in list(self._connections.values()):
             self.discard(connection, is_lost=False)
 
 

@@ -32,7 +32,7 @@ _MIN_BACKOFF_S, _MAX_BACKOFF_S = 0.01, 0.5
 class _LoginProvider(Protocol):
     """The part of ``ServerAdapter`` that ``EngineConnections`` uses."""
 
-    renewals: ReconnectTracker
+    reconnects: ReconnectTracker
     ready_timeout_s: float
 
     @property
@@ -50,14 +50,14 @@ class _ConnectionSlot:
 
     slot_id: int
     pool: int
-    number: int
+    index_in_pool: int
     thread: int
     is_open: bool = False
     server: str = ""
     """The server of the slot's latest connection."""
-    rounds_before: int = 0
+    round_at_connect: int = 0
     """The number of failover reconnect rounds that had started when the latest connection was opened."""
-    is_outdated: bool = False
+    is_being_replaced: bool = False
     """Whether the connection is being replaced on purpose, and so must not be reported as lost."""
     cancel_call: Callable[[socket.socket | None], None] | None = None
     """The callback that cancels the latest connection's running call on the server."""
@@ -98,7 +98,7 @@ class EngineConnections(NativeEngine):
 
     def cancel(self) -> None:
         with suppress(RuntimeError):  # the loop is closed
-            self._loop.call_soon_threadsafe(self._cancel)
+            self._loop.call_soon_threadsafe(self._stop_connecting)
 
     def close(self) -> None:
         asyncio.run_coroutine_threadsafe(self._close(), self._loop).result()
@@ -106,17 +106,17 @@ class EngineConnections(NativeEngine):
     def outdated_slot_ids(self, slot_id: int, message: str) -> list[int]:
         """Return the ids of the connections that an engine thread must reopen after a failover error, such as "read
         only", on connection ``slot_id``."""
-        failed_slot, renewals = self._slots[slot_id], self._server.renewals
-        if renewals.begin_round(failed_slot.server):
+        failed_slot, reconnects = self._slots[slot_id], self._server.reconnects
+        if reconnects.begin_round(failed_slot.server):
             self._loop.call_soon_threadsafe(self._log.record_reconnect_round, failed_slot.server, message)
         slot_ids = []
         for slot in self._slots:
             if (
                 slot.thread == failed_slot.thread
                 and slot.is_open
-                and renewals.is_outdated(slot.server, slot.rounds_before)
+                and reconnects.is_outdated(slot.server, slot.round_at_connect)
             ):
-                slot.is_outdated = True
+                slot.is_being_replaced = True
                 slot_ids.append(slot.slot_id)
         return slot_ids
 
@@ -172,25 +172,29 @@ class EngineConnections(NativeEngine):
 
     async def _connect_slot(self, slot: _ConnectionSlot) -> None:
         with closing(Wire()) as wire, use_connection_log(self._log):
-            rounds_before = self._server.renewals.rounds
-            login = await self._server.log_in_with_timeout(wire, slot.pool, slot.number)
-            slot.server, slot.rounds_before, slot.is_outdated = self._server.server_label_of(wire), rounds_before, False
+            rounds_before = self._server.reconnects.rounds
+            login = await self._server.log_in_with_timeout(wire, slot.pool, slot.index_in_pool)
+            slot.server, slot.round_at_connect, slot.is_being_replaced = (
+                self._server.server_label_of(wire),
+                rounds_before,
+                False,
+            )
             slot.cancel_call = wire.cancel_call
             self.engine.add(slot.thread, slot.pool, slot.slot_id, wire.native, login)
         slot.is_open = True
 
     def _handle_lost_connections(self) -> None:
         slot_ids = self.engine.take_lost()
-        self._cancel_unanswered()
+        self._cancel_abandoned_calls()
         for slot_id in slot_ids:
             slot = self._slots[slot_id]
             slot.is_open = False
-            if not slot.is_outdated:
+            if not slot.is_being_replaced:
                 self._log.record_loss(slot.server)
             self._server.on_connection_lost(slot.pool)
             self._schedule_reconnect(slot)
 
-    def _cancel_unanswered(self) -> None:
+    def _cancel_abandoned_calls(self) -> None:
         for slot_id, fd in self.engine.take_unanswered():
             cancel_call = self._slots[slot_id].cancel_call
             assert cancel_call is not None
@@ -220,18 +224,18 @@ class EngineConnections(NativeEngine):
                     self._log.record_connect(server_before)
         slot.reconnect_task = None
 
-    def _tasks(self) -> list[asyncio.Task[None]]:
+    def _connect_tasks(self) -> list[asyncio.Task[None]]:
         return [task for task in (self._opening, *(slot.reconnect_task for slot in self._slots)) if task is not None]
 
-    def _cancel(self) -> None:
+    def _stop_connecting(self) -> None:
         self._is_cancelled = True
         self._loop.remove_reader(self.engine.lost_fd())
-        for task in self._tasks():
+        for task in self._connect_tasks():
             task.cancel()
 
     async def _close(self) -> None:
-        self._cancel()
-        self._cancel_unanswered()
-        if tasks := self._tasks():
+        self._stop_connecting()
+        self._cancel_abandoned_calls()
+        if tasks := self._connect_tasks():
             await asyncio.wait(tasks)
         self.engine.disconnect()

@@ -33,7 +33,7 @@ BAD_RECORD_RESULT = Result(
     Outcome.FAILED, error="bad_row", detail="the stored value is not a record in go-ycsb's layout"
 )
 
-_to_text = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
+_encode_json = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
 
 
 class FieldOrder:
@@ -44,7 +44,7 @@ class FieldOrder:
         self._blank = dict.fromkeys(names, b"")
         self._positions = {name: position for position, name in enumerate(names)}
 
-    def row(self, found: dict[str, bytes], wanted: Sequence[str] | None) -> Row:
+    def ordered_row(self, found: dict[str, bytes], wanted: Sequence[str] | None) -> Row:
         """Return the ``found`` fields in order, restricted to ``wanted`` unless that is ``None``."""
         if wanted is None and len(whole := self._blank | found) == len(found):
             return whole
@@ -52,9 +52,9 @@ class FieldOrder:
         names.sort(key=lambda name: self._positions.get(name, len(self._positions)))
         return {name: found[name] for name in names}
 
-    def result(self, found: dict[str, bytes] | None, wanted: Sequence[str] | None) -> Result:
+    def read_result(self, found: dict[str, bytes] | None, wanted: Sequence[str] | None) -> Result:
         """Build the result of a read. ``found`` is ``None`` if the stored value is not a valid record."""
-        return BAD_RECORD_RESULT if found is None else Result(Outcome.OK, self.row(found, wanted))
+        return BAD_RECORD_RESULT if found is None else Result(Outcome.OK, self.ordered_row(found, wanted))
 
 
 def encode_base64_values(values: Mapping[str, bytes]) -> dict[str, str]:
@@ -75,7 +75,7 @@ def needs_no_escapes(name: str) -> bool:
 
 def to_json(values: Mapping[str, bytes]) -> bytes:
     """Encode a record as a JSON object with base64 values."""
-    return _to_text(encode_base64_values(values)).encode()
+    return _encode_json(encode_base64_values(values)).encode()
 
 
 def from_json(data: bytes) -> dict[str, bytes] | None:
@@ -89,6 +89,6 @@ def from_json(data: bytes) -> dict[str, bytes] | None:
 def update_json(data: bytes, values: Mapping[str, bytes]) -> bytes | None:
     """Update fields in a JSON-encoded record. Return ``None`` if the data is not a JSON object."""
     try:
-        return _to_text(json.loads(data.decode()) | encode_base64_values(values)).encode()
+        return _encode_json(json.loads(data.decode()) | encode_base64_values(values)).encode()
     except (ValueError, TypeError, RecursionError):
         return None

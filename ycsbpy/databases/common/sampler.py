@@ -38,10 +38,10 @@ _INITIAL_SAMPLE_COUNT, _INITIAL_INTERVAL_S = 15, 0.1
 _MAX_SESSIONS_AT_FULL_RATE = 64
 """The session count above which the sampling interval grows proportionally, to limit the cost to the server."""
 _MAX_STATEMENT_TEXTS = 2000
-_SHOWN_CHARACTERS = 300
-_MAX_PERIODS = 240
+_MAX_STATEMENT_CHARS = 300
+_MAX_TIME_BUCKETS = 240
 _LITERAL_PATTERN = re.compile(r"""\$\d+|(?:\b_\w+ ?)?'(?:[^'\\]|\\.)*'?|-?\b\d[\w.]*""")
-_MIN_MATCHING_FRACTION = 0.6
+_MIN_PREFIX_MATCH_FRACTION = 0.6
 """The fraction of a scenario's statement that must match the start of a sampled SQL text for the two to count as the
 same. The ends may differ, because a driver may rewrite them."""
 
@@ -64,12 +64,12 @@ class ActivitySample(NamedTuple):
     """One sample of session activity.
 
     ``blocker_activity`` is the activity of the session whose lock blocks others, if known. If that session belongs to
-    another application, ``foreign_session`` identifies it.
+    another application, ``external_blocker`` identifies it.
     """
 
-    groups: Sequence[SessionGroup]
+    session_groups: Sequence[SessionGroup]
     blocker_activity: Activity | None = None
-    foreign_session: str = ""
+    external_blocker: str = ""
 
 
 @dataclass
@@ -77,11 +77,13 @@ class _SamplePeriod:
     """A time bucket of consecutive samples, with the sum of their timestamps and their session counts per activity."""
 
     samples: int = 0
-    wall_s: float = 0.0
+    timestamp_sum_s: float = 0.0
     sessions: Counter[str] = field(default_factory=Counter)
 
     def __add__(self, other: _SamplePeriod) -> _SamplePeriod:
-        return _SamplePeriod(self.samples + other.samples, self.wall_s + other.wall_s, self.sessions + other.sessions)
+        return _SamplePeriod(
+            self.samples + other.samples, self.timestamp_sum_s + other.timestamp_sum_s, self.sessions + other.sessions
+        )
 
 
 class ActivitySampler:
@@ -108,13 +110,13 @@ class ActivitySampler:
         self._why_failed = self._foreign_session = ""
         self._hits: Counter[tuple[str, str]] = Counter()
         self._seconds: defaultdict[tuple[str, str], float] = defaultdict(float)
-        self._holders: Counter[str] = Counter()
+        self._blocker_counts: Counter[str] = Counter()
         self._periods = [_SamplePeriod()]
         self._samples_per_period = max(2, round(1 / pause_s))
 
     def start(self) -> None:
         with use_connection_log(ConnectionLog()):  # keep the sampler's connection out of the clients' log
-            self._task = asyncio.create_task(self._sample())
+            self._task = asyncio.create_task(self._run_sampling_loop())
         self._task.add_done_callback(lambda _: self._close())
 
     async def stop(self) -> None:
@@ -134,7 +136,7 @@ class ActivitySampler:
         """The reason why all samples failed; empty if any succeeded, or if the phase was too short for one."""
         return f"what the clients waited for ({self._why_failed})" if self._failures and not self._samples else ""
 
-    async def _sample(self) -> None:
+    async def _run_sampling_loop(self) -> None:
         last_s, pause_s = time.monotonic(), min(self._pause_s, _INITIAL_INTERVAL_S)
         while not self._must_stop:
             min_s, max_s = (max(self._min_pause_s, factor * pause_s) for factor in (0.5, 1.5))
@@ -168,14 +170,14 @@ class ActivitySampler:
     def add(self, sample: ActivitySample, seconds: float, wall_s: float) -> None:
         """Add a sample, weighted by the ``seconds`` that it covers."""
         self._samples += 1
-        self._max_sessions = max(self._max_sessions, sum(seen.sessions for seen in sample.groups))
+        self._max_sessions = max(self._max_sessions, sum(seen.sessions for seen in sample.session_groups))
         if sample.blocker_activity is not None:
-            self._holders[sample.blocker_activity.value] += 1
-            self._foreign_session = sample.foreign_session or self._foreign_session
+            self._blocker_counts[sample.blocker_activity.value] += 1
+            self._foreign_session = sample.external_blocker or self._foreign_session
         period = self._current_period()
         period.samples += 1
-        period.wall_s += wall_s
-        for activity, text, sessions in sample.groups:
+        period.timestamp_sum_s += wall_s
+        for activity, text, sessions in sample.session_groups:
             if activity is Activity.IDLE:
                 continue
             key = activity.value, text
@@ -189,7 +191,7 @@ class ActivitySampler:
         """Return the time bucket for the next sample. At the bucket limit, adjacent buckets are merged in pairs."""
         periods = self._periods
         if periods[-1].samples >= self._samples_per_period:
-            if len(periods) == _MAX_PERIODS:
+            if len(periods) == _MAX_TIME_BUCKETS:
                 periods[:] = [first + second for first, second in zip(periods[::2], periods[1::2], strict=True)]
                 self._samples_per_period *= 2
             periods.append(_SamplePeriod())
@@ -199,7 +201,7 @@ class ActivitySampler:
         statements: Counter[str] = Counter()
         for counts in summary.calls.values():
             statements.update({text: each.sum_ns for text, each in counts.statements.items()})
-        slowest_first = {text: mask_literals(text[:_SHOWN_CHARACTERS]) for text, _ in statements.most_common()}
+        slowest_first = {text: mask_literals(text[:_MAX_STATEMENT_CHARS]) for text, _ in statements.most_common()}
         waits: dict[tuple[str, str], Wait] = {}
         for (activity, text), hits in self._hits.items():
             statement = _match_statement(text, slowest_first)
@@ -212,7 +214,7 @@ class ActivitySampler:
             sessions=self._max_sessions,
             has_pooler=self._has_pooler,
             waits=tuple(waits.values()),
-            holders=dict(self._holders),
+            holders=dict(self._blocker_counts),
             times_s=times_s,
             over_time=over_time,
             foreign_session=self._foreign_session,
@@ -220,7 +222,7 @@ class ActivitySampler:
 
     def _build_time_series(self, summary: Summary) -> tuple[tuple[float, ...], Mapping[str, tuple[float, ...]]]:
         origin_s = summary.started_wall_ns / NS_PER_SECOND
-        timed = [(each.wall_s / each.samples - origin_s, each) for each in self._periods if each.samples]
+        timed = [(each.timestamp_sum_s / each.samples - origin_s, each) for each in self._periods if each.samples]
         periods = {round(at_s, 1): each for at_s, each in timed if 0 <= at_s <= summary.seconds}
         activities = sorted({activity for each in periods.values() for activity in each.sessions})
         return tuple(periods), {
@@ -246,6 +248,6 @@ def _match_statement(shown: str, statements: Mapping[str, str]) -> str:
     text, best, longest = mask_literals(text), "", 0
     for statement, form in statements.items() if text else ():
         common = len(commonprefix([text, form]))  # noqa: RUF071  these are no paths
-        if common > longest and common >= min(len(text), _MIN_MATCHING_FRACTION * len(form)):
+        if common > longest and common >= min(len(text), _MIN_PREFIX_MATCH_FRACTION * len(form)):
             best, longest = statement, common
     return best

@@ -33,7 +33,7 @@ _MIN_CLIENTS_PER_THREAD = 16
 """The minimum number of clients per shared thread. With fewer, most operations cost a sleep and a wake-up."""
 _MAX_DEDICATED_THREADS = 64
 """The maximum number of clients that get a thread each. Every thread has its own histograms and file descriptors."""
-_KEEP, _CLOSE, _RENEW = range(3)
+_KEEP_CONNECTION, _CLOSE_CONNECTION, _RECONNECT = range(3)
 """The actions on a connection after an error, matching the enum in ``ext/servers/worker/context.hpp``."""
 
 
@@ -59,7 +59,7 @@ class ServerAdapter(EngineAdapter):
     connect_timeout_s = 10.0
     ready_timeout_s = 0.0
     """The minimum time to wait for connections to become ready, for sessions that prepare many statements first."""
-    renewals = ReconnectTracker()
+    reconnects = ReconnectTracker()
     """The failover state, shared with the Python driver's connections."""
     dedicated_threads_per_core = 0
     """The maximum number of clients per CPU core for which each client gets its own engine thread. Beyond that, shared
@@ -68,7 +68,7 @@ class ServerAdapter(EngineAdapter):
     # -- set before the engine's first query
     table: str
     is_load: bool
-    batch: int
+    batch_size: int
     connections: EngineConnections
 
     def unsupported_reason(self, work: EngineRequirements) -> str:
@@ -130,7 +130,7 @@ class ServerAdapter(EngineAdapter):
         from ycsbpy._native.engine import ServerEngine
         from ycsbpy.databases.common.engine_connections import EngineConnections
 
-        self.table, self.is_load, self.batch = table, plan["domain"] == Phase.LOAD, plan["batch_size"]
+        self.table, self.is_load, self.batch_size = table, plan["domain"] == Phase.LOAD, plan["batch_size"]
         del plan["strict"], plan["retries_inserts"]
         is_closed_loop_run = not self.is_load and plan["schedule"] is None
         threads = threads or self.default_threads(plan["clients"], is_closed_loop_run=is_closed_loop_run)
@@ -173,12 +173,12 @@ class ServerAdapter(EngineAdapter):
         if topic != b"error":
             return self.handle_query(topic.decode(), args)
         code, message = (word.decode(errors="replace") for word in args)
-        result, after = self.classify_error(code, message), _KEEP
+        result, after = self.classify_error(code, message), _KEEP_CONNECTION
         if result is None:
             result, after = (
                 Result(Outcome.UNKNOWN, error="connection_lost", detail=safe_text(message)),
-                _CLOSE,
+                _CLOSE_CONNECTION,
             )
-        elif self.renewals.is_failover_error(result) or result.error in self.failover_errors:
-            after = _RENEW
+        elif self.reconnects.is_failover_error(result) or result.error in self.failover_errors:
+            after = _RECONNECT
         return result.error, result.detail, result.outcome, after

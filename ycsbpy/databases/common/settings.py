@@ -16,13 +16,13 @@ if TYPE_CHECKING:
 __all__ = [
     "format_address",
     "go_duration_property",
-    "host_and_port",
+    "parse_host_and_port",
     "read_go_duration_s",
     "tag_as_go_ycsb",
     "timeout_property",
 ]
 
-_ADDRESS = re.compile(r"(?:\[(?P<ipv6>[0-9A-Fa-f:.]+)\]|(?P<host>[A-Za-z0-9._-]+))(?::(?P<port>[0-9]{1,5}))?")
+_ADDRESS_PATTERN = re.compile(r"(?:\[(?P<ipv6>[0-9A-Fa-f:.]+)\]|(?P<host>[A-Za-z0-9._-]+))(?::(?P<port>[0-9]{1,5}))?")
 
 
 def tag_as_go_ycsb(*properties: Property) -> tuple[Property, ...]:
@@ -67,9 +67,9 @@ def read_go_duration_s(config: Config, name: str) -> float:
     return seconds
 
 
-def host_and_port(config: Config, name: str, address: str, default_port: int) -> tuple[str, int]:
+def parse_host_and_port(config: Config, name: str, address: str, default_port: int) -> tuple[str, int]:
     """Split an address from the property ``name`` into host and port. Raises ``PropertyError``."""
-    parts = _ADDRESS.fullmatch(address.strip())
+    parts = _ADDRESS_PATTERN.fullmatch(address.strip())
     if parts is None or not 0 < (port := int(parts["port"] or default_port)) < 2**16:
         raise config.error(name, f'"{printable(address)}" is not an address; write HOST:PORT')
     return parts["ipv6"] or parts["host"], port

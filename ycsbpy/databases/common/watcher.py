@@ -25,7 +25,7 @@ On TiDB, S is the statement's ``normalize_statement``, or only its verb, and the
 benchmark's statements. ``plan_misses:S`` counts plan cache misses, including ``uncacheable:S``; a connection may need
 up to ``plans:S`` plans.
 
-A database may add further counters for ``ServerReading.confirm_setup``. It reports server time per activity either as
+A database may add further counters for ``ServerReading.confirm_durability``. It reports server time per activity either as
 counters such as ``running_s``, or through a ``ActivitySampler``.
 """
 
@@ -88,13 +88,13 @@ _DEFAULT_REQUESTS_PER_RECORD = {"READ": 1, "SCAN": 1, "INSERT": 1, "UPDATE": 1, 
 class CounterSample(NamedTuple):
     """The counters of one server.
 
-    ``identity`` distinguishes servers behind the same address. ``processes`` has the ids of the background processes,
+    ``identity`` distinguishes servers behind the same address. ``background_pids`` has the ids of the background processes,
     which reveal a PostgreSQL crash: they are replaced, but the uptime is not reset.
     """
 
     counters: Mapping[str, float]
     identity: str = ""
-    processes: frozenset[int] = frozenset()
+    background_pids: frozenset[int] = frozenset()
 
 
 class StatsCollector(Protocol):
@@ -114,7 +114,7 @@ class ServerReading:
     ``samples`` is keyed by address. ``missing_data_reason`` describes data that could not be read, and why. The other
     fields match ``ServerCounters``; ``requests_per_record`` need only list operations with more than one request.
 
-    ``confirm_setup`` takes the configured durability and a phase's counter deltas, and removes the guarantees that the
+    ``confirm_durability`` takes the configured durability and a phase's counter deltas, and removes the guarantees that the
     counters do not confirm. The first reading's ``sampler`` and ``collectors`` run during the phase. The keys of
     ``collectors`` are used in messages about missing data.
     """
@@ -122,10 +122,10 @@ class ServerReading:
     samples: Mapping[str, CounterSample] = field(default_factory=dict)
     setup: Setup | None = None
     missing_data_reason: str = ""
-    lag_s: float = 0.0
+    counter_lag_s: float = 0.0
     requests_per_record: Mapping[str, int] = field(default_factory=dict)
     cache_setting: str = ""
-    confirm_setup: Callable[[Setup, Mapping[str, float]], Setup] | None = None
+    confirm_durability: Callable[[Setup, Mapping[str, float]], Setup] | None = None
     sampler: ActivitySampler | None = None
     collectors: Mapping[str, StatsCollector] = field(default_factory=dict)
     is_tidb: bool = False
@@ -214,8 +214,8 @@ class ServerWatcher:
             return summary
         first, last = self._first_reading, await self._read_with_times()
         counters, gap = _counter_deltas(first, last)
-        setup = _merge_setups(first.reading.setup, last.reading.setup)
-        if setup is not None and (confirm := last.reading.confirm_setup or first.reading.confirm_setup):
+        setup = _merge_server_settings(first.reading.setup, last.reading.setup)
+        if setup is not None and (confirm := last.reading.confirm_durability or first.reading.confirm_durability):
             setup = confirm(setup, counters.growth)
         gaps = [last.reading.missing_data_reason or first.reading.missing_data_reason, gap]
         growth = _filter_relevant_counters(counters.growth, summary)
@@ -292,7 +292,7 @@ def _filter_relevant_counters(growth: Mapping[str, float], summary: Summary) -> 
     return kept
 
 
-def _merge_setups(first: Setup | None, last: Setup | None) -> Setup | None:
+def _merge_server_settings(first: Setup | None, last: Setup | None) -> Setup | None:
     """Merge the server's durability settings from before and after a phase. A guarantee that changed during the phase
     becomes unknown."""
     if first is None or last is None:
@@ -312,8 +312,10 @@ def _merge_setups(first: Setup | None, last: Setup | None) -> Setup | None:
     return replace(common, write_settings={**first.write_settings, **last.write_settings, **changed})
 
 
-def _has_new_processes(before: CounterSample, after: CounterSample) -> bool:
-    return bool(before.processes and after.processes) and before.processes.isdisjoint(after.processes)
+def _were_processes_replaced(before: CounterSample, after: CounterSample) -> bool:
+    return bool(before.background_pids and after.background_pids) and before.background_pids.isdisjoint(
+        after.background_pids
+    )
 
 
 def _has_restarted(before: CounterSample, after: CounterSample, min_elapsed_s: float, max_elapsed_s: float) -> bool:
@@ -326,7 +328,7 @@ def _has_restarted(before: CounterSample, after: CounterSample, min_elapsed_s: f
         after.identity == before.identity
         and abs(uptime_s - expected_s) <= max_elapsed_s - min_elapsed_s + _UPTIME_TOLERANCE_S
     )
-    return is_same and _has_new_processes(before, after)
+    return is_same and _were_processes_replaced(before, after)
 
 
 def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[ServerCounters, str]:
@@ -339,7 +341,7 @@ def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[ServerCo
         if after is not None and _has_restarted(before, after, min_elapsed_s, max_elapsed_s):
             restarted.append(address)
             continue
-        if after is None or after.identity != before.identity or _has_new_processes(before, after):
+        if after is None or after.identity != before.identity or _were_processes_replaced(before, after):
             is_explained = address == last.reading.unresponsive_server or (
                 last.reading.missing_data_reason and not last.reading.samples
             )
@@ -371,7 +373,7 @@ def _counter_deltas(first: _TimedReading, last: _TimedReading) -> tuple[ServerCo
         growth=growth,
         restarted=tuple(restarted),
         replaced=tuple(replaced),
-        lag_s=reading.lag_s,
+        lag_s=reading.counter_lag_s,
         requests_per_record=requests,
         cache_setting=reading.cache_setting,
         is_tidb=reading.is_tidb,

@@ -31,7 +31,7 @@ class Wire:
     def __init__(self) -> None:
         self.address = ""
         """The address of the current connection, or of the last attempt."""
-        self.cancel_call: Callable[[socket.socket | None], None] = _close
+        self.cancel_call: Callable[[socket.socket | None], None] = _close_socket
         """A callback that cancels an abandoned call on the server. It receives a duplicate of the socket, and must
         close it. Set at login, if the database supports cancelling."""
         self._fd = -1
@@ -112,7 +112,7 @@ class Wire:
             remove(self._fd)
 
 
-def _close(duplicate: socket.socket | None) -> None:
+def _close_socket(duplicate: socket.socket | None) -> None:
     if duplicate is not None:
         duplicate.close()
 

@@ -31,7 +31,7 @@ MAX_TXN_REQUESTS = 127
 inside a nested transaction."""
 MAX_TXN_BYTES = 1_400_000
 """The maximum size of one transaction. By default, etcd rejects requests above 1.5 MiB."""
-_PAGE_KEYS = 5000
+_KEYS_PER_PAGE = 5000
 _COMPACTION_ADVICE = "etcd keeps the old revisions; etcdctl compact and etcdctl defrag free their space"
 
 
@@ -66,7 +66,9 @@ class EtcdCatalog(Catalog):
         prefix, has_deleted = table_prefix(table), False
         start, end = prefix + selection.start, _prefix_end(prefix + selection.start)
         await check_writable(self._send, table, start)
-        while page := (await self._send(RangeRequest(key=start, range_end=end, limit=_PAGE_KEYS, keys_only=True))).kvs:
+        while page := (
+            await self._send(RangeRequest(key=start, range_end=end, limit=_KEYS_PER_PAGE, keys_only=True))
+        ).kvs:
             chosen = await selection.choose(
                 [pair.key[len(prefix) :] for pair in page], partial(self._read_rows, prefix)
             )

@@ -41,30 +41,30 @@ _COUNTERS: CounterMapping = {
     "DeleteRange": ("requests", 1),
     "Txn": ("requests", 1),
 }
-_UNLABELLED_METRIC = re.compile(r"^(\w+) (\S+)$", re.MULTILINE)
-_GRPC_CALLS_METRIC = re.compile(
+_UNLABELLED_METRIC_PATTERN = re.compile(r"^(\w+) (\S+)$", re.MULTILINE)
+_GRPC_CALLS_PATTERN = re.compile(
     r'^grpc_server_started_total\{grpc_method="(\w+)",grpc_service="etcdserverpb.KV".* (\S+)$', re.MULTILINE
 )
-_SERVER_ID_METRIC = re.compile(r'^etcd_server_id\{(server_id)="(\w+)"', re.MULTILINE)
+_SERVER_ID_PATTERN = re.compile(r'^etcd_server_id\{(server_id)="(\w+)"', re.MULTILINE)
 _HTTP_TIMEOUT_S = 2.0
 _MAX_RESPONSE_BYTES = 16 << 20
-_VERSION_METRIC = re.compile(r'^etcd_server_version\{(server_version)="([\w.-]{1,40})"', re.MULTILINE)
+_SERVER_VERSION_PATTERN = re.compile(r'^etcd_server_version\{(server_version)="([\w.-]{1,40})"', re.MULTILINE)
 _WAL_BYTES_METRIC = "etcd_disk_wal_write_bytes_total"
-_STARTUP_SYNCS, _SEGMENT_BYTES = 2, 64_000_000
+_STARTUP_SYNCS, _WAL_SEGMENT_BYTES = 2, 64_000_000
 """The number of syncs when a member creates its WAL, and the size of a WAL segment. Even with ``--unsafe-no-fsync``, a
 member makes these startup syncs, and one more for each new segment."""
-_MAX_INCONCLUSIVE_PUTS = 4
-_EARLY_ACK_VERSIONS = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.[0-4])\b")
+_MAX_PUTS_WITHOUT_FSYNC = 4
+_ACK_BEFORE_FSYNC_VERSION_PATTERN = re.compile(r"3\.([0-3]\.\d+|4\.(1?\d|20)|5\.[0-4])\b")
 """Matches versions before 3.4.21 and 3.5.5, in which a single-member cluster acknowledges a write before its fsync has
 finished (etcd issue 14370)."""
 
 
 async def read_etcd_stats(members: Sequence[EtcdConnector], send: Callable[[object], Awaitable[Any]]) -> ServerReading:
     responses = await asyncio.gather(*(asyncio.to_thread(_fetch_metrics, member) for member in members))
-    samples, found, gap, silent = {}, [], "", ""
+    samples, found, missing_reason, unresponsive = {}, [], "", ""
     for member, metrics in zip(members, responses, strict=True):
         if isinstance(metrics, str):
-            gap, silent = f"the counters of {member.address} (/metrics: {metrics})", member.address
+            missing_reason, unresponsive = f"the counters of {member.address} (/metrics: {metrics})", member.address
             continue
         counters = translate_counters(_COUNTERS, metrics)
         if "uptime_s" in counters:
@@ -74,15 +74,17 @@ async def read_etcd_stats(members: Sequence[EtcdConnector], send: Callable[[obje
     try:
         listed = (await send(MemberListRequest())).members
     except ClusterError:
-        listed, gap = (), gap or "the number of etcd's members (it does not list them)"
+        listed, missing_reason = (), missing_reason or "the number of etcd's members (it does not list them)"
     voters = {f"{member.id:x}" for member in listed if not member.is_learner}
     by_identity = {metrics["server_id"]: metrics for metrics in found}
     if not voters <= by_identity.keys():
-        gap = gap or "the syncs of the members that etcd.endpoints does not name"
+        missing_reason = missing_reason or "the syncs of the members that etcd.endpoints does not name"
     setup = _detect_durability([by_identity.get(voter, {}) for voter in voters])
     quota = format_byte_size(found[0].get("etcd_server_quota_backend_bytes")) if found else None
     setup = replace(setup, settings=select_settings(["quota-backend-bytes"], {"quota-backend-bytes": quota}))
-    return ServerReading(samples, setup, gap, requests_per_record={"UPDATE": 2}, unresponsive_server=silent)
+    return ServerReading(
+        samples, setup, missing_reason, requests_per_record={"UPDATE": 2}, unresponsive_server=unresponsive
+    )
 
 
 def _detect_durability(voters: Sequence[Mapping[str, str]]) -> Setup:
@@ -97,7 +99,7 @@ def _detect_durability(voters: Sequence[Mapping[str, str]]) -> Setup:
     if syncs == {False}:
         return replace(setup, syncs=False, write_settings={"unsafe-no-fsync": "true"})
     version = voters[0].get("server_version", "")
-    if len(voters) == 1 and _EARLY_ACK_VERSIONS.match(version):
+    if len(voters) == 1 and _ACK_BEFORE_FSYNC_VERSION_PATTERN.match(version):
         return replace(setup, write_settings={"version": version})
     return replace(setup, syncs=True) if syncs == {True} else setup
 
@@ -108,10 +110,10 @@ def _uses_fsync(metrics: Mapping[str, str]) -> bool | None:
     if count is None or _WAL_BYTES_METRIC not in metrics:
         return None
     log_bytes = float(metrics[_WAL_BYTES_METRIC])
-    new_segments = math.ceil(log_bytes / _SEGMENT_BYTES)  # rounded up: the WAL may have started nearly full
+    new_segments = math.ceil(log_bytes / _WAL_SEGMENT_BYTES)  # rounded up: the WAL may have started nearly full
     if count > _STARTUP_SYNCS + new_segments:
         return True
-    return False if float(metrics.get("Put", 0)) > _MAX_INCONCLUSIVE_PUTS else None
+    return False if float(metrics.get("Put", 0)) > _MAX_PUTS_WITHOUT_FSYNC else None
 
 
 def _fetch_metrics(member: EtcdConnector) -> dict[str, str] | str:
@@ -131,9 +133,9 @@ def _fetch_metrics(member: EtcdConnector) -> dict[str, str] | str:
     except OSError as error:
         return error.strerror or one_line_message(error)
     metrics = dict(
-        _UNLABELLED_METRIC.findall(text)
-        + _GRPC_CALLS_METRIC.findall(text)
-        + _SERVER_ID_METRIC.findall(text)
-        + _VERSION_METRIC.findall(text)
+        _UNLABELLED_METRIC_PATTERN.findall(text)
+        + _GRPC_CALLS_PATTERN.findall(text)
+        + _SERVER_ID_PATTERN.findall(text)
+        + _SERVER_VERSION_PATTERN.findall(text)
     )
     return metrics if "server_id" in metrics else "not those of a member"

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 import grpc
 
-from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
+from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME, CallRunner
 from ycsbpy.databases.common.records import (
     BAD_RECORD_RESULT,
     NOT_FOUND_RESULT,
@@ -57,7 +57,7 @@ class EtcdDriver(Driver):
         locks_keys=False,
         data_limits=DataLimits(record_bytes=3 * 1536 * 1024 // 4),  # base64 needs four bytes for three
         address=lambda driver: ",".join(member.address for member in driver.members.connectors),
-        check_job=lambda driver, intent: driver.record_update_hint(intent),
+        check_job=lambda driver, intent: driver.suggest_blind_updates(intent),
         check_server=lambda driver, intent: check_job_allowed(driver.request, intent),
         watcher=lambda driver: MemberWatcher(driver.members, driver.request),
         native=lambda driver: EtcdAdapter(driver.members, driver.config),
@@ -78,7 +78,7 @@ class EtcdDriver(Driver):
     def from_config(cls, config: Config) -> Self:
         return cls(config)
 
-    def record_update_hint(self, intent: JobIntent) -> None:
+    def suggest_blind_updates(self, intent: JobIntent) -> None:
         if "UPDATE" in intent.operations and not intent.config.boolean("blindupdates"):
             self._info["remark"] = "an update reads and then writes; -p blindupdates=true makes it one call"
 
@@ -107,57 +107,61 @@ class EtcdDriver(Driver):
         return EtcdAccess(self._calls, self.members, self.config, table, atomic=atomic)
 
     @property
-    def _serializable(self) -> bool:
+    def _uses_serializable_reads(self) -> bool:
         return self._allows_stale_reads and not must_read_leader()
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
-        request = RangeRequest(key=record_key(table, key), serializable=self._serializable)
-        return self._read_result(await self._calls.run(self.members, READS, Channel.call, request), fields)
+        request = RangeRequest(key=record_key(table, key), serializable=self._uses_serializable_reads)
+        return self._read_result(await self._calls.run(self.members, LOST_READ_OUTCOME, Channel.call, request), fields)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         if count <= 0:  # to etcd, 0 means no limit
             return Result(Outcome.OK, rows=[])
         first, end = table_range(table, start_key)
-        request = RangeRequest(key=first, range_end=end, limit=count, serializable=self._serializable)
-        response = await self._calls.run(self.members, READS, Channel.call, request)
+        request = RangeRequest(key=first, range_end=end, limit=count, serializable=self._uses_serializable_reads)
+        response = await self._calls.run(self.members, LOST_READ_OUTCOME, Channel.call, request)
         if isinstance(response, Result):
             return response
         rows = []
         for pair in response.kvs:
             if (found := from_json(pair.value)) is None:
                 return BAD_RECORD_RESULT
-            rows.append(self._fields.row(found, fields))
+            rows.append(self._fields.ordered_row(found, fields))
         return Result(Outcome.OK, rows=rows, keys=[pair.key[len(end) :] for pair in response.kvs])
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         request = PutRequest(key=record_key(table, key), value=to_json(values))
-        response = await self._calls.run(self.members, WRITES, Channel.call, request)
+        response = await self._calls.run(self.members, LOST_WRITE_OUTCOME, Channel.call, request)
         return response if isinstance(response, Result) else OK_RESULT
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         key = record_key(table, key)
-        value = _apply_update(await self._calls.run(self.members, READS, Channel.call, RangeRequest(key=key)), values)
+        value = _apply_update(
+            await self._calls.run(self.members, LOST_READ_OUTCOME, Channel.call, RangeRequest(key=key)), values
+        )
         if isinstance(value, Result):
             return value
         request = PutRequest(key=key, value=value, ignore_lease=True)
-        response = await self._calls.run(self.members, WRITES, Channel.call, request)
+        response = await self._calls.run(self.members, LOST_WRITE_OUTCOME, Channel.call, request)
         if not isinstance(response, Result):
             return OK_RESULT
         return NOT_FOUND_RESULT if response.detail == NO_SUCH_KEY else response
 
     async def delete(self, table: str, key: bytes) -> Result:
-        (response,) = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, key))])
+        (response,) = await self._send(LOST_WRITE_OUTCOME, [DeleteRangeRequest(key=record_key(table, key))])
         return _delete_result(response)
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        requests = [RangeRequest(key=record_key(table, row.key), serializable=self._serializable) for row in rows]
-        responses = await self._send(READS, requests)
+        requests = [
+            RangeRequest(key=record_key(table, row.key), serializable=self._uses_serializable_reads) for row in rows
+        ]
+        responses = await self._send(LOST_READ_OUTCOME, requests)
         return [self._read_result(response, row.fields) for row, response in zip(rows, responses, strict=True)]
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         last = {row.key: row.values or {} for row in rows}  # a transaction may write a key only once
         requests = [PutRequest(key=record_key(table, key), value=to_json(values)) for key, values in last.items()]
-        responses = dict(zip(last, await self._send(WRITES, requests), strict=True))
+        responses = dict(zip(last, await self._send(LOST_WRITE_OUTCOME, requests), strict=True))
         return [response if isinstance(response := responses[row.key], Result) else OK_RESULT for row in rows]
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
@@ -168,23 +172,27 @@ class EtcdDriver(Driver):
         return [results[record_key(table, row.key)] for row in rows]
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        responses = await self._send(WRITES, [DeleteRangeRequest(key=record_key(table, row.key)) for row in rows])
+        responses = await self._send(
+            LOST_WRITE_OUTCOME, [DeleteRangeRequest(key=record_key(table, row.key)) for row in rows]
+        )
         return [_delete_result(response) for response in responses]
 
     def _read_result(self, response: Any, fields: Sequence[str] | None) -> Result:
         if isinstance(response, Result):
             return response
-        return self._fields.result(from_json(response.kvs[0].value), fields) if response.kvs else NOT_FOUND_RESULT
+        return self._fields.read_result(from_json(response.kvs[0].value), fields) if response.kvs else NOT_FOUND_RESULT
 
     async def _update(self, changes: Mapping[bytes, Row]) -> dict[bytes, Result]:
         results, writes = {}, {}
-        for key, read in zip(changes, await self._send(READS, [RangeRequest(key=key) for key in changes]), strict=True):
+        for key, read in zip(
+            changes, await self._send(LOST_READ_OUTCOME, [RangeRequest(key=key) for key in changes]), strict=True
+        ):
             value = _apply_update(read, changes[key])
             if isinstance(value, Result):
                 results[key] = value
             else:
                 writes[key] = _put_if_exists(key, value)
-        for key, response in zip(writes, await self._send(WRITES, list(writes.values())), strict=True):
+        for key, response in zip(writes, await self._send(LOST_WRITE_OUTCOME, list(writes.values())), strict=True):
             if isinstance(response, Result):
                 results[key] = response
             else:
@@ -209,13 +217,13 @@ class EtcdDriver(Driver):
         return await self._calls.run_admin(self.members, Channel.call, request)
 
 
-def _apply_update(read: Any, values: Mapping[str, bytes]) -> bytes | Result:
+def _apply_update(read_response: Any, values: Mapping[str, bytes]) -> bytes | Result:
     """Apply ``values`` to the record in a read response. Return the new JSON, or a ``Result`` if that is impossible."""
-    if isinstance(read, Result):
-        return read
-    if not read.kvs:
+    if isinstance(read_response, Result):
+        return read_response
+    if not read_response.kvs:
         return NOT_FOUND_RESULT
-    return update_json(read.kvs[0].value, values) or BAD_RECORD_RESULT
+    return update_json(read_response.kvs[0].value, values) or BAD_RECORD_RESULT
 
 
 def _put_if_exists(key: bytes, value: bytes) -> TxnRequest:

@@ -40,7 +40,7 @@ _CHANNEL_OPTIONS = (
     ("grpc.enable_retries", 0),
     ("grpc.enable_channelz", 0),
 )
-_METHODS: dict[Any, tuple[str, Any]] = {
+_GRPC_METHOD_BY_REQUEST: dict[Any, tuple[str, Any]] = {
     etcdpb.RangeRequest: ("KV/Range", etcdpb.RangeResponse),
     etcdpb.PutRequest: ("KV/Put", etcdpb.PutResponse),
     etcdpb.DeleteRangeRequest: ("KV/DeleteRange", etcdpb.DeleteRangeResponse),
@@ -104,7 +104,7 @@ class Channel:
         self.channel = channel
         self._methods: dict[type, Any] = {
             request: channel.unary_unary(f"/etcdserverpb.{path}", request.SerializeToString, response.FromString)
-            for request, (path, response) in _METHODS.items()
+            for request, (path, response) in _GRPC_METHOD_BY_REQUEST.items()
         }
         self._token: tuple[tuple[str, str], ...] | None = None
         self._login_lock = asyncio.Lock()
@@ -151,7 +151,7 @@ class EtcdConnector(Connector[Channel]):
         self.host, self.port, self.tls = host, port, tls
         self.address = format_address(host, port)
         self.server_label = f"etcd at {self.address}"
-        self.seconds = read_go_duration_s(config, "etcd.dial_timeout")
+        self.connect_timeout_s = read_go_duration_s(config, "etcd.dial_timeout")
         self.version = "unknown"
         self.connect_error = ""
         """The last connection error. Cleared when a phase begins while this member is connected."""
@@ -160,8 +160,8 @@ class EtcdConnector(Connector[Channel]):
             name=config.text("etcd.username"), password=config.text("etcd.password")
         )
         self._credentials = credentials
-        self._grace_s = 2 * config.number("etcd.timeout")
-        self._probe = etcdpb.RangeRequest(key=b"ycsbpy", serializable=config.boolean("etcd.serializable_reads"))
+        self._close_grace_s = 2 * config.number("etcd.timeout")
+        self._probe_request = etcdpb.RangeRequest(key=b"ycsbpy", serializable=config.boolean("etcd.serializable_reads"))
 
     async def connect(self) -> Channel:
         target = f"dns:///{self.address}"
@@ -174,7 +174,7 @@ class EtcdConnector(Connector[Channel]):
                 await channel.log_in()
             with suppress(grpc.aio.AioRpcError):  # the status may require the root user
                 self.version = (await channel.call(etcdpb.StatusRequest())).version
-            await self.check_reads(channel)
+            await self.check_serves_reads(channel)
         except BaseException:
             self.abort(channel)
             raise
@@ -187,20 +187,20 @@ class EtcdConnector(Connector[Channel]):
             self.connect_error = str(error)
             raise
 
-    async def check_reads(self, channel: Channel) -> None:
+    async def check_serves_reads(self, channel: Channel) -> None:
         """Raise an error unless the member serves reads.
 
         A member that is cut off from its peers, or has just restarted, reports its status long before it can read.
         """
         try:
-            await channel.call(self._probe)
+            await channel.call(self._probe_request)
         except grpc.aio.AioRpcError as error:
             if error.code() is not grpc.StatusCode.PERMISSION_DENIED:
                 raise
 
     def abort(self, connection: Channel) -> None:
         """Close a channel in the background, after its pending calls have completed or timed out."""
-        task = asyncio.create_task(connection.channel.close(self._grace_s))
+        task = asyncio.create_task(connection.channel.close(self._close_grace_s))
         self.close_tasks.add(task)
         task.add_done_callback(self.close_tasks.discard)
 
@@ -268,8 +268,8 @@ class MemberConnections(ConnectionSource[Channel]):
         member = self._members[connector]
         if (channel := member.take_idle()) is not None:
             try:
-                async with asyncio.timeout(connector.seconds):
-                    await connector.check_reads(channel)
+                async with asyncio.timeout(connector.connect_timeout_s):
+                    await connector.check_serves_reads(channel)
             except (OSError, grpc.aio.AioRpcError):
                 member.discard(channel)
         return (await member.take()).token

@@ -46,7 +46,9 @@ class EtcdAdapter(ServerAdapter):
         self._serializable = config.boolean("etcd.serializable_reads") and not must_read_leader()
         self.server_label = "etcd at " + ",".join(member.address for member in members.connectors)
         self.call_timeout_s = config.number("etcd.timeout")
-        self.connect_timeout_s = 3 * members.connector.seconds  # health check, new channel, and engine connection
+        self.connect_timeout_s = (
+            3 * members.connector.connect_timeout_s
+        )  # health check, new channel, and engine connection
 
     def unsupported_reason(self, work: EngineRequirements) -> str:
         return super().unsupported_reason(work) or json_unsupported_reason(self._config)
@@ -71,7 +73,7 @@ class EtcdAdapter(ServerAdapter):
             member.connect_error = f"cannot connect to {member.server_label}: {one_line_message(error)}"
             raise ClusterError(member.connect_error) from None
         needs_login = STALE_TOKEN_ERRORS if member.login.name else ()
-        return member.address, member.tls is not None, token, round(member.seconds * 1000), *needs_login
+        return member.address, member.tls is not None, token, round(member.connect_timeout_s * 1000), *needs_login
 
     def classify_error(self, code: str, message: str) -> Result | None:
         """Convert a gRPC error from the engine to a ``Result``. ``code`` is the gRPC status name followed by the

@@ -11,7 +11,7 @@ import grpc
 
 from ycsbpy.config.property_class import Property
 from ycsbpy.config.values import Kind
-from ycsbpy.databases.common.settings import go_duration_property, host_and_port, tag_as_go_ycsb, timeout_property
+from ycsbpy.databases.common.settings import go_duration_property, parse_host_and_port, tag_as_go_ycsb, timeout_property
 from ycsbpy.databases.common.tls import tls_context
 from ycsbpy.databases.etcd.members import EtcdConnector
 
@@ -20,14 +20,14 @@ if TYPE_CHECKING:
 
 __all__ = ["PROPERTIES", "make_connectors"]
 
-_ENDPOINTS = "etcd.endpoints"
-_CA, _CERT, _KEY = "etcd.cacert_file", "etcd.cert_file", "etcd.key_file"
-_USER, _PASSWORD = "etcd.username", "etcd.password"
+_ENDPOINTS_PROPERTY = "etcd.endpoints"
+_CA_PROPERTY, _CERT_PROPERTY, _TLS_KEY_PROPERTY = "etcd.cacert_file", "etcd.cert_file", "etcd.key_file"
+_USER_PROPERTY, _PASSWORD_PROPERTY = "etcd.username", "etcd.password"
 _GRPC_ROOTS_ENV_VAR = "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"
 
 _GO_YCSB_PROPERTIES = tag_as_go_ycsb(
     Property(
-        _ENDPOINTS,
+        _ENDPOINTS_PROPERTY,
         Kind.LIST,
         "localhost:2379",
         "The members' addresses. Requests go to them round-robin. With https://, the connections use TLS.",
@@ -35,14 +35,14 @@ _GO_YCSB_PROPERTIES = tag_as_go_ycsb(
     ),
     go_duration_property("etcd.dial_timeout", "2s", "Connection timeout."),
     Property("etcd.serializable_reads", Kind.BOOL, "false", "Reads and scans ask only one member, so can be stale."),
-    Property(_CA, Kind.PATH, "", "The CA certificate file."),
-    Property(_CERT, Kind.PATH, "", "The client certificate file."),
-    Property(_KEY, Kind.PATH, "", "The private key file of the client certificate."),
+    Property(_CA_PROPERTY, Kind.PATH, "", "The CA certificate file."),
+    Property(_CERT_PROPERTY, Kind.PATH, "", "The client certificate file."),
+    Property(_TLS_KEY_PROPERTY, Kind.PATH, "", "The private key file of the client certificate."),
 )
 PROPERTIES = (
     *_GO_YCSB_PROPERTIES,
-    Property(_USER, Kind.TEXT, "", "The user. Without one, the client's certificate names it."),
-    Property(_PASSWORD, Kind.TEXT, "", "The user's password."),
+    Property(_USER_PROPERTY, Kind.TEXT, "", "The user. Without one, the client's certificate names it."),
+    Property(_PASSWORD_PROPERTY, Kind.TEXT, "", "The user's password."),
     timeout_property("etcd"),
 )
 
@@ -50,23 +50,27 @@ PROPERTIES = (
 def make_connectors(config: Config) -> list[EtcdConnector]:
     """Create a connector for each endpoint. Raises ``PropertyError``."""
     schemes, addresses = set(), []
-    for endpoint in config.items(_ENDPOINTS):
+    for endpoint in config.items(_ENDPOINTS_PROPERTY):
         scheme, _, address = endpoint.removesuffix("/").rpartition("://")
         schemes.add(scheme)
-        addresses.append(host_and_port(config, _ENDPOINTS, address, 2379))
+        addresses.append(parse_host_and_port(config, _ENDPOINTS_PROPERTY, address, 2379))
     if not (schemes <= {"", "http"} or schemes <= {"", "https"}):
-        raise config.error(_ENDPOINTS, "must all begin with http://, or all with https://")
-    for given, missing in ((_USER, _PASSWORD), (_PASSWORD, _USER)):
+        raise config.error(_ENDPOINTS_PROPERTY, "must all begin with http://, or all with https://")
+    for given, missing in ((_USER_PROPERTY, _PASSWORD_PROPERTY), (_PASSWORD_PROPERTY, _USER_PROPERTY)):
         if config.text(given) and not config.text(missing):
             raise config.error(given, f"needs {missing} too")
     tls, credentials = None, None
     if "https" in schemes:
         config = _with_default_ca(config)
-        tls = tls_context(config, ca=_CA, cert=_CERT, key=_KEY)  # first, because gRPC's errors about files are vague
-        credentials = grpc.ssl_channel_credentials(*(_read_tls_file(config, name) for name in (_CA, _KEY, _CERT)))
+        tls = tls_context(
+            config, ca=_CA_PROPERTY, cert=_CERT_PROPERTY, key=_TLS_KEY_PROPERTY
+        )  # first, because gRPC's errors about files are vague
+        credentials = grpc.ssl_channel_credentials(
+            *(_read_tls_file(config, name) for name in (_CA_PROPERTY, _TLS_KEY_PROPERTY, _CERT_PROPERTY))
+        )
     else:
-        for name in filter(config.text, (_CA, _CERT, _KEY)):
-            raise config.error(name, f"has no effect unless {_ENDPOINTS} begins with https://")
+        for name in filter(config.text, (_CA_PROPERTY, _CERT_PROPERTY, _TLS_KEY_PROPERTY)):
+            raise config.error(name, f"has no effect unless {_ENDPOINTS_PROPERTY} begins with https://")
     return [EtcdConnector(host, port, tls, credentials, config) for host, port in addresses]
 
 
@@ -75,12 +79,12 @@ def _with_default_ca(config: Config) -> Config:
 
     Without a file, gRPC would trust its bundled CAs, while the native engine would trust the system's CAs.
     """
-    if config.text(_CA):
+    if config.text(_CA_PROPERTY):
         return config
     if grpc_ca := os.environ.get(_GRPC_ROOTS_ENV_VAR):
-        return config.with_value(_CA, grpc_ca, _GRPC_ROOTS_ENV_VAR)
+        return config.with_value(_CA_PROPERTY, grpc_ca, _GRPC_ROOTS_ENV_VAR)
     system_ca = ssl.get_default_verify_paths().cafile
-    return config.with_value(_CA, system_ca, "the system's authorities") if system_ca else config
+    return config.with_value(_CA_PROPERTY, system_ca, "the system's authorities") if system_ca else config
 
 
 def _read_tls_file(config: Config, name: str) -> bytes | None:

@@ -11,7 +11,7 @@ import asyncio
 import time
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.common.calls import READS, WRITES
+from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
 from ycsbpy.databases.etcd.catalog import MAX_TXN_REQUESTS, split_batch
 from ycsbpy.databases.etcd.members import Channel
 from ycsbpy.drivers.access import WRITE_CONFLICT, AccessError, AutoCommit, unsupported_call_error
@@ -39,10 +39,10 @@ if TYPE_CHECKING:
 
 __all__ = ["EtcdAccess"]
 
-_SHARED_LEASE_S = 1
+_LEASE_REUSE_S = 1
 """How long an etcd lease is reused for further puts with the same TTL. The lease is granted for the TTL plus this time,
 so that no key expires early."""
-_NO_LIMIT = 2**62
+_MAX_SCAN_LIMIT = 2**62
 _COMPACTED_ERROR = "etcdserver: mvcc: required revision has been compacted"
 _ADVICE_BY_ERROR = {
     "etcdserver: too many operations in txn request": "write or lock fewer keys at once, or raise etcd's --max-txn-ops",
@@ -52,18 +52,18 @@ _ADVICE_BY_ERROR = {
 
 class _Lease(NamedTuple):
     id: int
-    shared_until: float
+    reusable_until: float
 
 
 class _ReadResponse(NamedTuple):
-    """The response to a read. ``stored`` maps each key to etcd's ``KeyValue``, in response order."""
+    """The response to a read. ``pairs_by_key`` maps each key to etcd's ``KeyValue``, in response order."""
 
     revision: int
-    stored: dict[bytes, Any]
+    pairs_by_key: dict[bytes, Any]
 
     @property
     def values(self) -> dict[bytes, bytes]:
-        return {key: pair.value for key, pair in self.stored.items()}
+        return {key: pair.value for key, pair in self.pairs_by_key.items()}
 
 
 class _TableClient:
@@ -94,11 +94,13 @@ class _TableClient:
                 for key in keys[first : first + MAX_TXN_REQUESTS]
             ]
             if len(requests) == 1:
-                response = await self.call(READS, requests[0])
-                stored |= self._by_key(response.kvs)
+                response = await self.call(LOST_READ_OUTCOME, requests[0])
+                stored |= self._index_by_key(response.kvs)
             else:
-                response = await self.call(READS, TxnRequest(success=[RequestOp(range=each) for each in requests]))
-                stored |= self._by_key(pair for each in response.responses for pair in each.range.kvs)
+                response = await self.call(
+                    LOST_READ_OUTCOME, TxnRequest(success=[RequestOp(range=each) for each in requests])
+                )
+                stored |= self._index_by_key(pair for each in response.responses for pair in each.range.kvs)
             revision = revision or response.header.revision
         return _ReadResponse(revision, stored)
 
@@ -109,12 +111,12 @@ class _TableClient:
         request = RangeRequest(
             key=self.prefix + start,
             range_end=self.prefix + end if end else self._end,
-            limit=min(count, _NO_LIMIT),
+            limit=min(count, _MAX_SCAN_LIMIT),
             sort_order=RangeRequest.DESCEND if reverse else RangeRequest.NONE,
             **options,
         )
-        response = await self.call(READS, request)
-        return _ReadResponse(request.revision or response.header.revision, self._by_key(response.kvs))
+        response = await self.call(LOST_READ_OUTCOME, request)
+        return _ReadResponse(request.revision or response.header.revision, self._index_by_key(response.kvs))
 
     def write_request(self, key: bytes, value: bytes | None, lease: int = 0) -> RequestOp:
         """Build a put request, or a delete request if ``value`` is ``None``."""
@@ -127,7 +129,7 @@ class _TableClient:
         absent."""
         return Compare(key=self.prefix + key, target=Compare.MOD, mod_revision=revision)
 
-    def _by_key(self, pairs: Iterable[Any]) -> dict[bytes, Any]:
+    def _index_by_key(self, pairs: Iterable[Any]) -> dict[bytes, Any]:
         return {pair.key[len(self.prefix) :]: pair for pair in pairs}
 
 
@@ -137,8 +139,8 @@ class EtcdAccess(AutoCommit):
     def __init__(
         self, calls: CallRunner, members: MemberConnections, config: Config, table: str, *, atomic: bool
     ) -> None:
-        super().__init__(calls.seconds)
-        self.call_seconds = calls.seconds
+        super().__init__(calls.timeout_s)
+        self.call_seconds = calls.timeout_s
         """The timeout for all attempts of a transaction, used instead of ``tikv.timeout``."""
         self._table = _TableClient(calls, members, table)
         self._atomic = atomic
@@ -170,7 +172,7 @@ class EtcdAccess(AutoCommit):
 
     async def put_many(self, pairs: Mapping[bytes, bytes], *, ttl: int | None = None) -> None:
         values = checked_pairs(pairs)
-        lease = await self._lease(ttl)
+        lease = await self._lease_id_for(ttl)
         await self._write([self._table.write_request(key, value, lease) for key, value in values.items()])
 
     async def delete_many(self, keys: Iterable[bytes]) -> None:
@@ -186,9 +188,11 @@ class EtcdAccess(AutoCommit):
         condition = table.compare_revision(key, 0)
         if expected is not None:
             condition = Compare(key=table.prefix + key, target=Compare.VALUE, value=expected)
-        write = table.write_request(key, value, await self._lease(ttl))
+        write = table.write_request(key, value, await self._lease_id_for(ttl))
         read = RequestOp(range=RangeRequest(key=table.prefix + key))
-        response = await table.call(WRITES, TxnRequest(compare=[condition], success=[write], failure=[read]))
+        response = await table.call(
+            LOST_WRITE_OUTCOME, TxnRequest(compare=[condition], success=[write], failure=[read])
+        )
         if response.succeeded:
             return True, expected
         return False, next((pair.value for pair in response.responses[0].range.kvs), None)
@@ -198,23 +202,25 @@ class EtcdAccess(AutoCommit):
         parts = split_batch(writes) if self._is_raw or not writes else [writes]
         for number, part in enumerate(parts):
             try:
-                await self._table.call(WRITES, TxnRequest(success=part))
+                await self._table.call(LOST_WRITE_OUTCOME, TxnRequest(success=part))
             except AccessError as error:
                 outcome = Outcome.UNKNOWN if number else error.result.outcome
                 raise AccessError(outcome, error.result.error, error.result.detail) from None
 
-    async def _lease(self, ttl: int | None) -> int:
+    async def _lease_id_for(self, ttl: int | None) -> int:
         """Return the ID of a lease for a put with this TTL, or 0 if there is no TTL."""
         if not ttl:
             return 0
         if ttl < 0:
             raise ValueError(f"ttl must be 0 or more, not {ttl}")
         now = time.monotonic()
-        if ttl in self._leases and now < self._leases[ttl].shared_until:
+        if ttl in self._leases and now < self._leases[ttl].reusable_until:
             return self._leases[ttl].id
-        granted = await self._table.call(READS, LeaseGrantRequest(ttl=ttl + _SHARED_LEASE_S))  # it writes no key
-        self._leases = {seconds: lease for seconds, lease in self._leases.items() if now < lease.shared_until}
-        self._leases[ttl] = _Lease(granted.id, now + _SHARED_LEASE_S)
+        granted = await self._table.call(
+            LOST_READ_OUTCOME, LeaseGrantRequest(ttl=ttl + _LEASE_REUSE_S)
+        )  # it writes no key
+        self._leases = {seconds: lease for seconds, lease in self._leases.items() if now < lease.reusable_until}
+        self._leases[ttl] = _Lease(granted.id, now + _LEASE_REUSE_S)
         return self._leases[ttl].id
 
 
@@ -237,7 +243,7 @@ class _Transaction(BufferedTransaction):
                 found = await read(0)
                 self._revision = found.revision
         found = found or await read(self._revision)
-        self._mod_revisions |= {key: pair.mod_revision for key, pair in found.stored.items()}
+        self._mod_revisions |= {key: pair.mod_revision for key, pair in found.pairs_by_key.items()}
         return found.values
 
     async def _read(self, keys: Sequence[bytes]) -> dict[bytes, bytes]:
@@ -264,5 +270,5 @@ class _Transaction(BufferedTransaction):
             compare=[self._table.compare_revision(key, self._mod_revisions[key]) for key in compared],
             success=[self._table.write_request(key, value) for key, value in self._writes.items()],
         )
-        if not (await self._table.call(WRITES if self._writes else READS, request)).succeeded:
+        if not (await self._table.call(LOST_WRITE_OUTCOME if self._writes else LOST_READ_OUTCOME, request)).succeeded:
             raise write_conflict()

@@ -25,7 +25,7 @@ _TRANSIENT_CODES = (6, 7, 50, 89, 133, 202, 262, 9001, 11601)
 """The error codes after which ``killSessions`` may be retried: timeouts, interruptions, and servers that a router
 cannot reach. Any other code counts as a permanent rejection, because hosted services have their own codes."""
 _PING_TIMEOUT_S = 1.0
-_VERIFY_DELAY_S = 0.05
+_KILL_CHECK_DELAY_S = 0.05
 """The delay between ``killSessions`` and the check that the session has ended. A server that was frozen may start the
 abandoned command only after the kill."""
 
@@ -59,7 +59,7 @@ class MongoAbandonedCall(AbandonedCall):
             if error.code not in _TRANSIENT_CODES:
                 raise CannotCancelError("it rejects killSessions") from error
             raise
-        await asyncio.sleep(_VERIFY_DELAY_S)
+        await asyncio.sleep(_KILL_CHECK_DELAY_S)
         return await self._has_session_ended(self._session)
 
     async def _has_session_ended(self, session: Mapping[str, Any]) -> bool:

@@ -32,9 +32,9 @@ __all__ = ["MongoCatalog", "binary_fields"]
 
 T = TypeVar("T")
 
-_PAGE_KEYS = 10_000
-_APPLICATION_OPTIONS = ("validator", "viewOn", "timeseries", "encryptedFields")
-_ILLEGAL_OPERATION = 20
+_KEYS_PER_PAGE = 10_000
+_OPTIONS_THAT_BLOCK_DROP = ("validator", "viewOn", "timeseries", "encryptedFields")
+_ILLEGAL_OPERATION_CODE = 20
 
 
 class _NotAllowedError(UsageError):
@@ -95,22 +95,24 @@ class MongoCatalog(Catalog):
     async def list_collection(self, table: str) -> list[Document]:
         """Return the table's ``listCollections`` entry (name and type), or an empty list if it is missing or hidden."""
         return first_batch(
-            await self.command_if_allowed(self._databases.database_of(table).name, _list_name_command(table))
+            await self.command_if_allowed(self._databases.database_of(table).name, _list_collection_command(table))
         )
 
-    def plan_reload(self, table: str) -> None:
+    def keep_layout_on_drop(self, table: str) -> None:
         """Make ``drop`` preserve the table's shards, indexes and options, because a load follows (``dropdata``)."""
         self._tables_to_reload.add(table)
 
     async def drop(self, table: str, selection: Selection) -> Sequence[str]:
         home = self._databases.database_of(table)
-        listing = _list_name_command(table) if selection.all_keys else {"listCollections": 1, "filter": {"name": table}}
+        listing = (
+            _list_collection_command(table) if selection.all_keys else {"listCollections": 1, "filter": {"name": table}}
+        )
         found = first_batch(await self.run_in_session(lambda: home.on_primary.command(listing)))
         if not found:
             return ()
         if not selection.all_keys:
             await self._check_options_and_indexes(table, found[0], selection)
-            await self._check_records(table, selection)
+            await self._check_records_droppable(table, selection)
         notices = []
         if table in self._tables_to_reload:
             layout = await self.layout(table)
@@ -140,7 +142,7 @@ class MongoCatalog(Catalog):
             except OperationFailure as error:
                 if error.code == UNAUTHORIZED:
                     return "the user lacks the privilege to remove"
-                if error.code != _ILLEGAL_OPERATION:  # before MongoDB 5.0, for a capped collection
+                if error.code != _ILLEGAL_OPERATION_CODE:  # before MongoDB 5.0, for a capped collection
                     raise
                 return short_error_message(error)
             return ""
@@ -160,13 +162,13 @@ class MongoCatalog(Catalog):
     async def _check_options_and_indexes(self, table: str, description: Document, selection: Selection) -> None:
         """Refuse to drop a collection whose options or indexes show that an application owns it, even if it is
         empty."""
-        for option in _APPLICATION_OPTIONS:
+        for option in _OPTIONS_THAT_BLOCK_DROP:
             if description.get("options", {}).get(option):
                 selection.refuse(f"it has the option {option}")
         indexes = await self.run_in_session(self._collection(table).index_information)
         selection.check_fields(field for index in indexes.values() for field, _ in index["key"] if field != "_id")
 
-    async def _check_records(self, table: str, selection: Selection) -> None:
+    async def _check_records_droppable(self, table: str, selection: Selection) -> None:
         for direction in (1, -1):  # other types than strings are at the ends of the index
             end = await self.run_in_session(
                 partial(self._collection(table).find_one, {}, ["_id"], sort=[("_id", direction)])
@@ -181,7 +183,7 @@ class MongoCatalog(Catalog):
         collection = self._collection(table)
         after: Document = {"$gte": ""}
         while page := await self.run_in_session(
-            collection.find({"_id": after}, ["_id"], sort=["_id"], limit=_PAGE_KEYS).to_list
+            collection.find({"_id": after}, ["_id"], sort=["_id"], limit=_KEYS_PER_PAGE).to_list
         ):
             yield [document["_id"].encode() for document in page]
             after = {"$gt": page[-1]["_id"]}
@@ -229,7 +231,7 @@ def binary_fields(document: Document) -> dict[str, bytes] | None:
     return values if set(map(type, values.values())) <= {bytes} else None
 
 
-def _list_name_command(table: str) -> Document:
+def _list_collection_command(table: str) -> Document:
     """Build a ``listCollections`` command for only the table's name and type, which needs no privilege."""
     return {"listCollections": 1, "filter": {"name": table}, "nameOnly": True, "authorizedCollections": True}
 

@@ -91,9 +91,9 @@ def check_capped_size(intent: JobIntent, layout: CollectionLayout) -> None:
 
     A full capped collection acknowledges each insert, and silently deletes its oldest records.
     """
-    if not layout.cap_text:
+    if not layout.size_limit_text:
         return
-    config, problem = intent.config, f"the table {printable(intent.table)} is {layout.cap_text}"
+    config, problem = intent.config, f"the table {printable(intent.table)} is {layout.size_limit_text}"
     records = config.integer("insertcount" if config.value("insertcount") else "recordcount")
     is_constant = config.text("fieldlengthdistribution") == "constant"
     has_too_many = 0 < layout.options.get("max", 0) < records
@@ -104,16 +104,16 @@ def check_capped_size(intent: JobIntent, layout: CollectionLayout) -> None:
         intent.warn(f"{problem}: when it is full, MongoDB deletes the oldest records")
 
 
-def check_writable(hello: Document, copies: object, collections: Iterable[Document]) -> None:
+def check_writable(hello: Document, write_concern_w: object, collections: Iterable[Document]) -> None:
     """Raise ``UsageError`` if the server or a collection cannot accept the job's writes.
 
-    ``hello`` is the server's ``isMaster`` response, and ``copies`` is the write concern's ``w``.
+    ``hello`` is the server's ``isMaster`` response, and ``write_concern_w`` is the write concern's ``w``.
     """
     if hello.get("ismaster") is False:
         raise UsageError("mongodb.url names a member that is not the primary; name its replicaSet, or the primary")
-    if requires_secondaries(copies) and "setName" not in hello and not is_router(hello):
+    if requires_secondaries(write_concern_w) and "setName" not in hello and not is_router(hello):
         raise UsageError(
-            f"mongodb.url has w={printable(str(copies))}, but the server is not in a replica set; write w=1"
+            f"mongodb.url has w={printable(str(write_concern_w))}, but the server is not in a replica set; write w=1"
         )
     for collection in collections:
         if (kind := collection.get("type", "collection")) != "collection":
@@ -123,26 +123,26 @@ def check_writable(hello: Document, copies: object, collections: Iterable[Docume
             )
 
 
-def requires_secondaries(copies: object) -> bool:
+def requires_secondaries(write_concern_w: object) -> bool:
     """Return whether a write concern's ``w`` is above 1 or a custom name, and so needs secondaries that may not
     exist."""
-    return copies not in (None, 1, "majority")
+    return write_concern_w not in (None, 1, "majority")
 
 
-def noop_write_command(table: str, copies: object) -> Document:
+def noop_write_command(table: str, write_concern_w: object) -> Document:
     """Build a no-op update that makes the server validate the write concern's ``w``.
 
     The client cannot validate ``w``, because it sees neither hidden members nor the members of shards.
     """
     nothing = {"q": {"_id": {"$in": []}}, "u": {"$set": {"nothing": 0}}}
-    return {"update": table, "updates": [nothing], "writeConcern": {"w": copies, "wtimeout": 1}}
+    return {"update": table, "updates": [nothing], "writeConcern": {"w": write_concern_w, "wtimeout": 1}}
 
 
-def check_write_concern(copies: object, response: Document) -> None:
+def check_write_concern(write_concern_w: object, response: Document) -> None:
     """Raise ``UsageError`` if the response to ``noop_write_command`` shows that the replica set can never satisfy
     ``w``."""
     if reason := _UNSATISFIABLE_CONCERN_CODES.get(response.get("writeConcernError", {}).get("code")):
-        raise UsageError(f"mongodb.url has w={printable(str(copies))}, but {reason}; write w=majority")
+        raise UsageError(f"mongodb.url has w={printable(str(write_concern_w))}, but {reason}; write w=majority")
 
 
 def check_privileges(intent: JobIntent, database: str, privileges: Iterable[Document], hint: str) -> None:

@@ -55,24 +55,24 @@ __all__ = [
 
 Document = dict[str, Any]
 
-_URL, _CA, _SKIP_VERIFY = "mongodb.url", "mongodb.tls_ca_file", "mongodb.tls_skip_verify"
-_USER, _PASSWORD = "mongodb.username", "mongodb.password"
+_URL_PROPERTY, _CA_PROPERTY, _SKIP_VERIFY_PROPERTY = "mongodb.url", "mongodb.tls_ca_file", "mongodb.tls_skip_verify"
+_USER_PROPERTY, _PASSWORD_PROPERTY = "mongodb.username", "mongodb.password"
 
 _GO_YCSB_PROPERTIES = tag_as_go_ycsb(
     Property(
-        _URL,
+        _URL_PROPERTY,
         Kind.TEXT,
         "mongodb://127.0.0.1:27017/ycsb?w=1",
         "The connection string, with write concern, read preference and TLS. As in go-ycsb, its database is used only "
         "for authentication.",
         minimum=1,
     ),
-    Property(_USER, Kind.TEXT, "", "The user. It replaces that of the connection string."),
-    Property(_PASSWORD, Kind.TEXT, "", "The password."),
+    Property(_USER_PROPERTY, Kind.TEXT, "", "The user. It replaces that of the connection string."),
+    Property(_PASSWORD_PROPERTY, Kind.TEXT, "", "The password."),
     Property("mongodb.authdb", Kind.TEXT, "admin", "The database in which that user is defined.", minimum=1),
-    Property(_CA, Kind.PATH, "", "The CA certificate file. Setting it turns on TLS."),
-    Property(_SKIP_VERIFY, Kind.BOOL, "false", "With TLS, accept any certificate of the server."),
-    Property("mongodb.uri", Kind.TEXT, None, "", ignored=f"go-ycsb ignores it too; the address is {_URL}"),
+    Property(_CA_PROPERTY, Kind.PATH, "", "The CA certificate file. Setting it turns on TLS."),
+    Property(_SKIP_VERIFY_PROPERTY, Kind.BOOL, "false", "With TLS, accept any certificate of the server."),
+    Property("mongodb.uri", Kind.TEXT, None, "", ignored=f"go-ycsb ignores it too; the address is {_URL_PROPERTY}"),
     Property("mongodb.namespace", Kind.TEXT, None, "", ignored="go-ycsb ignores it too; the collection is the table"),
 )
 PROPERTIES = (
@@ -159,7 +159,7 @@ class MongoConnector(Connector[AsyncClientSession]):
     """Owns the PyMongo client, which connects lazily, and creates its sessions. Raises ``PropertyError``."""
 
     def __init__(self, config: Config) -> None:
-        url = config.text(_URL)
+        url = config.text(_URL_PROPERTY)
         _check_options(config)
         make_waits_safe_to_cancel()
         self.options = _client_options(config)
@@ -173,9 +173,9 @@ class MongoConnector(Connector[AsyncClientSession]):
                     url, event_listeners=[_HeartbeatListener(self._on_server_lost)], **self.options
                 )
         except (PyMongoError, ValueError, TypeError, OSError) as error:
-            raise config.error(_URL, one_line_message(error)) from None
+            raise config.error(_URL_PROPERTY, one_line_message(error)) from None
         if not self.client.write_concern.acknowledged:
-            raise config.error(_URL, "with w=0, writes are not acknowledged; use w=1")
+            raise config.error(_URL_PROPERTY, "with w=0, writes are not acknowledged; use w=1")
         self.address = re.split("[/?]", url.rpartition("://")[2].rpartition("@")[2])[0]
         self.server_label = f"mongodb at {self.address}"
 
@@ -191,13 +191,13 @@ class MongoConnector(Connector[AsyncClientSession]):
         return context
 
     async def connect(self) -> AsyncClientSession:
-        await self._renew_sockets()
+        await self._reset_sockets_after_failover()
         await self.client.admin.command("ping", read_preference=self.client.read_preference)
         session = self.client.start_session(causal_consistency=False)
         self._open_sessions.add(session)
         return session
 
-    async def _renew_sockets(self) -> None:
+    async def _reset_sockets_after_failover(self) -> None:
         """Reset PyMongo's sockets after a failover.
 
         PyMongo would keep its sockets to the former primary, although the address may now lead to the new primary.
@@ -211,7 +211,7 @@ class MongoConnector(Connector[AsyncClientSession]):
             except AttributeError:
                 connection_log().no_reconnect_reason = "this version of PyMongo keeps its old sockets"
 
-    def lost_server(self, connection: AsyncClientSession) -> str:
+    def lost_server_label(self, connection: AsyncClientSession) -> str:
         known = self.client.topology_description.server_descriptions()
         failed = [
             format_address(host, port) if port else host for (host, port), server in known.items() if server.error
@@ -219,9 +219,9 @@ class MongoConnector(Connector[AsyncClientSession]):
         return f"mongodb at {','.join(sorted(failed))}" if failed else self.server_label
 
     def cancel_call(self, connection: AsyncClientSession) -> None:
-        self.kill(connection.session_id)
+        self.kill_session(connection.session_id)
 
-    def kill(self, session: Mapping[str, Any] | None) -> None:
+    def kill_session(self, session: Mapping[str, Any] | None) -> None:
         """Kill a session's commands and transaction in the background. The session must not be used again."""
         self.cancellations.add(MongoAbandonedCall(self.server_label, self.client, session))
 
@@ -250,7 +250,7 @@ class MongoConnector(Connector[AsyncClientSession]):
 
 
 def _split_url_options(config: Config) -> list[str]:
-    return list(filter(None, re.split("[&;]", config.text(_URL).partition("?")[2])))
+    return list(filter(None, re.split("[&;]", config.text(_URL_PROPERTY).partition("?")[2])))
 
 
 def url_options(config: Config) -> dict[str, str]:
@@ -260,7 +260,7 @@ def url_options(config: Config) -> dict[str, str]:
 
 def url_credentials(config: Config) -> str:
     """Return the credentials in the URL: ``USER:PASSWORD``, ``USER`` or an empty string."""
-    return config.text(_URL).partition("?")[0].split("://", 1)[-1].rpartition("@")[0]
+    return config.text(_URL_PROPERTY).partition("?")[0].split("://", 1)[-1].rpartition("@")[0]
 
 
 def _check_options(config: Config) -> None:
@@ -271,11 +271,13 @@ def _check_options(config: Config) -> None:
         except (PyMongoError, ValueError, TypeError, OSError) as error:
             if "mongodb+srv://" in str(error):
                 continue  # the option is valid with that scheme, and the client checks the real one
-            raise config.error(_URL, f"{printable(option.partition('=')[0])}: {one_line_message(error)}") from None
+            raise config.error(
+                _URL_PROPERTY, f"{printable(option.partition('=')[0])}: {one_line_message(error)}"
+            ) from None
 
 
 def _client_options(config: Config) -> dict[str, Any]:
-    url = config.text(_URL)
+    url = config.text(_URL_PROPERTY)
     options: dict[str, Any] = {"connect": False, "retryReads": False, "retryWrites": False}
     options |= {"maxPoolSize": None, "maxConnecting": 2**16}  # our pool is the limit
     if "serverselectiontimeoutms=" not in url.lower():  # expires first, because its error gives the cause
@@ -285,23 +287,23 @@ def _client_options(config: Config) -> dict[str, Any]:
     if "appname=" not in url.lower():
         options["appname"] = session_application_name(config)
     options |= _login_options(config)
-    if config.text(_CA):
-        tls_context(config, ca=_CA)  # checks the file
-        options["tlsCAFile"] = str(Path(config.text(_CA)).expanduser())
-    if config.boolean(_SKIP_VERIFY) and (config.text(_CA) or _TLS_URL_PATTERN.search(url)):
+    if config.text(_CA_PROPERTY):
+        tls_context(config, ca=_CA_PROPERTY)  # checks the file
+        options["tlsCAFile"] = str(Path(config.text(_CA_PROPERTY)).expanduser())
+    if config.boolean(_SKIP_VERIFY_PROPERTY) and (config.text(_CA_PROPERTY) or _TLS_URL_PATTERN.search(url)):
         options["tlsInsecure"] = True
     return options
 
 
 def _login_options(config: Config) -> dict[str, str]:
     """Return the PyMongo login options from the properties, which complete or replace the URL's credentials."""
-    user, password, credentials = config.text(_USER), config.text(_PASSWORD), url_credentials(config)
+    user, password, credentials = config.text(_USER_PROPERTY), config.text(_PASSWORD_PROPERTY), url_credentials(config)
     if user and password:
         return {"username": user, "password": password, "authSource": config.text("mongodb.authdb")}
     if user:
-        raise config.error(_USER, f"needs {_PASSWORD} too")
+        raise config.error(_USER_PROPERTY, f"needs {_PASSWORD_PROPERTY} too")
     if password and (not credentials or ":" in credentials):
-        raise config.error(_PASSWORD, f"needs {_USER} too")
+        raise config.error(_PASSWORD_PROPERTY, f"needs {_USER_PROPERTY} too")
     return {"password": password} if password else {}
 
 

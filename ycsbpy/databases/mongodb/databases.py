@@ -55,7 +55,7 @@ class TableDatabase(NamedTuple):
 class DatabaseLocator:
     """Maps each table to its MongoDB database. Raises ``PropertyError``.
 
-    If ``must_search_admin`` is true, call ``search_admin`` before ``database_of``.
+    If ``must_search_admin_db`` is true, call ``find_tables_in_admin_db`` before ``database_of``.
     """
 
     def __init__(self, config: Config, client: AsyncMongoClient[Document]) -> None:
@@ -66,14 +66,14 @@ class DatabaseLocator:
         self._admin = _open_database(client, ADMIN_DB)
         self._url_database = client.get_default_database(self.default.name).name
         self._db_was_set = config.was_set("mongodb.db")
-        self.must_search_admin = (
+        self.must_search_admin_db = (
             self._url_database == ADMIN_DB != self.default.name and config.origin("mongodb.url") is Origin.URL
         )
         self._tables_in_admin: set[str] = set()
         self._privileges: list[Document] = []
         self._by_table: dict[str, TableDatabase] = {}
 
-    async def search_admin(self) -> None:
+    async def find_tables_in_admin_db(self) -> None:
         """Find the tables in the ``admin`` database, including those for which a killed load left only metadata."""
         listing = await self._run_admin_command({"listCollections": 1, "nameOnly": True, "authorizedCollections": True})
         names = {collection["name"] for collection in first_batch(listing)}

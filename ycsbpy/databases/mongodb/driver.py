@@ -16,7 +16,7 @@ import pymongo
 from pymongo.errors import InvalidName, OperationFailure
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
+from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME, CallRunner
 from ycsbpy.databases.common.connections import Pool, one_line_message
 from ycsbpy.databases.common.records import BAD_RECORD_RESULT, NOT_FOUND_RESULT, OK_RESULT, FieldOrder
 from ycsbpy.databases.common.watcher import ServerReading, ServerWatcher
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MongoDriver"]
 
-_BAD_NAME = Result(
+_BAD_NAME_RESULT = Result(
     Outcome.FAILED,
     error="bad_name",
     detail="a key must be UTF-8, and the name of a field must not be _id, contain a dot or begin with $",
@@ -102,7 +102,7 @@ class MongoDriver(Driver):
         self._catalog = MongoCatalog(self.databases, self._calls, self._sessions)
         self._scenario_tables: Sequence[str] = ()
         self._layout = ""
-        self._commands = SharedSessionState(self._sessions, self._calls.seconds, self.expect_clients)
+        self._scenario_state = SharedSessionState(self._sessions, self._calls.timeout_s, self.expect_clients)
         self._write_concern = _optional_field("writeConcern", self._client.write_concern.document)
         self._version = "unknown"
 
@@ -112,8 +112,8 @@ class MongoDriver(Driver):
 
     async def open(self) -> None:
         self._version = (await self._run_command({"buildInfo": 1}))["version"]
-        if self.databases.must_search_admin:
-            await self._calls.run_admin(self._sessions, lambda _: self.databases.search_admin())
+        if self.databases.must_search_admin_db:
+            await self._calls.run_admin(self._sessions, lambda _: self.databases.find_tables_in_admin_db())
 
     def check_job(self, intent: JobIntent) -> None:
         checks.check_record_size(intent)
@@ -131,7 +131,7 @@ class MongoDriver(Driver):
         if warning := self.databases.admin_table_warning(table):
             intent.warn(warning)
         if intent.is_scenario:  # its required privileges are not known in advance
-            self._commands.resumes_load, self._scenario_tables = intent.resumes, intent.scenario_tables
+            self._scenario_state.resumes_load, self._scenario_tables = intent.resumes, intent.scenario_tables
             if intent.loads:
                 await self._check_writes(intent, database)
             return
@@ -142,7 +142,7 @@ class MongoDriver(Driver):
         if intent.writes:
             await self._check_writes(intent, database)
         if intent.drops:
-            self._catalog.plan_reload(table)
+            self._catalog.keep_layout_on_drop(table)
 
     async def _check_writes(self, intent: JobIntent, database: str) -> None:
         run_command, copies = self._catalog.command_if_allowed, self._client.write_concern.document.get("w")
@@ -192,13 +192,14 @@ class MongoDriver(Driver):
     async def expect_clients(self, count: int) -> None:
         await self._sessions.fill(count)
         pings = (
-            self._calls.run(self._sessions, READS, self._read_command, self._table, {"ping": 1}) for _ in range(count)
+            self._calls.run(self._sessions, LOST_READ_OUTCOME, self._read_command, self._table, {"ping": 1})
+            for _ in range(count)
         )
         await asyncio.gather(*pings)  # all at once, so PyMongo makes a socket for each
 
     async def close(self) -> None:
         self._calls.close()
-        self._commands.close()
+        self._scenario_state.close()
         self._sessions.close()
         await self.connector.cancellations.finish()
         with pymongo.timeout(_CLOSE_TIMEOUT_S):  # PyMongo would wait for a dead server, to end its sessions
@@ -214,28 +215,28 @@ class MongoDriver(Driver):
 
     def access(self, table: str, *, atomic: bool = False, read_timestamps: bool = True) -> Any:
         """Return the session factory that scenarios use to send commands."""
-        return MongoSessions(self._commands, self.databases.database_of(table))
+        return MongoSessions(self._scenario_state, self.databases.database_of(table))
 
     def catalog(self) -> MongoCatalog:
         return self._catalog
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         if (name := _record_id(key)) is None:
-            return _BAD_NAME
+            return _BAD_NAME_RESULT
         command = {"find": table, "filter": {"_id": name}, "limit": 1, "singleBatch": True}
         if concern := self._database_for_read(table).read_concern.document:
             command["readConcern"] = concern
         if fields:
             command["projection"] = dict.fromkeys(fields, 1)
-        response = await self._calls.run(self._sessions, READS, self._read_command, table, command)
+        response = await self._calls.run(self._sessions, LOST_READ_OUTCOME, self._read_command, table, command)
         if isinstance(response, Result):
             return response
         documents = response["cursor"]["firstBatch"]
-        return self._fields.result(binary_fields(documents[0]), fields) if documents else NOT_FOUND_RESULT
+        return self._fields.read_result(binary_fields(documents[0]), fields) if documents else NOT_FOUND_RESULT
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         if (name := _record_id(start_key)) is None:
-            return _BAD_NAME
+            return _BAD_NAME_RESULT
         if count <= 0:  # to MongoDB, 0 means no limit
             return Result(Outcome.OK, rows=[])
         documents = await self._find(table, {"$gte": name}, fields, count, sort=[("_id", 1)])
@@ -245,22 +246,22 @@ class MongoDriver(Driver):
         for document in documents:
             if (found := binary_fields(document)) is None:
                 return BAD_RECORD_RESULT
-            rows.append(self._fields.row(found, fields))
+            rows.append(self._fields.ordered_row(found, fields))
         return Result(Outcome.OK, rows=rows, keys=[document["_id"].encode() for document in documents])
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         if (name := _record_id(key, values)) is None:
-            return _BAD_NAME
+            return _BAD_NAME_RESULT
         return (await self._insert(table, {name: values}))[name]
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         if (name := _record_id(key, values)) is None:
-            return _BAD_NAME
+            return _BAD_NAME_RESULT
         return (await self._update(table, {name: values}))[name]
 
     async def delete(self, table: str, key: bytes) -> Result:
         if (name := _record_id(key)) is None:
-            return _BAD_NAME
+            return _BAD_NAME_RESULT
         return (await self._delete(table, {name: {}}))[name]
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
@@ -277,15 +278,15 @@ class MongoDriver(Driver):
         found = {document["_id"]: binary_fields(document) for document in documents}
         results = []
         for name, row in zip(names, rows, strict=True):
-            absent = _BAD_NAME if name is None else NOT_FOUND_RESULT
-            results.append(self._fields.result(found[name], row.fields) if name in found else absent)
+            absent = _BAD_NAME_RESULT if name is None else NOT_FOUND_RESULT
+            results.append(self._fields.read_result(found[name], row.fields) if name in found else absent)
         return results
 
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         return await _write_batch(self._insert, table, rows)
 
     async def batch_update(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
-        return await _write_batch(self._update, table, rows, merges=True)
+        return await _write_batch(self._update, table, rows, merge_fields=True)
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         return await _write_batch(self._delete, table, rows)
@@ -333,7 +334,7 @@ class MongoDriver(Driver):
             "ordered": False,
             **self._write_concern,
         }
-        response = await self._calls.run(self._sessions, WRITES, self._write_command, table, command)
+        response = await self._calls.run(self._sessions, LOST_WRITE_OUTCOME, self._write_command, table, command)
         if isinstance(response, Result):
             return dict.fromkeys(statements, response), 0
         result = OK_RESULT
@@ -355,7 +356,7 @@ class MongoDriver(Driver):
                 query, projection, limit=count, batch_size=count, session=session, **options
             ).to_list()
 
-        return await self._calls.run(self._sessions, READS, find)
+        return await self._calls.run(self._sessions, LOST_READ_OUTCOME, find)
 
     def _database_for_read(self, table: str) -> AsyncDatabase[Document]:
         """Return the table's database, with the read preference and read concern for the current read."""
@@ -375,18 +376,18 @@ async def _write_batch(
     table: str,
     rows: Sequence[Operation],
     *,
-    merges: bool = False,
+    merge_fields: bool = False,
 ) -> list[Result]:
     """Write a batch. Operations on the same key are combined, because a command's statements are unordered."""
     names, changes = [_record_id(row.key, row.values or ()) for row in rows], dict[str, "Row"]()
     for name, row in zip(names, rows, strict=True):
         if name is not None:
-            earlier = changes.get(name, {}) if merges else {}
+            earlier = changes.get(name, {}) if merge_fields else {}
             changes[name] = {**earlier, **(row.values or {})}
     results: dict[str, Result] = {}
     for part in _split_batch(changes):
         results |= await write(table, part)
-    return [_BAD_NAME if name is None else results[name] for name in names]
+    return [_BAD_NAME_RESULT if name is None else results[name] for name in names]
 
 
 def _split_batch(rows: Mapping[str, Row]) -> Iterator[dict[str, Row]]:

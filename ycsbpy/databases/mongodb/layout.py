@@ -26,7 +26,7 @@ _OPTION_LABELS = {
     "collation": "a collation",
     "viewOn": "a view",
 }
-_SUB_OPTIONS = ("size", "max", "validationLevel", "validationAction", "pipeline")
+_DEPENDENT_OPTIONS = ("size", "max", "validationLevel", "validationAction", "pipeline")
 """Collection options that only refine another option, and are not listed separately."""
 
 
@@ -49,7 +49,7 @@ class CollectionLayout:
         return not self.options and not self.indexes and self.has_default_placement
 
     @property
-    def cap_text(self) -> str:
+    def size_limit_text(self) -> str:
         """The size limit as text, such as ``capped at 4,096 bytes and 10 records``. Empty if there is no limit."""
         if not self.options.get("capped"):
             return ""
@@ -57,15 +57,15 @@ class CollectionLayout:
         return f"{cap} and {format_count(int(self.options['max']), 'record')}" if self.options.get("max") else cap
 
     def __str__(self) -> str:
-        parts = [self.placement, self.cap_text]
+        parts = [self.placement, self.size_limit_text]
         if self.indexes:
             parts.append(f"{'index' if len(self.indexes) == 1 else 'indexes'} {', '.join(self.indexes)}")
-        named = (name for name in self.options if name not in ("capped", *_SUB_OPTIONS))
+        named = (name for name in self.options if name not in ("capped", *_DEPENDENT_OPTIONS))
         parts += [_OPTION_LABELS.get(name, f"the option {name}") for name in named]
         return printable("; ".join(filter(None, parts)), 300)
 
 
-class _Placement(NamedTuple):
+class _ShardPlacement(NamedTuple):
     """How a collection is distributed over shards."""
 
     text: str = ""
@@ -80,7 +80,7 @@ async def read_layout(run_command: RunCommand, database: str, table: str) -> Col
     collections = first_batch(listed)
     if listed and not collections:
         return CollectionLayout()
-    placement = _Placement()
+    placement = _ShardPlacement()
     if is_router(await run_command("admin", {"isMaster": 1})):
         placement = await _describe_sharding(run_command, database, table)
     indexes = first_batch(await run_command(database, {"listIndexes": table}))
@@ -93,7 +93,7 @@ async def read_layout(run_command: RunCommand, database: str, table: str) -> Col
     )
 
 
-async def _describe_sharding(run_command: RunCommand, database: str, table: str) -> _Placement:
+async def _describe_sharding(run_command: RunCommand, database: str, table: str) -> _ShardPlacement:
     """Describe how a collection is sharded. The role ``readWrite`` can see whether it is, but not the shard key."""
     statistics = await run_command(database, {"collStats": table})
     entries = first_batch(
@@ -101,13 +101,13 @@ async def _describe_sharding(run_command: RunCommand, database: str, table: str)
     )
     entry = entries[0] if entries else {}
     if entry.get("unsplittable"):
-        return _Placement("not sharded, but placed on one shard, which gets all operations", is_default=False)
+        return _ShardPlacement("not sharded, but placed on one shard, which gets all operations", is_default=False)
     if "sharded" not in statistics and not entry:
-        return _Placement("behind a router that does not say whether it is sharded", is_default=False)
+        return _ShardPlacement("behind a router that does not say whether it is sharded", is_default=False)
     if not statistics.get("sharded", True):
-        return _Placement("not sharded, so one shard gets all operations")
+        return _ShardPlacement("not sharded, so one shard gets all operations")
     key = [f"a hashed {name}" if kind == "hashed" else name for name, kind in entry.get("key", {}).items()]
     text = f"sharded by {' and '.join(key)}" if key else "sharded"
     if "shards" in statistics:
         text += f", on {format_count(len(statistics['shards']), 'shard')}"
-    return _Placement(text, is_default=False, is_sharded=True)
+    return _ShardPlacement(text, is_default=False, is_sharded=True)

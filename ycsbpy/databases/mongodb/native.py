@@ -45,7 +45,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MongoAdapter", "is_plain_name"]
 
-_SUPPORTED_URL_OPTIONS = re.compile(
+_SUPPORTED_URL_OPTION_PATTERN = re.compile(
     "appName|authSource|connectTimeoutMS|directConnection|fsync|heartbeatFrequencyMS|journal|localThresholdMS"
     "|maxConnecting|maxIdleTimeMS|maxPoolSize|minPoolSize|readConcernLevel|replicaSet|retryReads|retryWrites"
     "|serverMonitoringMode|serverSelectionTimeoutMS|srv.*|ssl|tls|tlsAllowInvalid.*|tlsCAFile|tlsCertificateKeyFile"
@@ -85,7 +85,7 @@ class MongoAdapter(ServerAdapter):
             if name.lower() in _SUPPORTED_OPTION_VALUES:
                 if value not in _SUPPORTED_OPTION_VALUES[name.lower()]:
                     return f"the engine does not support {printable(option)} of mongodb.url"
-            elif not _SUPPORTED_URL_OPTIONS.fullmatch(name):
+            elif not _SUPPORTED_URL_OPTION_PATTERN.fullmatch(name):
                 return f"the engine does not support the option {printable(name)} of mongodb.url"
         return super().unsupported_reason(work)
 
@@ -130,7 +130,7 @@ class MongoAdapter(ServerAdapter):
         reading: Document = {}
         if self._read_concern.document:
             reading["readConcern"] = self._read_concern.document
-        if self._is_direct() and "setName" in hello:
+        if self._is_direct_connection() and "setName" in hello:
             reading["$readPreference"] = ReadPreference.PRIMARY_PREFERRED.document
         elif not hello.get("ismaster"):
             raise ConnectionError(f"{host}:{port} is no longer the primary")
@@ -147,9 +147,9 @@ class MongoAdapter(ServerAdapter):
     def _cancel_call(self, session: Document | None, old_socket: socket.socket | None) -> None:
         if old_socket is not None:
             old_socket.close()
-        self._connector.kill(session)
+        self._connector.kill_session(session)
 
-    def _is_direct(self) -> bool:
+    def _is_direct_connection(self) -> bool:
         """Return whether the URL selects a direct connection to one server, whatever its role."""
         return self._client.topology_description.topology_type_name == "Single"
 
@@ -157,7 +157,9 @@ class MongoAdapter(ServerAdapter):
         """Return the address of the primary, or the addresses of a sharded cluster's routers."""
         while True:
             known = self._client.topology_description.server_descriptions()
-            if found := [address for address, server in known.items() if server.is_writable or self._is_direct()]:
+            if found := [
+                address for address, server in known.items() if server.is_writable or self._is_direct_connection()
+            ]:
                 return sorted(found)
             try:
                 await self._client.admin.command("ping")  # waits for a primary

@@ -45,7 +45,9 @@ _WRITE_COMMANDS = (
     *("insert", "update", "delete", "findAndModify", "findandmodify"),
     *("create", "createIndexes", "collMod", "renameCollection", "drop", "dropIndexes", "dropDatabase"),
 )
-_EFFECTS = dict.fromkeys(_READ_COMMANDS, CommandEffect.READS) | dict.fromkeys(_WRITE_COMMANDS, CommandEffect.WRITES)
+_EFFECT_BY_COMMAND = dict.fromkeys(_READ_COMMANDS, CommandEffect.READS) | dict.fromkeys(
+    _WRITE_COMMANDS, CommandEffect.WRITES
+)
 
 _CURSOR_ADVICE, _TRANSACTION_ADVICE = (
     "each response already contains all documents of its cursor",
@@ -156,7 +158,7 @@ def parse_command(args: Sequence[object]) -> Command:
         raise UsageError(f"db.command cannot send {printable(field)}: {_REFUSED_FIELDS[field]}")
     if isinstance(concern := document.get("writeConcern"), Mapping) and concern.get("w") == 0:
         raise UsageError("db.command: with w=0, writes are not acknowledged; use w=1")
-    effect = _EFFECTS.get(name, CommandEffect.UNKNOWN)
+    effect = _EFFECT_BY_COMMAND.get(name, CommandEffect.UNKNOWN)
     if name == "aggregate":
         if not document.get("explain"):
             document.setdefault("cursor", {})

@@ -20,7 +20,7 @@ from pymongo.asynchronous.client_session import AsyncClientSession
 from pymongo.errors import InvalidName, OperationFailure
 from pymongo.read_concern import ReadConcern
 
-from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
+from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME, CallRunner
 from ycsbpy.databases.common.connections import ConnectionSource, one_line_message
 from ycsbpy.databases.mongodb.checks import check_isolation
 from ycsbpy.databases.mongodb.connector import classify_error, classify_server_error
@@ -76,12 +76,12 @@ class SharedSessionState:
         self, pool: Pool[AsyncClientSession], seconds: float, open_sockets: Callable[[int], Awaitable[None]]
     ) -> None:
         self.pool, self.open_sockets = pool, open_sockets
-        self.measured = CallRunner(seconds, classify_error)
-        self.unmeasured = CallRunner(max(seconds, UNMEASURED_S), classify_error)
-        self.aborts = CallRunner(_ABORT_TIMEOUT_S, classify_error)
+        self.measured_calls = CallRunner(seconds, classify_error)
+        self.unmeasured_calls = CallRunner(max(seconds, UNMEASURED_S), classify_error)
+        self.abort_calls = CallRunner(_ABORT_TIMEOUT_S, classify_error)
 
     def close(self) -> None:
-        for calls in (self.measured, self.unmeasured, self.aborts):
+        for calls in (self.measured_calls, self.unmeasured_calls, self.abort_calls):
             calls.close()
 
 
@@ -89,7 +89,7 @@ class MongoSessions(SessionFactory):
     def __init__(self, shared: SharedSessionState, table_database: TableDatabase) -> None:
         self.shared, self._table_database = shared, table_database
         self.database = table_database.for_workload
-        self.calls, self.seconds = shared.measured, shared.measured.seconds
+        self.calls, self.seconds = shared.measured_calls, shared.measured_calls.timeout_s
         self.statements = StatementTally()
         self.only_reads, self.resumes_load = False, shared.resumes_load
 
@@ -103,7 +103,7 @@ class MongoSessions(SessionFactory):
 
     def unmeasured(self, *, only_reads: bool) -> Self:
         other = self.for_operation_kind(0)
-        other.calls, other.seconds = self.shared.unmeasured, self.shared.unmeasured.seconds
+        other.calls, other.seconds = self.shared.unmeasured_calls, self.shared.unmeasured_calls.timeout_s
         other.database, other.only_reads = self._table_database.on_primary, only_reads
         other.resumes_load = False
         return other
@@ -193,11 +193,15 @@ class _MongoSession(Session):
 
     async def _send(self, command: Command) -> Document:
         may_commit = command.effect is not CommandEffect.READS and not self.is_transaction
-        response: Document = await self._send_and_count(command, WRITES if may_commit else READS, self._round_trip)
+        response: Document = await self._send_and_record_stats(
+            command, LOST_WRITE_OUTCOME if may_commit else LOST_READ_OUTCOME, self._round_trip
+        )
         self._has_committed |= may_commit
         return response
 
-    async def _send_and_count(self, command: Command, if_lost: Outcome, work: Callable[..., Awaitable[Any]]) -> Any:
+    async def _send_and_record_stats(
+        self, command: Command, if_lost: Outcome, work: Callable[..., Awaitable[Any]]
+    ) -> Any:
         """Run ``work`` on a connection, and record its duration in the command's statistics.
 
         ``work`` returns a ``StatementError`` instead of raising it, because the connection stays usable.
@@ -314,7 +318,9 @@ class _MongoTransaction(_MongoSession):
     async def commit(self) -> None:
         self.has_ended = True
         if self._pinned.session is not None:
-            await self._send_and_count(_COMMIT, WRITES if self._has_written else READS, self._commit)
+            await self._send_and_record_stats(
+                _COMMIT, LOST_WRITE_OUTCOME if self._has_written else LOST_READ_OUTCOME, self._commit
+            )
         if self._has_written:
             self._outer.note_commit()
         self.release()
@@ -341,7 +347,9 @@ class _MongoTransaction(_MongoSession):
         try:
             async with self._send_lock:
                 if self._pinned.session is not None and self._pinned.session.in_transaction:
-                    await self._sessions.shared.aborts.run(self._pinned, READS, AsyncClientSession.abort_transaction)
+                    await self._sessions.shared.abort_calls.run(
+                        self._pinned, LOST_READ_OUTCOME, AsyncClientSession.abort_transaction
+                    )
         finally:
             self.release()
 

@@ -154,10 +154,10 @@ class MongoTables(ScenarioTableManager):
             raise UsageError(f"tables: {printable(name)}: {one_line_message(error)}") from None
 
 
-def _collection_identity(listed: Document, buckets: Document) -> str:
-    definition = hashlib.sha256(repr(listed.get("options")).encode()).hexdigest()
-    return _uuid_of(listed) or _VIEW_IDENTITY_PREFIX + (_uuid_of(buckets) or definition)
+def _collection_identity(collection_info: Document, buckets: Document) -> str:
+    definition = hashlib.sha256(repr(collection_info.get("options")).encode()).hexdigest()
+    return _uuid_of(collection_info) or _VIEW_IDENTITY_PREFIX + (_uuid_of(buckets) or definition)
 
 
-def _uuid_of(listed: Document) -> str:
-    return bytes(listed.get("info", {}).get("uuid", b"")).hex()
+def _uuid_of(collection_info: Document) -> str:
+    return bytes(collection_info.get("info", {}).get("uuid", b"")).hex()

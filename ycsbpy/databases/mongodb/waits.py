@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.mongodb.connector import Document
     from ycsbpy.measure.server_info import Setup
 
-__all__ = ["mongodb_sampler", "sample_command"]
+__all__ = ["current_op_command", "mongodb_sampler"]
 
 _SAMPLE_INTERVAL_S = 0.4
 
@@ -31,7 +31,7 @@ def mongodb_sampler(client: AsyncMongoClient[Document], setup: Setup | None) -> 
 
     The sampler uses none of the clients' sessions. PyMongo opens another socket if all are in use.
     """
-    command = sample_command(client.options.pool_options.appname or "")
+    command = current_op_command(client.options.pool_options.appname or "")
     waits_for_replicas = setup is None or setup.copies != 1
 
     async def poll() -> ActivitySample:
@@ -54,7 +54,7 @@ async def _sample_secondaries(client: AsyncMongoClient[Document], command: Docum
     return [each._replace(sessions=each.sessions * secondaries) for each in seen]
 
 
-def sample_command(application: str) -> Document:
+def current_op_command(application: str) -> Document:
     """Build the ``$currentOp`` aggregation that counts an application's operations by state.
 
     The response contains only the commands' field names, never their values.
@@ -90,7 +90,7 @@ def _field_names_expression(document: object) -> Document:
 
 
 def _parse_sample(response: Document, *, waits_for_replicas: bool) -> list[SessionGroup]:
-    """Parse the response to ``sample_command`` into session counts by activity."""
+    """Parse the response to ``current_op_command`` into session counts by activity."""
     seen = []
     for group in response["cursor"]["firstBatch"]:
         fields = group["_id"]

@@ -40,7 +40,7 @@ async def detect_durability(run_command: RunAdminCommand, hello: Document, conce
     the server does not report stays unknown."""
     if "setName" not in hello and not is_router(hello):
         return Setup(
-            _single_server_syncs(hello, concern),
+            _standalone_waits_for_sync(hello, concern),
             copies=1,
             replicas=1,
             write_settings=_as_url_options({"w": 1, **concern}),
@@ -56,7 +56,7 @@ async def detect_durability(run_command: RunAdminCommand, hello: Document, conce
     config = {} if is_router(hello) else (await run_command({"replSetGetConfig": 1})).get("config", {})
     members = config.get("members", ())
     with_data = [member for member in members if not member.get("arbiterOnly")]
-    setup = Setup(_requests_sync(concern), replicas=len(with_data), write_settings=_as_url_options(concern))
+    setup = Setup(_requests_journal_sync(concern), replicas=len(with_data), write_settings=_as_url_options(concern))
     if concern["w"] == "majority":
         return _majority_durability(setup, concern, config)
     listed = len(hello.get("hosts", ())) + len(hello.get("passives", ()))  # these lack the hidden members
@@ -65,7 +65,7 @@ async def detect_durability(run_command: RunAdminCommand, hello: Document, conce
     return setup
 
 
-def _requests_sync(concern: Document) -> bool | None:
+def _requests_journal_sync(concern: Document) -> bool | None:
     """Return whether the write concern requests a journal sync. Return ``None`` for the ``fsync`` option, whose effect
     depends on the server version."""
     if concern.get("j"):
@@ -73,13 +73,13 @@ def _requests_sync(concern: Document) -> bool | None:
     return None if concern.get("fsync") else False
 
 
-def _single_server_syncs(hello: Document, concern: Document) -> bool | None:
+def _standalone_waits_for_sync(hello: Document, concern: Document) -> bool | None:
     """Return whether a write to a standalone server waits for a sync.
 
     Since 8.0, ``w=majority`` waits for the sync as part of replication, which a standalone server lacks.
     """
     if concern.get("w") != "majority":
-        return _requests_sync(concern)
+        return _requests_journal_sync(concern)
     version = hello.get("maxWireVersion", 0)
     if version >= _WIRE_VERSION_OF_8_0 or concern.get("j") is False:
         return False

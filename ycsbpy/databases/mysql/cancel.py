@@ -45,11 +45,11 @@ class SessionIdentity(NamedTuple):
     """Uniquely identifies a session across all servers."""
 
     connection_id: int
-    process: str
+    server_uuid_suffix: str
     port_and_host: str
-    client: str = ""
+    client_address: str = ""
     """The client address as seen by the server. TiDB only."""
-    nodes: frozenset[str] = frozenset()
+    cluster_node_ids: frozenset[str] = frozenset()
     """The ids of the cluster's nodes at login. TiDB only."""
 
 
@@ -106,7 +106,7 @@ class MysqlAbandonedCall(AbandonedCall):
         ``connection`` itself."""
         if current_session.port_and_host != session.port_and_host:
             return False
-        if current_session.process != session.process:  # the server has restarted
+        if current_session.server_uuid_suffix != session.server_uuid_suffix:  # the server has restarted
             return True
         for seconds in KILL_POLL_DELAYS_S:
             try:

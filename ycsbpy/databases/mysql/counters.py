@@ -48,8 +48,8 @@ _FILE_IO_QUERY = (
 )
 _CACHE_SIZE_VARIABLE = "innodb_buffer_pool_size"
 _SIZE_VARIABLES = (_CACHE_SIZE_VARIABLE, "innodb_log_file_size", "innodb_redo_log_capacity")
-_SETTINGS = (*_SIZE_VARIABLES, "innodb_flush_method", "innodb_doublewrite", "log_bin")
-_VARIABLES = (*_SETTINGS, *mysql_writes.VARIABLES, "performance_schema", "hostname", "port", "version")
+_REPORTED_SETTINGS = (*_SIZE_VARIABLES, "innodb_flush_method", "innodb_doublewrite", "log_bin")
+_VARIABLES = (*_REPORTED_SETTINGS, *mysql_writes.VARIABLES, "performance_schema", "hostname", "port", "version")
 _STATUS_VARIABLES = (*_COUNTERS, *mysql_writes.STATUS_VARIABLES)
 
 
@@ -68,17 +68,19 @@ async def read_mysql_stats(query: Query, address: str, engine: str) -> ServerRea
         )
     writes = mysql_writes.DurabilitySettings(engine, variables, status)
     sizes = {name: format_byte_size(variables.get(name)) for name in _SIZE_VARIABLES}
-    setup = replace(writes.setup(), settings=select_settings(_SETTINGS, {**variables, **sizes}))
+    setup = replace(
+        writes.configured_durability(), settings=select_settings(_REPORTED_SETTINGS, {**variables, **sizes})
+    )
     gap = "the server's counters (only those of InnoDB are known)"
     if engine in ("InnoDB", ""):
-        files = await _file_counters(query) if variables.get("performance_schema") == "ON" else {}
+        files = await _fetch_file_io_counters(query) if variables.get("performance_schema") == "ON" else {}
         counters, gap = translate_counters(_COUNTERS, status | files), ""
         if "deadlocks" not in counters:  # MySQL does not count them, but its only conflicts are deadlocks
             counters["serialization_failures"] = 0.0
         counters["untimed_misses"] = counters.get("misses", 0.0)
     sample = CounterSample(counters | translate_counters(mysql_writes.COUNTERS, status), identity)
     return ServerReading(
-        {address: sample}, setup, gap, cache_setting=_CACHE_SIZE_VARIABLE, confirm_setup=writes.confirm_setup
+        {address: sample}, setup, gap, cache_setting=_CACHE_SIZE_VARIABLE, confirm_durability=writes.confirm_durability
     )
 
 
@@ -87,7 +89,7 @@ async def fetch_variables(query: Query, what: str, names: Iterable[str]) -> dict
     return {name: value for name, value, *_ in await query(f"SHOW {what} WHERE Variable_name IN ({listed})")}
 
 
-async def _file_counters(query: Query) -> dict[str, str]:
+async def _fetch_file_io_counters(query: Query) -> dict[str, str]:
     counters: dict[str, str] = {}
     for name, *numbers in await query(_FILE_IO_QUERY):
         counters |= dict(zip((f"{name}.syncs", f"{name}.sync_time", f"{name}.read_time"), numbers, strict=True))

@@ -20,7 +20,7 @@ from ycsbpy.config.origins import Origin, is_origin
 from ycsbpy.config.property_class import Property, Tool
 from ycsbpy.config.values import Kind
 from ycsbpy.databases.common.reconnects import ReconnectTracker
-from ycsbpy.databases.common.settings import host_and_port
+from ycsbpy.databases.common.settings import parse_host_and_port
 from ycsbpy.databases.mysql.cancel import (
     SESSION_IDENTITY_QUERY,
     MysqlAbandonedCall,
@@ -37,7 +37,7 @@ from ycsbpy.databases.mysql.session_setup import (
     session_fix_statements,
     set_up_session,
 )
-from ycsbpy.databases.mysql.table_design import parse_table_design
+from ycsbpy.databases.mysql.table_design import parse_table_features
 from ycsbpy.databases.mysql.variables import session_variables, set_and_verify_variable
 from ycsbpy.databases.mysql.waits import mysql_sampler
 from ycsbpy.databases.sql.dialect import (
@@ -46,10 +46,10 @@ from ycsbpy.databases.sql.dialect import (
     Dialect,
     NoTlsError,
     SqlConnection,
-    proves_failure,
+    proves_not_applied,
 )
 from ycsbpy.databases.sql.driver import SqlDriver
-from ycsbpy.databases.sql.layout import Column, KeyIndex, TableDesign
+from ycsbpy.databases.sql.layout import Column, KeyIndex, TableFeatures
 from ycsbpy.databases.sql.native import SqlAdapter
 from ycsbpy.databases.sql.sampler_connection import SamplerConnection
 from ycsbpy.databases.sql.settings import KEY_COLUMN, Login, login_properties
@@ -92,11 +92,11 @@ _FAILOVER_ERRORS = {
 """The errors from a read-only server or a Galera node that is not ready. They prove that the write was not applied."""
 _DISCONNECT_ERROR_CODES = frozenset({1927, 4031})
 """The error codes after which the server closes the connection, in addition to SQLSTATE class 08."""
-_TEXT_TYPE = re.compile(
+_TEXT_TYPE_PATTERN = re.compile(
     r"(?P<name>(?:var)?(?:char|binary)|(?P<size>tiny|medium|long|)(?:text|blob))\b(?:\((?P<length>[0-9]+)\))?"
 )
-_TEXT_BYTES = {"tiny": 2**8 - 1, "": 2**16 - 1, "medium": 2**24 - 1}
-_LIMITS_QUERY = (
+_MAX_BYTES_BY_TEXT_TYPE = {"tiny": 2**8 - 1, "": 2**16 - 1, "medium": 2**24 - 1}
+_SERVER_LIMITS_QUERY = (
     "SHOW VARIABLES WHERE Variable_name IN ('lower_case_table_names', 'max_allowed_packet', 'default_storage_engine', "
     "'innodb_page_size', 'innodb_strict_mode', 'character_set_database', 'max_prepared_stmt_count', "
     "'tidb_txn_entry_size_limit', 'tidb_config', 'tidb_enable_clustered_index')"
@@ -105,8 +105,8 @@ _HAS_TRIGGER_QUERY = (
     "SELECT 1 FROM information_schema.triggers "
     "WHERE event_object_schema = COALESCE(?, DATABASE()) AND event_object_table = ? LIMIT 1"
 )
-_PLACEHOLDER_OR_IDENTIFIER = re.compile(r"\?|(`[^`]*`)")
-_CHARACTER_BYTES = {"utf8mb4": 4, "utf8mb3": 3, "utf8": 3}
+_PLACEHOLDER_OR_NAME_PATTERN = re.compile(r"\?|(`[^`]*`)")
+_CHAR_BYTES_BY_CHARSET = {"utf8mb4": 4, "utf8mb3": 3, "utf8": 3}
 _INNODB_MAX_COLUMNS = 1017
 _INNODB_POINTER_BYTES = 22
 """The bytes that remain in an InnoDB row for a value stored off-page."""
@@ -125,7 +125,7 @@ class _MysqlDialect(Dialect):
     schema_exists_query = "SELECT 1 FROM information_schema.schemata WHERE schema_name = ?"
     session_setup = DEFAULT_SESSION_SETUP
     is_tidb = False
-    """Whether the server is TiDB. Set by ``identify``."""
+    """Whether the server is TiDB. Set by ``detect_server``."""
     identity_query = ""
     """The query that identifies a connection's session; empty unless the server is known to support it."""
     _are_variables_checked = False
@@ -134,7 +134,7 @@ class _MysqlDialect(Dialect):
         socket = str(Path(config.text("mysql.socket")).expanduser()) if config.value("mysql.socket") else ""
         is_in_url = is_origin(config.origin("mysql.port"), Origin.URL, Origin.URL_SCHEME)
         port = _TIDB_PORT if is_in_url and config.integer("mysql.port") == _TIDB_PORT else _PORT
-        instances = [host_and_port(config, "tidb.instances", one, port) for one in config.items("tidb.instances")]
+        instances = [parse_host_and_port(config, "tidb.instances", one, port) for one in config.items("tidb.instances")]
         if socket and instances:
             raise config.error("mysql.socket", "names another server than tidb.instances; set only one")
         super().__init__("mysql", Login.from_config(config, "mysql", socket), instances)
@@ -184,8 +184,8 @@ class _MysqlDialect(Dialect):
             raise
         connection = MysqlConnection(library, host, port)
         try:
-            await self._set_up(connection, self.session_setup)
-            if set_variables := self.variables_statement():
+            await self._set_up_session(connection, self.session_setup)
+            if set_variables := self.set_variables_sql():
                 await connection.command(set_variables)
             if identity_query:
                 await _identify_session(connection, identity_query)
@@ -209,9 +209,9 @@ class _MysqlDialect(Dialect):
 
     def cancel_call(self, connection: SqlConnection) -> None:
         assert isinstance(connection, MysqlConnection)
-        self.kill(connection.host, connection.port, connection.session)
+        self.kill_session(connection.host, connection.port, connection.session)
 
-    def kill(self, host: str, port: int, session: SessionIdentity | None) -> None:
+    def kill_session(self, host: str, port: int, session: SessionIdentity | None) -> None:
         """Kill one of this driver's sessions in the background."""
 
         async def connect() -> tuple[SqlConnection, SessionIdentity | None]:
@@ -226,7 +226,7 @@ class _MysqlDialect(Dialect):
         call_class = TidbAbandonedCall if self.is_tidb else MysqlAbandonedCall
         self.cancellations.add(call_class(self.server_label_at(host, port), session, connect))
 
-    async def _set_up(self, connection: MysqlConnection, statements: Sequence[str]) -> None:
+    async def _set_up_session(self, connection: MysqlConnection, statements: Sequence[str]) -> None:
         async def status_after(sql: str) -> int:
             try:
                 await connection.command(sql)
@@ -243,7 +243,7 @@ class _MysqlDialect(Dialect):
         assert isinstance(connection, MysqlConnection)
         for state in await query_text_rows(connection, SESSION_STATE_QUERY):
             needed = session_fix_statements(*state)
-            await self._set_up(connection, needed)
+            await self._set_up_session(connection, needed)
             self.session_setup = (*DEFAULT_SESSION_SETUP, *needed)
 
     async def apply_variables(self, connection: SqlConnection) -> str:
@@ -254,8 +254,8 @@ class _MysqlDialect(Dialect):
         self._are_variables_checked = True
         return "; ".join(shown)
 
-    def variables_statement(self) -> str:
-        is_client_of_run = self.is_run and not must_read_leader()
+    def set_variables_sql(self) -> str:
+        is_client_of_run = self.is_run_command and not must_read_leader()
         assignments = [each.assignment for each in self.variables if is_client_of_run or not each.is_only_for_runs]
         return "SET " + ", ".join(assignments) if assignments and self._are_variables_checked else ""
 
@@ -279,10 +279,12 @@ class _MysqlDialect(Dialect):
             return None
         if self.is_tidb and (name := tidb_errors.failure_name(number, message)):
             return Result(Outcome.FAILED, error=name, detail=detail)
-        outcome = Outcome.FAILED if proves_failure(sqlstate) or number in _NOT_APPLIED_ERROR_CODES else Outcome.UNKNOWN
+        outcome = (
+            Outcome.FAILED if proves_not_applied(sqlstate) or number in _NOT_APPLIED_ERROR_CODES else Outcome.UNKNOWN
+        )
         return Result(outcome, error=_ERROR_NAMES.get(number, f"mysql_{number}"), detail=detail)
 
-    async def identify(self, connection: SqlConnection) -> str:
+    async def detect_server(self, connection: SqlConnection) -> str:
         ((self._version,),) = await query_text_rows(connection, "SELECT VERSION()")
         self.apply_server_info(self._version, {})
         assert isinstance(connection, MysqlConnection)
@@ -291,7 +293,7 @@ class _MysqlDialect(Dialect):
 
     async def read_limits(self, connection: SqlConnection) -> None:
         self.apply_server_info(
-            self._version, {name: value for name, value, *_ in await query_text_rows(connection, _LIMITS_QUERY)}
+            self._version, {name: value for name, value, *_ in await query_text_rows(connection, _SERVER_LIMITS_QUERY)}
         )
 
     def apply_server_info(self, version: str, variables: Mapping[str, str]) -> None:
@@ -299,7 +301,7 @@ class _MysqlDialect(Dialect):
         self.is_tidb = "-TiDB-" in version
         self._ignores_case = int_or_zero(variables.get("lower_case_table_names")) != 0
         self.max_statement_bytes = int_or_zero(variables.get("max_allowed_packet")) or self.max_statement_bytes
-        self.prepared_limit = int_or_zero(variables.get("max_prepared_stmt_count")) or None  # TiDB says -1
+        self.max_prepared_statements = int_or_zero(variables.get("max_prepared_stmt_count")) or None  # TiDB says -1
         self._default_engine = variables.get("default_storage_engine", "InnoDB")
         if self.is_tidb:
             self.set_display_name("TiDB")
@@ -312,7 +314,7 @@ class _MysqlDialect(Dialect):
         elif variables.get("default_storage_engine") == "InnoDB":
             self._max_columns, self._page_bytes = _INNODB_MAX_COLUMNS, int_or_zero(variables.get("innodb_page_size"))
             self._is_strict = variables.get("innodb_strict_mode") == "ON"
-            self._character_bytes = _CHARACTER_BYTES.get(variables.get("character_set_database", ""), 1)
+            self._character_bytes = _CHAR_BYTES_BY_CHARSET.get(variables.get("character_set_database", ""), 1)
 
     def begin_statements(self, level: str) -> Sequence[str]:
         return [f"SET TRANSACTION ISOLATION LEVEL {level}", "BEGIN"]
@@ -323,7 +325,7 @@ class _MysqlDialect(Dialect):
     def column_name(self, name: str) -> str:
         return name.lower()
 
-    def unpadded(self, column: str) -> str:
+    def strip_padding_sql(self, column: str) -> str:
         return f"TRIM(TRAILING x'00' FROM {column})"
 
     def quoted(self, name: str) -> str:
@@ -335,7 +337,7 @@ class _MysqlDialect(Dialect):
     def key_type(self, length: int) -> str:
         return f"VARCHAR({length}) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
 
-    def on_conflict(self, keys: Sequence[str], others: Sequence[str]) -> str:
+    def upsert_clause(self, keys: Sequence[str], others: Sequence[str]) -> str:
         """Return the upsert clause. REPLACE is not used, because it requires the DELETE privilege."""
         return "ON DUPLICATE KEY UPDATE " + ", ".join(f"{name} = VALUES({name})" for name in others)
 
@@ -358,34 +360,34 @@ class _MysqlDialect(Dialect):
             is_unique=[KEY_COLUMN] in unique.values(), is_primary=unique.get("PRIMARY", [])[:1] == [KEY_COLUMN]
         )
 
-    async def fetch_table_design(self, connection: SqlConnection, table: TableName) -> TableDesign:
+    async def fetch_table_features(self, connection: SqlConnection, table: TableName) -> TableFeatures:
         ((_, definition, *_),) = await query_text_rows(connection, f"SHOW CREATE TABLE {self.qualified(table)}")
-        design = parse_table_design(definition, self._default_engine)
+        design = parse_table_features(definition, self._default_engine)
         if not self.is_tidb:  # TiDB has no triggers
             has_trigger = await connection.rows(_HAS_TRIGGER_QUERY, [table.schema or None, table.name])
             return replace(design, custom_features=(*design.custom_features, "triggers")) if has_trigger else design
-        return self._key_clustering.applied_to(design, definition)
+        return self._key_clustering.add_to_table_features(design, definition)
 
-    def design_mismatch_warning(self, design: TableDesign | None) -> str:
+    def table_mismatch_warning(self, design: TableFeatures | None) -> str:
         return self._key_clustering.mismatch_warning(design) if self.is_tidb else ""
 
     async def explain(self, connection: SqlConnection, sql: str, parameters: int) -> None:
         """Run EXPLAIN as plain text, because TiDB 6.0 to 6.4 close the connection if it is prepared."""
-        await connection.command("EXPLAIN " + _PLACEHOLDER_OR_IDENTIFIER.sub(lambda found: found[1] or "''", sql))
+        await connection.command("EXPLAIN " + _PLACEHOLDER_OR_NAME_PATTERN.sub(lambda found: found[1] or "''", sql))
 
-    def too_wide_reason(self, count: int, length: int) -> str:
+    def table_too_wide_reason(self, count: int, length: int) -> str:
         if count >= self._max_columns:
             return f"a table has at most {self._max_columns - 1:,} fields"
         if not self._fits_in_row(count, min(length + 1, _INNODB_POINTER_BYTES)):
             return "InnoDB keeps a part of each field in the row, which must fit into half a page"
         return ""
 
-    def default_too_wide_reason(self, count: int, length: int) -> str:
+    def too_wide_for_defaults_reason(self, count: int, length: int) -> str:
         usual = copy.copy(self)
         usual.apply_server_info("", {"default_storage_engine": "InnoDB", "innodb_page_size": "16384"})
-        return usual.too_wide_reason(count, length)
+        return usual.table_too_wide_reason(count, length)
 
-    def too_large_reason(self, size: int) -> str:
+    def write_too_large_reason(self, size: int) -> str:
         if 0 < self._tidb_row_bytes < size:
             return f"a row in TiDB has at most {self._tidb_row_bytes:,}; raise tidb_txn_entry_size_limit"
         if size > self.max_statement_bytes:
@@ -409,7 +411,7 @@ class _MysqlDialect(Dialect):
         """
         return not self._page_bytes or count * (field_bytes + 1 / 8) + 50 < min(self._page_bytes // 2 - 66, 2**14)
 
-    async def check_width(self, connection: SqlConnection, count: int, length: int) -> None:
+    async def check_wide_table_privilege(self, connection: SqlConnection, count: int, length: int) -> None:
         """Raise ``NotSupportedError`` if the table is too wide for ``innodb_strict_mode``, and the user may not disable
         that mode.
 
@@ -419,7 +421,7 @@ class _MysqlDialect(Dialect):
         if self._is_strict and not self._fits_in_row(count, in_row):
             await _set_strict_mode(connection, "ON", count)  # a no-op that needs the same privilege
 
-    async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
+    async def may_create_table(self, connection: SqlConnection, table: TableName) -> bool:
         """Test the CREATE privilege by preparing the statement. Always true on TiDB, which checks privileges only at
         execution."""
         assert isinstance(connection, MysqlConnection)
@@ -433,17 +435,21 @@ class _MysqlDialect(Dialect):
             return False
         return True
 
-    async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
+    async def create_table(
+        self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int
+    ) -> None:
         """Create the YCSB table, with VARCHAR fields as in go-ycsb, or LONGTEXT fields if the row would be too wide."""
         needs_moving = not self._fits_in_row(len(fields), length + 1)
         as_in_go = self.create_table_sql(table, fields, f"VARCHAR({length})", self._key_clustering.sql_clause)
-        if (length > _INNODB_INLINE_VARCHAR_BYTES or not needs_moving) and await _create_if_fits(connection, as_in_go):
+        if (length > _INNODB_INLINE_VARCHAR_BYTES or not needs_moving) and await _try_create_table(
+            connection, as_in_go
+        ):
             return
         long_type = "LONGTEXT"
         if needs_moving and length <= _INNODB_ALWAYS_INLINE_BYTES:
             long_type += " CHARACTER SET utf16"  # doubles the size, so that values can be stored off-page
         definition = self.create_table_sql(table, fields, long_type, self._key_clustering.sql_clause)
-        if await _create_if_fits(connection, definition):
+        if await _try_create_table(connection, definition):
             return
         await _set_strict_mode(connection, "OFF", len(fields))
         await connection.command(definition)
@@ -464,7 +470,7 @@ async def _set_strict_mode(connection: SqlConnection, value: str, count: int) ->
         ) from error
 
 
-async def _create_if_fits(connection: SqlConnection, definition: str) -> bool:
+async def _try_create_table(connection: SqlConnection, definition: str) -> bool:
     """Try to create a table. Return false if the server rejects its rows as too wide."""
     try:
         await connection.command(definition)
@@ -477,10 +483,10 @@ async def _create_if_fits(connection: SqlConnection, definition: str) -> bool:
 
 def _parse_column_type(kind: str, *, is_required: bool) -> Column:
     """Parse a column's SQL type. CHAR does not count as padded, because the server strips its padding."""
-    text = _TEXT_TYPE.match(kind)
+    text = _TEXT_TYPE_PATTERN.match(kind)
     if text is None:
         return Column(kind, holds_text=False, length=None, is_padded=False, is_required=is_required)
-    length = int(text["length"]) if text["length"] else _TEXT_BYTES.get(text["size"])
+    length = int(text["length"]) if text["length"] else _MAX_BYTES_BY_TEXT_TYPE.get(text["size"])
     return Column(kind, holds_text=True, length=length, is_padded=text["name"] == "binary", is_required=is_required)
 
 
@@ -513,7 +519,7 @@ class MysqlAdapter(SqlAdapter):
         def cancel_call(duplicate: socket.socket | None) -> None:
             if duplicate is not None:
                 duplicate.close()
-            self._dialect.kill(host, port, session)
+            self._dialect.kill_session(host, port, session)
 
         wire.cancel_call = cancel_call
         return ()
@@ -588,7 +594,7 @@ class MysqlDriver(SqlDriver):
 
     async def check_server(self, intent: JobIntent) -> None:
         await self.checks(intent).check_server()
-        if self.dialect.is_run and (seconds := sum(each.staleness_s for each in self.dialect.variables)):
+        if self.dialect.is_run_command and (seconds := sum(each.staleness_s for each in self.dialect.variables)):
             intent.warn(f"tidb_read_staleness: the run first waits {seconds} s, so that it sees all loaded rows")
             await asyncio.sleep(seconds)
 
@@ -602,10 +608,10 @@ class MysqlDriver(SqlDriver):
 
         return await self._catalog.run_long_task(work)
 
-    async def _identify(self) -> str:
+    async def _detect_server(self) -> str:
         dialect, try_query = self.dialect, self._catalog.optional_queries.try_query
         await try_query("the session's state", dialect.fix_session_defaults)
-        server = await super()._identify()
+        server = await super()._detect_server()
         await try_query("the session's number", dialect.identify_session)
         self._session_variables = await self._calls.run_admin(self._admin_pool, dialect.apply_variables)
         await try_query("the server's limits", dialect.read_limits)
@@ -616,7 +622,7 @@ class MysqlDriver(SqlDriver):
 
     async def read_server_stats(self) -> ServerReading:
         def query(sql: str) -> Awaitable[Sequence[Sequence[Any]]]:
-            return self._rows_if_allowed(self._admin_pool, lambda connection: query_text_rows(connection, sql))
+            return self._query_or_empty(self._admin_pool, lambda connection: query_text_rows(connection, sql))
 
         async def strict_query(sql: str) -> Sequence[Sequence[Any]]:
             with force_leader_reads():
@@ -628,7 +634,9 @@ class MysqlDriver(SqlDriver):
             table = self.statements.layout(self._table).name.name
             samples = SamplerConnection(self._calls, self._admin_pool)
             return await read_tidb_stats(query, strict_query, self.dialect.address, table, samples)
-        reading = await read_mysql_stats(query, self.dialect.address, (await self._written_table()).design.engine)
+        reading = await read_mysql_stats(
+            query, self.dialect.address, (await self._written_table_layout()).features.engine
+        )
         if reading.setup is None:  # it is neither MySQL nor MariaDB
             return reading
         return replace(reading, sampler=mysql_sampler(self._calls, self._admin_pool))

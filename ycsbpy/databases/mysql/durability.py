@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
 __all__ = ["COUNTERS", "STATUS_VARIABLES", "VARIABLES", "DurabilitySettings"]
 
-_FLUSH_LOG_VARIABLE, _REDO_LOG = "innodb_flush_log_at_trx_commit", "Innodb_redo_log_enabled"
-_REPLICAS_TO_WAIT_FOR = {
+_FLUSH_LOG_VARIABLE, _REDO_LOG_VARIABLE = "innodb_flush_log_at_trx_commit", "Innodb_redo_log_enabled"
+_REPLICA_COUNT_VARIABLES = {
     "master": "rpl_semi_sync_master_wait_for_slave_count",
     "source": "rpl_semi_sync_source_wait_for_replica_count",
 }
@@ -27,32 +27,32 @@ _REPLICAS_TO_WAIT_FOR = {
 _UNSYNCED_ENGINES = ("MEMORY", "MyISAM")
 _LOCAL_ENGINES = (*_UNSYNCED_ENGINES, "InnoDB", "Aria", "ROCKSDB")
 """The storage engines that store rows locally. Others, such as NDB and Spider, may store them on other servers."""
-_CLOUD_VERSIONS = ("-google", "-azure")
+_CLOUD_VERSION_SUFFIXES = ("-google", "-azure")
 """The version suffixes of Cloud SQL and Azure, which, like RDS, can mirror the disk to another zone."""
 
 COUNTERS: CounterMapping = {
     **dict.fromkeys(("Binlog_cache_use", "Binlog_stmt_cache_use", "Binlog_bytes_written"), ("binlog_use", 1)),
-    **{f"Rpl_semi_sync_{role}_yes_tx": ("commits_with_replica", 1) for role in _REPLICAS_TO_WAIT_FOR},
-    **{f"Rpl_semi_sync_{role}_no_tx": ("commits_without_replica", 1) for role in _REPLICAS_TO_WAIT_FOR},
+    **{f"Rpl_semi_sync_{role}_yes_tx": ("commits_with_replica", 1) for role in _REPLICA_COUNT_VARIABLES},
+    **{f"Rpl_semi_sync_{role}_no_tx": ("commits_without_replica", 1) for role in _REPLICA_COUNT_VARIABLES},
 }
 STATUS_VARIABLES = (
     *COUNTERS,
-    _REDO_LOG,
+    _REDO_LOG_VARIABLE,
     "wsrep_cluster_size",
-    *(f"Rpl_semi_sync_{role}_clients" for role in _REPLICAS_TO_WAIT_FOR),
+    *(f"Rpl_semi_sync_{role}_clients" for role in _REPLICA_COUNT_VARIABLES),
 )
 VARIABLES = (
     *(_FLUSH_LOG_VARIABLE, "innodb_flush_method", "flush", "log_bin", "sql_log_bin", "sync_binlog"),
     *("group_replication_group_name", "aurora_version", "basedir", "version"),
-    *_REPLICAS_TO_WAIT_FOR.values(),
-    *(f"rpl_semi_sync_{role}_enabled" for role in _REPLICAS_TO_WAIT_FOR),
+    *_REPLICA_COUNT_VARIABLES.values(),
+    *(f"rpl_semi_sync_{role}_enabled" for role in _REPLICA_COUNT_VARIABLES),
 )
 
 
 class _LogSyncPolicy(NamedTuple):
     """Whether a write waits for a sync of one log, and the settings that decide this."""
 
-    waits: bool | None
+    waits_for_sync: bool | None
     settings: Mapping[str, str]
 
 
@@ -74,24 +74,24 @@ class DurabilitySettings:
     variables: Mapping[str, str]
     status: Mapping[str, str]
 
-    def setup(self) -> Setup:
+    def configured_durability(self) -> Setup:
         """Return the durability that the settings imply, before the counters confirm it."""
         if "aurora_version" in self.variables:  # it has its own storage
             return Setup()
-        engine, binlog, copies = self._engine_syncs(), self._binlog_syncs(), self._replication_policy()
+        engine, binlog, copies = self._engine_sync_policy(), self._binlog_sync_policy(), self._replication_policy()
         return Setup(
-            syncs=binlog.waits or engine.waits,
+            syncs=binlog.waits_for_sync or engine.waits_for_sync,
             copies=copies.servers,
             write_settings={**engine.settings, **binlog.settings, **copies.settings},
             only_leader_syncs=copies.servers > 1,
         )
 
-    def confirm_setup(self, setup: Setup, growth: Mapping[str, float]) -> Setup:
+    def confirm_durability(self, setup: Setup, growth: Mapping[str, float]) -> Setup:
         """Downgrade the durability guarantees in ``setup`` that the phase's counter deltas do not confirm."""
-        if setup.syncs and not self._engine_syncs().waits and not growth.get("binlog_use"):
+        if setup.syncs and not self._engine_sync_policy().waits_for_sync and not growth.get("binlog_use"):
             setup = replace(setup, syncs=None)
         role = self._semi_sync_role()
-        if not role or self._may_have_other_copies():
+        if not role or self._may_use_other_replication():
             return setup
         with_replica, alone = growth.get("commits_with_replica"), growth.get("commits_without_replica")
         if setup.copies == 1:
@@ -101,44 +101,44 @@ class DurabilitySettings:
         settings = {**setup.write_settings, f"Rpl_semi_sync_{role}_no_tx": f"+{alone:.0f}"}
         return replace(setup, copies=0 if with_replica or not setup.copies else 1, write_settings=settings)
 
-    def _engine_syncs(self) -> _LogSyncPolicy:
+    def _engine_sync_policy(self) -> _LogSyncPolicy:
         if self.engine != "InnoDB":
             never_waits = self.engine in _UNSYNCED_ENGINES and not self._is_on("flush")
             return _LogSyncPolicy(False if never_waits else None, {"ENGINE": self.engine or "unknown"})
-        if self.status.get(_REDO_LOG) == "OFF":
-            return _LogSyncPolicy(waits=False, settings={_REDO_LOG: "OFF"})
+        if self.status.get(_REDO_LOG_VARIABLE) == "OFF":
+            return _LogSyncPolicy(waits_for_sync=False, settings={_REDO_LOG_VARIABLE: "OFF"})
         if self.variables.get("innodb_flush_method") == "nosync":
-            return _LogSyncPolicy(waits=False, settings={"innodb_flush_method": "nosync"})
+            return _LogSyncPolicy(waits_for_sync=False, settings={"innodb_flush_method": "nosync"})
         return _LogSyncPolicy(
             self.variables.get(_FLUSH_LOG_VARIABLE) in ("1", "3"),
             select_settings([_FLUSH_LOG_VARIABLE], self.variables),
         )
 
-    def _binlog_syncs(self) -> _LogSyncPolicy:
+    def _binlog_sync_policy(self) -> _LogSyncPolicy:
         if not self._is_on("log_bin"):
-            return _LogSyncPolicy(waits=False, settings={})
+            return _LogSyncPolicy(waits_for_sync=False, settings={})
         if not self._is_on("sql_log_bin"):
-            return _LogSyncPolicy(waits=False, settings={"sql_log_bin": "OFF"})
+            return _LogSyncPolicy(waits_for_sync=False, settings={"sql_log_bin": "OFF"})
         return _LogSyncPolicy(
             self.variables.get("sync_binlog") == "1", select_settings(["sync_binlog"], self.variables)
         )
 
     def _replication_policy(self) -> _ReplicationPolicy:
-        if self._may_have_other_copies():
+        if self._may_use_other_replication():
             return _ReplicationPolicy(0, {})
         if not (role := self._semi_sync_role()):
             return _ReplicationPolicy(1, {})
         settings, clients = {f"rpl_semi_sync_{role}_enabled": "ON"}, f"Rpl_semi_sync_{role}_clients"
         if self.status.get(clients) == "0":
             return _ReplicationPolicy(1, {**settings, clients: "0"})
-        return _ReplicationPolicy(1 + int(self.variables.get(_REPLICAS_TO_WAIT_FOR[role], 1)), settings)
+        return _ReplicationPolicy(1 + int(self.variables.get(_REPLICA_COUNT_VARIABLES[role], 1)), settings)
 
-    def _may_have_other_copies(self) -> bool:
+    def _may_use_other_replication(self) -> bool:
         """Return whether writes may be replicated by means other than semi-synchronous replication."""
         is_galera = self.status.get("wsrep_cluster_size", "0") != "0"
         is_group = bool(self.variables.get("group_replication_group_name"))
         is_rds = self.variables.get("basedir", "").startswith("/rdsdbbin/")
-        may_mirror_disk = is_rds or any(word in self.variables.get("version", "") for word in _CLOUD_VERSIONS)
+        may_mirror_disk = is_rds or any(word in self.variables.get("version", "") for word in _CLOUD_VERSION_SUFFIXES)
         return is_galera or is_group or may_mirror_disk or self.engine not in _LOCAL_ENGINES
 
     def _semi_sync_role(self) -> str:
@@ -146,7 +146,7 @@ class DurabilitySettings:
         on; otherwise an empty string."""
         if not (self._is_on("log_bin") and self._is_on("sql_log_bin")):
             return ""
-        return next((role for role in _REPLICAS_TO_WAIT_FOR if self._is_on(f"rpl_semi_sync_{role}_enabled")), "")
+        return next((role for role in _REPLICA_COUNT_VARIABLES if self._is_on(f"rpl_semi_sync_{role}_enabled")), "")
 
     def _is_on(self, variable: str) -> bool:
         return self.variables.get(variable) == "ON"

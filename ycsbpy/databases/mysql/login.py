@@ -33,7 +33,10 @@ _FAST_AUTH_SUCCESS, _FULL_AUTH_REQUIRED, _REQUEST_PUBLIC_KEY = b"\x01\x03", b"\x
 _SECURE_TRANSPORT_REQUIRED = 3159
 _TWO_BYTE_LENGTH_PREFIX = b"\xfc"
 _NATIVE_PASSWORD_PLUGIN, _SHA2_PASSWORD_PLUGIN = b"mysql_native_password", b"caching_sha2_password"
-_SCRAMBLES = {_NATIVE_PASSWORD_PLUGIN: scramble_native_password, _SHA2_PASSWORD_PLUGIN: scramble_sha2_password}
+_SCRAMBLER_BY_PLUGIN = {
+    _NATIVE_PASSWORD_PLUGIN: scramble_native_password,
+    _SHA2_PASSWORD_PLUGIN: scramble_sha2_password,
+}
 
 
 class _ServerError(ConnectionError):
@@ -93,19 +96,19 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, identity_query: str
         await wire.start_tls(dialect.tls, host)
 
     password = login.password.encode()
-    if plugin not in _SCRAMBLES:  # it is only the server's default, and the user may have another one
+    if plugin not in _SCRAMBLER_BY_PLUGIN:  # it is only the server's default, and the user may have another one
         plugin = _NATIVE_PASSWORD_PLUGIN
-    proof = _SCRAMBLES[plugin](password, salt)
+    proof = _SCRAMBLER_BY_PLUGIN[plugin](password, salt)
     user, database = login.user.encode(), login.database.encode()
     reply = await packets.exchange(b"%s%s\0%c%s%s\0%s\0" % (head, user, len(proof), proof, database, plugin))
     if reply.startswith(_AUTH_SWITCH):
         plugin, _, salt = reply[1:].partition(b"\0")
-        if plugin not in _SCRAMBLES:
+        if plugin not in _SCRAMBLER_BY_PLUGIN:
             raise NeedsPythonError(
                 f"the engine does not support the authentication plugin {plugin[:64].decode(errors='replace')!r}",
                 "use a user with caching_sha2_password or mysql_native_password",
             )
-        reply = await packets.exchange(_SCRAMBLES[plugin](password, salt))
+        reply = await packets.exchange(_SCRAMBLER_BY_PLUGIN[plugin](password, salt))
     if plugin == _SHA2_PASSWORD_PLUGIN and reply == _FAST_AUTH_SUCCESS:
         reply = await packets.receive()
     elif plugin == _SHA2_PASSWORD_PLUGIN and reply == _FULL_AUTH_REQUIRED:
@@ -113,7 +116,7 @@ async def log_in(wire: Wire, dialect: Dialect, host: str, *, identity_query: str
 
     _parse_ok_status(reply)  # it must be an OK
     await set_up_session(partial(_execute_for_status, packets, dialect), dialect.session_setup)
-    if set_variables := dialect.variables_statement():
+    if set_variables := dialect.set_variables_sql():
         await packets.command(set_variables)
     return parse_session_identity(await packets.query_string(identity_query), number) if identity_query else None
 

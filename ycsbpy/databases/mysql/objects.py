@@ -27,8 +27,8 @@ from ycsbpy.databases.sql.schema.objects import (
     SessionState,
     build_drop_sql,
     drop_in_passes,
-    name_parts,
     object_key,
+    split_table_name,
 )
 from ycsbpy.drivers.scenario_tables import DatabaseObject
 from ycsbpy.errors import ClusterError
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 __all__ = ["MysqlObjects"]
 
-_OWNERSHIP_MARKER = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
+_OWNERSHIP_MARKER_PATTERN = re.compile(r"\(ycsbpy [0-9a-f]{12}\)$")
 _VIEW_MARKER = "a view"
 _FROM_TABLES_SQL = "FROM information_schema.tables"
 _TABLE_ID_QUERIES = (
@@ -71,7 +71,7 @@ class _TableIdentity(NamedTuple):
     """The values that distinguish a table from a later table of the same name. Unknown values are empty. A view has a
     hash of its query in place of the table id."""
 
-    marker: str
+    ownership_marker: str
     table_id: str = ""
     created_s: str = ""
 
@@ -88,7 +88,7 @@ class _ForeignKey(NamedTuple):
 
 
 class MysqlObjects(SchemaObjects):
-    families = frozenset({"table", *_OBJECT_LIST_QUERIES})
+    listable_object_families = frozenset({"table", *_OBJECT_LIST_QUERIES})
     _table_id_queries: Sequence[str] = _TABLE_ID_QUERIES
     """The table id queries that the server has not rejected so far."""
     _state: SessionState | None = None
@@ -103,7 +103,7 @@ class MysqlObjects(SchemaObjects):
     async def resolve_names(self, names: Sequence[str]) -> dict[str, tuple[str, str]]:
         """Resolve each table name to its database and unquoted name."""
         database = (await self.session_state()).database if names else ""
-        parts = {name: [part.strip('"`') for part in name_parts(name)] for name in names}
+        parts = {name: [part.strip('"`') for part in split_table_name(name)] for name in names}
         return {name: ([database, *each][-2], each[-1]) for name, each in parts.items()}
 
     async def tables(self, names: Sequence[str]) -> dict[str, DatabaseObject]:
@@ -121,9 +121,9 @@ class MysqlObjects(SchemaObjects):
         found, wanted = [], {name.lower() for name in names}
         for schema in schemas:
             found += await self._tables_in(schema, names) if "table" in families else []
-            for family in sorted(_OBJECT_LIST_QUERIES.keys() & families & self.families):
+            for family in sorted(_OBJECT_LIST_QUERIES.keys() & families & self.listable_object_families):
                 rows = await self.optional_rows(f"each {family}", _OBJECT_LIST_QUERIES[family], schema)
-                self.families -= {family} if rows is None else set()
+                self.listable_object_families -= {family} if rows is None else set()
                 found += [self._non_table_object(schema, *row) for row in rows or ()]
         return [each for each in found if "" in wanted or each.name.lower() in wanted]
 
@@ -153,7 +153,7 @@ class MysqlObjects(SchemaObjects):
         found = []
         for found_in, name, table_type, comment, created_s in listed:
             kind = table_type.lower() if table_type in ("VIEW", "SEQUENCE") else "table"
-            marker = _OWNERSHIP_MARKER.search(comment)
+            marker = _OWNERSHIP_MARKER_PATTERN.search(comment)
             identity_parts = _TableIdentity(
                 marker[0] if marker else "", numbers.get(f"{found_in}/{name}", ""), _whole_seconds(created_s)
             )
@@ -191,13 +191,13 @@ class MysqlObjects(SchemaObjects):
 
     def table_id_of(self, identity: str) -> str:
         identity_parts = _TableIdentity.parse(identity)
-        return "" if identity_parts.marker == _VIEW_MARKER else identity_parts.table_id
+        return "" if identity_parts.ownership_marker == _VIEW_MARKER else identity_parts.table_id
 
     def stable_identity(self, identity: str) -> str:
         """Return the part of a table's identity that survives ``ALTER TABLE``: the random marker that ycsbpy put into
         the table's comment. Without a marker, return the whole identity."""
-        marker = _TableIdentity.parse(identity).marker
-        return marker if _OWNERSHIP_MARKER.fullmatch(marker) else identity
+        marker = _TableIdentity.parse(identity).ownership_marker
+        return marker if _OWNERSHIP_MARKER_PATTERN.fullmatch(marker) else identity
 
     async def routine_body(self, routine: DatabaseObject) -> str:
         rows = await self.rows(_OBJECT_LIST_QUERIES["function"], routine.schema)
@@ -207,17 +207,19 @@ class MysqlObjects(SchemaObjects):
         same, doubtful = set(), {}
         for key in present.keys() & recorded.keys():
             then, now = _TableIdentity.parse(recorded[key]), _TableIdentity.parse(present[key])
-            has_only_mark = then == _TableIdentity(then.marker)  # as recorded by version 0.4.0
-            if then.marker != now.marker:
+            has_only_mark = then == _TableIdentity(then.ownership_marker)  # as recorded by version 0.4.0
+            if then.ownership_marker != now.ownership_marker:
                 continue
-            if (then.table_id and then.table_id == now.table_id) or (now.marker == _VIEW_MARKER and has_only_mark):
+            if (then.table_id and then.table_id == now.table_id) or (
+                now.ownership_marker == _VIEW_MARKER and has_only_mark
+            ):
                 same.add(key)
-            elif now.marker != _VIEW_MARKER and (has_only_mark or then.created_s == now.created_s):
+            elif now.ownership_marker != _VIEW_MARKER and (has_only_mark or then.created_s == now.created_s):
                 doubtful[key] = now
-        copies = await self._possible_copies(doubtful.values())
+        copies = await self._find_possible_table_copies(doubtful.values())
         return [key for key in present if key in same or (key in doubtful and doubtful[key] not in copies)]
 
-    async def _possible_copies(self, tables: Iterable[_TableIdentity]) -> set[_TableIdentity]:
+    async def _find_possible_table_copies(self, tables: Iterable[_TableIdentity]) -> set[_TableIdentity]:
         """Return the tables that may have been copied with ``CREATE TABLE … LIKE``.
 
         A copy inherits the ownership marker in the table's comment. So a table may be a copy if another table has the
@@ -225,16 +227,22 @@ class MysqlObjects(SchemaObjects):
         """
         if not (
             marked := [
-                identity_parts for identity_parts in tables if _OWNERSHIP_MARKER.fullmatch(identity_parts.marker)
+                identity_parts
+                for identity_parts in tables
+                if _OWNERSHIP_MARKER_PATTERN.fullmatch(identity_parts.ownership_marker)
             ]
         ):
             return set()
         times: dict[str, list[int]] = {}
         sql = f"SELECT table_comment, UNIX_TIMESTAMP(create_time) {_FROM_TABLES_SQL} WHERE table_comment LIKE ?"
         for comment, created_s in await self.rows(sql, "%(ycsbpy %)"):
-            if marker := _OWNERSHIP_MARKER.search(comment):
+            if marker := _OWNERSHIP_MARKER_PATTERN.search(comment):
                 times.setdefault(marker[0], []).append(int(_whole_seconds(created_s)))
-        return {each for each in marked if sum(time <= int(each.created_s) for time in times.get(each.marker, ())) > 1}
+        return {
+            each
+            for each in marked
+            if sum(time <= int(each.created_s) for time in times.get(each.ownership_marker, ())) > 1
+        }
 
     async def add_ownership_markers(self, objects: Iterable[DatabaseObject]) -> bool:
         """Append a random ownership marker to each table's comment. Views have no comment, and tables that the user may
@@ -247,10 +255,10 @@ class MysqlObjects(SchemaObjects):
                 f"SELECT table_name, table_comment {_FROM_TABLES_SQL} WHERE {chosen}", schema, *names
             ):
                 if self._qualified_name(schema, name) in tables:
-                    await self._add_marker(self._qualified_name(schema, name), comment)
+                    await self._add_ownership_marker(self._qualified_name(schema, name), comment)
         return bool(tables)
 
-    async def _add_marker(self, table: str, comment: str) -> None:
+    async def _add_ownership_marker(self, table: str, comment: str) -> None:
         plain = re.sub(r"['\\\0]", " ", comment)[:1000]  # so that sql_mode cannot change its meaning
         marked = f"{plain} (ycsbpy {secrets.token_hex(6)})".strip()
         sql = f"ALTER TABLE {table} COMMENT = '{marked}'"

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, cast
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.mysql.objects import MysqlObjects
-from ycsbpy.databases.sql.schema.objects import name_parts
+from ycsbpy.databases.sql.schema.objects import split_table_name
 from ycsbpy.databases.sql.schema.scenario_tables import SqlTables, query_as_client
 
 if TYPE_CHECKING:
@@ -53,4 +53,4 @@ class MysqlTables(SqlTables):
     async def shadowed_table_names(self, names: Sequence[str], clients: SessionFactory) -> list[str]:
         [(database,)] = await query_as_client(clients, "SELECT DATABASE()")
         has_left = (database or "") != (await self._objects.session_state()).database
-        return [name for name in names if has_left and len(name_parts(name)) == 1]
+        return [name for name in names if has_left and len(split_table_name(name)) == 1]

@@ -7,29 +7,29 @@ from __future__ import annotations
 
 import re
 
-from ycsbpy.databases.sql.layout import TableDesign
+from ycsbpy.databases.sql.layout import TableFeatures
 from ycsbpy.wording import format_count
 
-__all__ = ["NONCLUSTERED", "parse_table_design"]
+__all__ = ["NONCLUSTERED", "parse_table_features"]
 
 NONCLUSTERED = "a NONCLUSTERED primary key"
 
 _STRING_LITERAL = r"'(?:[^'\\]|\\.|'')*'"
-_FREE_TEXT_OPTIONS = re.compile(rf"\b(?:COMMENT|CONNECTION)\s*=?\s*{_STRING_LITERAL}", re.DOTALL)
+_FREE_TEXT_OPTION_PATTERN = re.compile(rf"\b(?:COMMENT|CONNECTION)\s*=?\s*{_STRING_LITERAL}", re.DOTALL)
 """Matches the COMMENT and CONNECTION strings, which are removed before parsing. A CONNECTION can contain a password."""
-_VERSION_COMMENT_DELIMITERS = re.compile(r"/\*(?:T!\[\w+\]|[TM]?!\d*)|\*/")
-_STANDARD_TABLE_OPTIONS = re.compile(r"\b(?:ENGINE|DEFAULT CHARSET|COLLATE|AUTO_INCREMENT|PAGE_CHECKSUM)=\w+")
+_VERSION_COMMENT_PATTERN = re.compile(r"/\*(?:T!\[\w+\]|[TM]?!\d*)|\*/")
+_STANDARD_OPTION_PATTERN = re.compile(r"\b(?:ENGINE|DEFAULT CHARSET|COLLATE|AUTO_INCREMENT|PAGE_CHECKSUM)=\w+")
 _SECONDARY_INDEX_PATTERN = re.compile(r"^\s+(?:\w+ )?(?<!PRIMARY )KEY (`(?:[^`]|``)+`|\S+)", re.MULTILINE)
 
 
-def parse_table_design(definition: str, default_engine: str) -> TableDesign:
+def parse_table_features(definition: str, default_engine: str) -> TableFeatures:
     """Parse a table's customisations from its ``CREATE TABLE`` text. The storage engine counts only if it is not the
     default."""
-    plain = _VERSION_COMMENT_DELIMITERS.sub("", _FREE_TEXT_OPTIONS.sub("", definition))
+    plain = _VERSION_COMMENT_PATTERN.sub("", _FREE_TEXT_OPTION_PATTERN.sub("", definition))
     body, _, rest = plain.partition("\n)")
     options, _, partitions = rest.partition("PARTITION BY ")
     engine = match[1] if (match := re.search(r"\bENGINE=(\w+)", options)) else ""
-    traits, belongings = [], []
+    traits, admin_attributes = [], []
     if partitions:
         traits.append(_describe_partitions(partitions))
     if engine and engine != default_engine:
@@ -41,12 +41,12 @@ def parse_table_design(definition: str, default_engine: str) -> TableDesign:
         traits.append("constraints")
     if re.search(r"\bCOMPRESSED\b", body):
         traits.append("compressed columns")
-    if others := " ".join(_STANDARD_TABLE_OPTIONS.sub("", options).split()):
+    if others := " ".join(_STANDARD_OPTION_PATTERN.sub("", options).split()):
         traits.append(others)
     if re.search(r"\bCOMMENT[ =]'", definition):
-        belongings.append("comments")
+        admin_attributes.append("comments")
     why_not_emptied = "its history cannot be emptied" if "SYSTEM VERSIONING" in options else ""
-    return TableDesign(tuple(traits), tuple(belongings), engine, why_not_emptied)
+    return TableFeatures(tuple(traits), tuple(admin_attributes), engine, why_not_emptied)
 
 
 def _describe_partitions(clause: str) -> str:

@@ -27,10 +27,10 @@ if TYPE_CHECKING:
 
 __all__ = ["SessionVariable", "session_variables", "set_and_verify_variable"]
 
-_PREFIX = "mysql.session."
-_UNQUOTED_VALUE = re.compile(r"-?[0-9]+(\.[0-9]+)?|true|false|default|null", re.IGNORECASE)
-_STRING_VALUE = re.compile(r"""(['"]?)(?P<text>[^'"\\]*)\1""")
-_GO_OPTION = re.compile(r"[a-z]+[A-Z][A-Za-z]*|charset|collation|compress|loc|strict|timeout|tls")
+_PROPERTY_PREFIX = "mysql.session."
+_UNQUOTED_VALUE_PATTERN = re.compile(r"-?[0-9]+(\.[0-9]+)?|true|false|default|null", re.IGNORECASE)
+_STRING_VALUE_PATTERN = re.compile(r"""(['"]?)(?P<text>[^'"\\]*)\1""")
+_GO_DRIVER_OPTION_PATTERN = re.compile(r"[a-z]+[A-Z][A-Za-z]*|charset|collation|compress|loc|strict|timeout|tls")
 """Matches the option names of go-sql-driver: a few fixed words, and camel case names such as ``parseTime``."""
 _TIDB_VARIABLE_INFO_QUERY = (
     "SELECT variable_scope, is_noop FROM information_schema.variables_info WHERE variable_name = '{}'"
@@ -45,7 +45,7 @@ _RESTRICTED_VARIABLES = (
     ("tidb_batch_commit", "0|off|false", "a transaction could be committed in part"),
 )
 """Variables that can falsify results: a pattern for the name, a pattern for the allowed values, and the reason."""
-_RUN_ONLY_VARIABLES = re.compile(
+_RUN_ONLY_VARIABLE_PATTERN = re.compile(
     "tidb_(read_staleness|read_consistency|low_resolution_tso|enable_external_ts_read|isolation_read_engines)"
     "|max_(execution|statement)_time|max_join_size|sql_big_selects|sql_safe_updates"
 )
@@ -73,7 +73,7 @@ class SessionVariable(NamedTuple):
     @property
     def is_only_for_runs(self) -> bool:
         """Whether only the clients of a run get this variable, because it would break loads and metadata."""
-        return _RUN_ONLY_VARIABLES.fullmatch(self.name) is not None
+        return _RUN_ONLY_VARIABLE_PATTERN.fullmatch(self.name) is not None
 
     @property
     def staleness_s(self) -> int:
@@ -82,7 +82,7 @@ class SessionVariable(NamedTuple):
         return min(seconds, _MAX_STALENESS_WAIT_S)
 
     def error(self, reason: str) -> PropertyError:
-        return PropertyError(_PREFIX + printable(self.name), safe_text(reason), self.origin)
+        return PropertyError(_PROPERTY_PREFIX + printable(self.name), safe_text(reason), self.origin)
 
 
 def session_variables(config: Config) -> list[SessionVariable]:
@@ -90,14 +90,14 @@ def session_variables(config: Config) -> list[SessionVariable]:
     ``PropertyError``."""
     written = {}
     for name, value in parse_qsl(split_options(config.text("mysql.db"))[1], keep_blank_values=True):
-        if not _GO_OPTION.fullmatch(name):
+        if not _GO_DRIVER_OPTION_PATTERN.fullmatch(name):
             written[name.lower()] = value, "mysql.db"
         elif (name, value.split(",")[0]) != ("charset", "utf8mb4"):
             advice = "for TLS, set mysql.sslmode, and for timeouts mysql.timeout"
             raise config.error("mysql.db", f"{name} is an option of Go's library, not a session variable; {advice}")
     for name in config.settings:
-        if name.startswith(_PREFIX) and config.was_set(name):
-            written[name.removeprefix(_PREFIX).lower()] = config.text(name), config.origin(name)
+        if name.startswith(_PROPERTY_PREFIX) and config.was_set(name):
+            written[name.removeprefix(_PROPERTY_PREFIX).lower()] = config.text(name), config.origin(name)
     return [_validate_variable(SessionVariable(name, value.strip(), where)) for name, (value, where) in written.items()]
 
 
@@ -105,13 +105,13 @@ def _validate_variable(written: SessionVariable) -> SessionVariable:
     """Validate a variable, and convert its value to an SQL literal that is safe to embed in a SET statement."""
     if not re.fullmatch(r"[a-z]\w*", written.name, re.ASCII):
         raise written.error("is not the name of a session variable")
-    value = _STRING_VALUE.fullmatch(written.literal)
+    value = _STRING_VALUE_PATTERN.fullmatch(written.literal)
     if value is None or not written.literal.isprintable():
         raise written.error("the value must be a number, or printable text without backslashes and inner quotes")
     for names, allowed, reason in _RESTRICTED_VARIABLES:
         if re.fullmatch(names, written.name) and not re.fullmatch(allowed, value["text"], re.IGNORECASE):
             raise written.error(f"cannot be {printable(written.literal) or 'empty'}, because {reason}")
-    if _UNQUOTED_VALUE.fullmatch(written.literal):
+    if _UNQUOTED_VALUE_PATTERN.fullmatch(written.literal):
         return written._replace(literal=written.literal.upper())
     return written._replace(literal=f"'{value['text']}'")
 
@@ -119,7 +119,7 @@ def _validate_variable(written: SessionVariable) -> SessionVariable:
 async def set_and_verify_variable(connection: SqlConnection, variable: SessionVariable, *, is_tidb: bool) -> str:
     """Set a variable, and return ``name=value`` for reports, with the server's own value and its warnings. Raises
     ``PropertyError`` if the server refuses the variable, or takes another value instead."""
-    remarks = await _check_on_tidb(connection, variable) if is_tidb else []
+    remarks = await _check_tidb_variable(connection, variable) if is_tidb else []
     try:
         await connection.command(f"SET {variable.assignment}")
         warnings = {code: message for _, code, message in await query_text_rows(connection, "SHOW WARNINGS")}
@@ -139,7 +139,7 @@ async def set_and_verify_variable(connection: SqlConnection, variable: SessionVa
     return f"{variable.name}={shown}" + "".join(f" ({printable(text, 200)})" for text in (*remarks, *warnings.values()))
 
 
-async def _check_on_tidb(connection: SqlConnection, variable: SessionVariable) -> list[str]:
+async def _check_tidb_variable(connection: SqlConnection, variable: SessionVariable) -> list[str]:
     """Check a session variable for two mistakes that TiDB itself accepts. Raise ``PropertyError`` if the variable would
     affect the whole node, and return a warning if it has no effect."""
     with suppress(MySQLError):  # old versions lack the table

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 __all__ = ["SESSIONS_QUERY", "SESSION_TAG_COLUMN", "mysql_sampler", "parse_activity_sample"]
 
 _SAMPLE_INTERVAL_S = 0.25
-_MIN_PAUSE_S = 0.105
+_MIN_SAMPLE_INTERVAL_S = 0.105
 """The minimum sampling interval. InnoDB caches its transaction and lock tables, and refreshes them only after 0.1 s
 without a read."""
 _MAX_LOCK_WAITERS = 64
@@ -58,7 +58,7 @@ _ACTIVITY_BY_STATE = {
 }
 _ENGINE_TABLE_LOCK_STATE = b"table level lock"
 """The process state for the table lock that engines such as MyISAM take for each statement."""
-_ALWAYS_UNPREPARED = re.compile(r"COMMIT|LOCK TABLE", re.IGNORECASE)
+_UNPREPARED_SQL_PATTERN = re.compile(r"COMMIT|LOCK TABLE", re.IGNORECASE)
 
 
 def mysql_sampler(calls: CallRunner, admin_pool: Pool[SqlConnection]) -> ActivitySampler:
@@ -83,7 +83,7 @@ def mysql_sampler(calls: CallRunner, admin_pool: Pool[SqlConnection]) -> Activit
             sessions, await row_locks() if 0 < active <= _MAX_LOCK_WAITERS else (), benchmark_sessions
         )
 
-    return ActivitySampler(poll, _SAMPLE_INTERVAL_S, min_pause_s=_MIN_PAUSE_S, close=connection.close)
+    return ActivitySampler(poll, _SAMPLE_INTERVAL_S, min_pause_s=_MIN_SAMPLE_INTERVAL_S, close=connection.close)
 
 
 def parse_activity_sample(
@@ -98,7 +98,7 @@ def parse_activity_sample(
         command, state, text = ((each or b"").decode(errors="replace") for each in texts)
         if command == "Execute":
             benchmark_sessions.add(number)
-        if (number in benchmark_sessions or _ALWAYS_UNPREPARED.match(text)) and NOTES not in text:
+        if (number in benchmark_sessions or _UNPREPARED_SQL_PATTERN.match(text)) and NOTES not in text:
             activities[number] = _classify_activity(state.lower(), text, waits_for_row=number in waiting)
             found[activities[number], mask_literals(text)] += 1
     seen = [SessionGroup(activity, text, count) for (activity, text), count in found.items()]

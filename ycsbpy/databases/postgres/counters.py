@@ -46,7 +46,7 @@ _COUNTERS: CounterMapping = {
     "wal_sync_time": ("sync_s", 1e-3),
 }
 _CACHE_SIZE_SETTING = "shared_buffers"
-_SETTINGS = (_CACHE_SIZE_SETTING, "max_wal_size", "wal_level", "full_page_writes", "autovacuum")
+_REPORTED_SETTINGS = (_CACHE_SIZE_SETTING, "max_wal_size", "wal_level", "full_page_writes", "autovacuum")
 _EXTRA_SETTINGS = (
     *("fsync", "synchronous_commit", "synchronous_standby_names", "max_wal_senders", "server_version_num"),
     *("track_io_timing", "track_wal_io_timing"),
@@ -93,7 +93,7 @@ async def read_postgres_stats(
     """Read the server's settings and counters. ``table`` is quoted."""
     if not is_postgres:
         return ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} (only those of PostgreSQL itself are known)")
-    rows = await query(_SETTINGS_QUERY, " ".join((*_SETTINGS, *_EXTRA_SETTINGS)))
+    rows = await query(_SETTINGS_QUERY, " ".join((*_REPORTED_SETTINGS, *_EXTRA_SETTINGS)))
     settings = {name.decode(): value.decode(errors="replace") for name, value in rows}
     if "fsync" not in settings:
         return ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} (the user may not read pg_settings)")
@@ -115,8 +115,8 @@ async def read_postgres_stats(
     if has_pooler:  # its sessions can hold counts of any earlier client
         counters.pop("requests", None)
     helpers = (await _fetch_row(query, _BACKGROUND_PIDS_QUERY)).get("helpers") or ()
-    sample = CounterSample(counters, str(values.get("place")), processes=frozenset(helpers))
-    return ServerReading({address: sample}, setup, gap, lag_s=_STATS_LAG_S, cache_setting=_CACHE_SIZE_SETTING)
+    sample = CounterSample(counters, str(values.get("place")), background_pids=frozenset(helpers))
+    return ServerReading({address: sample}, setup, gap, counter_lag_s=_STATS_LAG_S, cache_setting=_CACHE_SIZE_SETTING)
 
 
 async def _fetch_row(query: Query, sql: str, *parameters: str) -> dict[str, Any]:
@@ -130,7 +130,7 @@ def _derive_durability(settings: Mapping[str, str], storage: set[str]) -> Setup:
     ``settings`` come from a session configured like the clients', so they include overrides from the role, the database
     and ``pg.options``.
     """
-    others = select_settings(_SETTINGS, settings)
+    others = select_settings(_REPORTED_SETTINGS, settings)
     if storage == {_UNLOGGED}:
         return Setup(syncs=False, copies=1, write_settings={"table": "UNLOGGED"}, settings=others)
     if storage != {_LOGGED}:

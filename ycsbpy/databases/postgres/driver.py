@@ -26,7 +26,7 @@ from ycsbpy.databases.postgres.login_stream import LoginStream, connect_asyncpg
 from ycsbpy.databases.postgres.properties import PROPERTIES
 from ycsbpy.databases.postgres.session_timeouts import describe_timeouts, disable_timeouts
 from ycsbpy.databases.postgres.settings import PostgresSettings
-from ycsbpy.databases.postgres.table_design import read_table_design
+from ycsbpy.databases.postgres.table_design import read_table_features
 from ycsbpy.databases.postgres.waits import postgres_sampler
 from ycsbpy.databases.sql.dialect import (
     NO_TABLE,
@@ -34,10 +34,10 @@ from ycsbpy.databases.sql.dialect import (
     STATEMENT_CACHE_SIZE,
     Dialect,
     SqlConnection,
-    proves_failure,
+    proves_not_applied,
 )
 from ycsbpy.databases.sql.driver import SqlDriver
-from ycsbpy.databases.sql.layout import Column, KeyIndex, TableDesign
+from ycsbpy.databases.sql.layout import Column, KeyIndex, TableFeatures
 from ycsbpy.databases.sql.native import SqlAdapter
 from ycsbpy.databases.sql.settings import KEY_COLUMN
 from ycsbpy.databases.sql.statements.parsing import POSTGRES
@@ -66,9 +66,9 @@ _MAX_COLUMNS = 1600
 _MAX_NAME_BYTES = 63
 _MAX_ROW_BYTES = 8160 - 48
 """The bytes in a page that are available for a row's fields, after the header and a typical key."""
-_ALWAYS_INLINE_BYTES, _TOAST_POINTER_BYTES = 23, 18
+_MAX_UNTOASTED_BYTES, _TOAST_POINTER_BYTES = 23, 18
 """The largest value that is never moved to TOAST storage, and the size of a TOAST pointer."""
-_TEXT_TYPE = re.compile(
+_TEXT_TYPE_PATTERN = re.compile(
     r"(?P<name>text|bytea|character varying|character|bpchar)(?:\((?P<length>[0-9]+)\))?(?: COLLATE .*)?"
 )
 _SERVER_INFO_QUERY = "SELECT version(), pg_backend_pid(), current_setting('transaction_read_only')"
@@ -177,7 +177,7 @@ class PostgresDialect(Dialect):
         super().__init__("pg", self.settings.login)
         self.reconnects = ReconnectTracker(["read_only_sqltransaction"])  # the name that error_result gives 25006
         self.hosts = HostSelector(self.settings, self.explain_connect_error)
-        self.seconds = self.hosts.timeout_s
+        self.connect_timeout_s = self.hosts.timeout_s
         self.address = ",".join(map(str, self.settings.servers))
         self.server_label = f"pg at {self.address}"
         self._prepare_mode = config.text("pg.prepare")
@@ -204,10 +204,10 @@ class PostgresDialect(Dialect):
 
     def session_settings(self) -> PostgresSettings:
         """Return the settings for a new connection. Timeouts in ``pg.options`` apply only to a run's clients."""
-        startup = self.settings.startup
-        if "options" not in startup or (self.is_run and not must_read_leader()):
+        startup = self.settings.startup_parameters
+        if "options" not in startup or (self.is_run_command and not must_read_leader()):
             return self.settings
-        return replace(self.settings, startup={**startup, "options": disable_timeouts(startup["options"])})
+        return replace(self.settings, startup_parameters={**startup, "options": disable_timeouts(startup["options"])})
 
     async def _open_connection(self, attempt: ConnectAttempt) -> SqlConnection:
         library, stream = await connect_asyncpg(self.session_settings(), attempt)
@@ -233,10 +233,10 @@ class PostgresDialect(Dialect):
             return None
         kind = asyncpg.PostgresError.get_message_class_for_sqlstate(sqlstate)
         name = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", kind.__name__.removesuffix("Error")).lower()
-        outcome = Outcome.FAILED if proves_failure(sqlstate) else Outcome.UNKNOWN
+        outcome = Outcome.FAILED if proves_not_applied(sqlstate) else Outcome.UNKNOWN
         return Result(outcome, error=_ERROR_NAMES.get(sqlstate, name), detail=safe_text(" ".join(message.split())))
 
-    async def identify(self, connection: SqlConnection) -> str:
+    async def detect_server(self, connection: SqlConnection) -> str:
         assert isinstance(connection, _Connection)
         ((version, process, read_only),) = await connection.rows(_SERVER_INFO_QUERY, [])
         self.has_pooler = process != connection.pid_at_login() and not await self._has_dedicated_session(connection)
@@ -252,7 +252,7 @@ class PostgresDialect(Dialect):
 
     async def _has_dedicated_session(self, connection: SqlConnection) -> bool:
         """Return whether the proxy in front of the server gives each client a dedicated session."""
-        name = self.settings.startup.get("application_name", "")
+        name = self.settings.startup_parameters.get("application_name", "")
         return await _is_login_forwarded(connection, name) or await _is_pgpool(connection)
 
     def begin_statements(self, level: str) -> Sequence[str]:
@@ -265,7 +265,7 @@ class PostgresDialect(Dialect):
     def column_name(self, name: str) -> str:
         return self.fold_case(name)
 
-    def unpadded(self, column: str) -> str:
+    def strip_padding_sql(self, column: str) -> str:
         """Return an expression that strips a column's padding. A cast would keep the column's name, and ORDER BY would
         then not use the index."""
         return f"rtrim({column})"
@@ -280,7 +280,7 @@ class PostgresDialect(Dialect):
         """Return a VARCHAR type that sorts bytewise. CockroachDB does so by default, and may lack the "C" collation."""
         return f"VARCHAR({length})" if self._is_cockroach else f'VARCHAR({length}) COLLATE "C"'
 
-    def on_conflict(self, keys: Sequence[str], others: Sequence[str]) -> str:
+    def upsert_clause(self, keys: Sequence[str], others: Sequence[str]) -> str:
         changes = ", ".join(f"{name} = excluded.{name}" for name in others)
         return f"ON CONFLICT ({', '.join(keys)}) DO UPDATE SET {changes}"
 
@@ -292,31 +292,33 @@ class PostgresDialect(Dialect):
         rows = await connection.rows(_UNIQUE_KEYS_QUERY, [self.qualified(table), KEY_COLUMN.lower()])
         return KeyIndex(is_unique=bool(rows), is_primary=any(is_primary for (is_primary,) in rows))
 
-    async def fetch_table_design(self, connection: SqlConnection, table: TableName) -> TableDesign:
-        return await read_table_design(connection, self.qualified(table))
+    async def fetch_table_features(self, connection: SqlConnection, table: TableName) -> TableFeatures:
+        return await read_table_features(connection, self.qualified(table))
 
-    def too_wide_reason(self, count: int, length: int) -> str:
+    def table_too_wide_reason(self, count: int, length: int) -> str:
         if self._is_cockroach:
             return ""
         if count >= _MAX_COLUMNS:
             return f"a table has at most {_MAX_COLUMNS - 1:,} fields"
         if (
             self._has_pages
-            and count * (length + 1 if length <= _ALWAYS_INLINE_BYTES else _TOAST_POINTER_BYTES) > _MAX_ROW_BYTES
+            and count * (length + 1 if length <= _MAX_UNTOASTED_BYTES else _TOAST_POINTER_BYTES) > _MAX_ROW_BYTES
         ):
             return "PostgreSQL keeps a part of each field in the row, which must fit into a page"
         return ""
 
-    def too_large_reason(self, size: int) -> str:
+    def write_too_large_reason(self, size: int) -> str:
         if self._is_cockroach or size <= self.max_statement_bytes:  # CockroachDB's limit can be raised
             return ""
         return f"the server accepts at most {self.max_statement_bytes:,} per statement; lower fieldcount or fieldlength"
 
-    async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
+    async def may_create_table(self, connection: SqlConnection, table: TableName) -> bool:
         ((response,),) = await connection.rows(_CREATE_PRIVILEGE_QUERY, [self.fold_case(table.schema)])
         return response is not False
 
-    async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
+    async def create_table(
+        self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int
+    ) -> None:
         value_type = f"VARCHAR({length})" if length <= _MAX_VARCHAR_LENGTH else "TEXT"
         await connection.command(self.create_table_sql(table, fields, value_type))
 
@@ -358,7 +360,7 @@ def _route_to_primary(sql: str) -> str:
 
 
 def _parse_column_type(kind: str, *, is_required: bool) -> Column:
-    text = _TEXT_TYPE.fullmatch(kind)
+    text = _TEXT_TYPE_PATTERN.fullmatch(kind)
     if text is None:
         return Column(kind, holds_text=False, length=None, is_padded=False, is_required=is_required)
     length = int(text["length"]) if text["length"] else None
@@ -429,18 +431,18 @@ class PostgresDriver(SqlDriver):
             self._pool.size = 1
 
     def describe(self) -> Mapping[str, str]:
-        session = describe_timeouts(self.dialect.settings.startup.get("options", ""))
+        session = describe_timeouts(self.dialect.settings.startup_parameters.get("options", ""))
         return {**super().describe(), **drop_empty_values(session=safe_text(session))}
 
     async def read_server_stats(self) -> ServerReading:
         def query(sql: str, *parameters: str) -> Awaitable[Sequence[Sequence[Any]]]:
-            return self._rows_if_allowed(self._admin_pool, lambda connection: connection.rows(sql, parameters))
+            return self._query_or_empty(self._admin_pool, lambda connection: connection.rows(sql, parameters))
 
         dialect = self.dialect
         is_postgres = self._server.startswith("PostgreSQL") and "-YB-" not in self._server
         if is_postgres and not dialect.has_pooler and re.match(r"PostgreSQL (1[5-9]|[2-9][0-9])", self._server):
             await self._flush_stats()
-        table = dialect.qualified((await self._written_table()).name)
+        table = dialect.qualified((await self._written_table_layout()).name)
         has_pooler = dialect.has_pooler
         reading = await read_postgres_stats(
             query, dialect.address, table, is_postgres=is_postgres, has_pooler=has_pooler
@@ -462,5 +464,5 @@ class PostgresDriver(SqlDriver):
         idle = list(iter(self._pool.take_idle, None))
         for connection in idle:
             self._pool.give_back(connection)
-        await asyncio.gather(*(self._rows_if_allowed(self._pool, publish) for _ in idle), return_exceptions=True)
+        await asyncio.gather(*(self._query_or_empty(self._pool, publish) for _ in idle), return_exceptions=True)
         await self._send_to_idle_sessions(FLUSH_STATS_SQL)

@@ -72,7 +72,7 @@ _IGNORED_ENV_VARIABLES = {
     "PGGEQO": "workloads have no joins",
 }
 _FILE_ENV_VARIABLES = ("PGPASSFILE", "PGSERVICEFILE", "PGSSLROOTCERT", "PGSSLCERT", "PGSSLKEY", "PGSSLCRL")
-_SYSTEM_FOLDER = "/etc/postgresql-common"
+_SYSTEM_CONFIG_DIR = "/etc/postgresql-common"
 
 
 class _OptionValue(NamedTuple):
@@ -94,7 +94,7 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
     for variable, option in _OPTION_BY_ENV_VARIABLE.items():
         if not (text := os.environ.get(variable)) or config.was_set(f"pg.{option}"):
             continue
-        if not (condition := _unmet_condition(variable, is_url=is_url, has_host=has_host)):
+        if not (condition := _unmet_env_var_condition(variable, is_url=is_url, has_host=has_host)):
             values[option] = _OptionValue(text, variable)
         elif text != format_value(config.value(f"pg.{option}") or ""):
             config = config.with_warning(f"{variable}: has no effect: it applies only to {condition}; set pg.{option}")
@@ -103,12 +103,12 @@ def apply_libpq_defaults(config: Config, *, is_url: bool) -> Config:
     elif "service" in values:
         values |= _read_service(config, values["service"])
     config = _fill_unset_properties(config, values)
-    for warning in _settings_without_effect(config):
+    for warning in _ignored_setting_warnings(config):
         config = config.with_warning(warning)
     return config
 
 
-def _unmet_condition(variable: str, *, is_url: bool, has_host: bool) -> str:
+def _unmet_env_var_condition(variable: str, *, is_url: bool, has_host: bool) -> str:
     """Explain why a libpq environment variable is ignored: return what it requires, such as ``a URL without a host``.
     Return an empty string if the variable applies."""
     if variable in _TARGET_ENV_VARIABLES and (has_host or not is_url):
@@ -132,7 +132,7 @@ def _fill_unset_properties(config: Config, values: Mapping[str, _OptionValue]) -
     return config
 
 
-def _settings_without_effect(config: Config) -> Iterator[str]:
+def _ignored_setting_warnings(config: Config) -> Iterator[str]:
     for variable, reason in _IGNORED_ENV_VARIABLES.items():
         if os.environ.get(variable):
             yield f"{variable}: has no effect: {reason}"
@@ -178,7 +178,7 @@ def password_file(config: Config) -> Path:
 def _service_files() -> list[Path]:
     """Return the paths of the user's and the system's ``pg_service.conf``."""
     own = os.environ.get("PGSERVICEFILE") or os.path.expanduser("~/.pg_service.conf")  # noqa: PTH111
-    return [Path(own), Path(os.environ.get("PGSYSCONFDIR") or _SYSTEM_FOLDER, "pg_service.conf")]
+    return [Path(own), Path(os.environ.get("PGSYSCONFDIR") or _SYSTEM_CONFIG_DIR, "pg_service.conf")]
 
 
 def login_files() -> Iterator[tuple[str, Path | str]]:

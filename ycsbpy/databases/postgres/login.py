@@ -125,7 +125,7 @@ class Handshake:
         Raises ``NoTlsError`` or ``RejectedBeforeAuthError`` if a retry with TLS toggled might succeed.
         """
         await self.connect()
-        parameters = "".join(f"{name}\0{text}\0" for name, text in self._settings.startup.items())
+        parameters = "".join(f"{name}\0{text}\0" for name, text in self._settings.startup_parameters.items())
         await self._send(b"", struct.pack(">I", _PROTOCOL_VERSION_3) + parameters.encode() + b"\0")
         request = await self._receive_auth_request(error_class=RejectedBeforeAuthError)
         self._check_auth_method(request)

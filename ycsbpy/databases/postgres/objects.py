@@ -29,7 +29,7 @@ _RELATIONS_QUERY = """SELECT name, CASE relkind WHEN 'v' THEN 'view' WHEN 'm' TH
     WHEN 'S' THEN 'sequence' WHEN 'f' THEN 'foreign table' ELSE 'table' END, nspname::text, relname::text,
     quote_ident(nspname) || '.' || quote_ident(relname), pg_class.oid::text
     FROM {names} JOIN pg_class ON {condition} JOIN pg_namespace ON pg_namespace.oid = relnamespace"""
-_CATALOGS = {
+_NAME_COLUMN_BY_CATALOG = {
     "pg_class": "relname",
     "pg_type": "typname",
     "pg_trigger": "tgname",
@@ -43,9 +43,9 @@ _CATALOGS = {
     **dict.fromkeys(("pg_operator", "pg_opclass", "pg_opfamily", "pg_cast", "pg_ts_config", "pg_ts_dict"), "''"),
 }
 """The name column of each system catalog. Built-in objects have OIDs below 16384."""
-_OTHER_CATALOGS = " ".join(
+_CATALOG_UNION_SQL = " ".join(
     f"UNION ALL SELECT tableoid, oid, {name}, '' FROM {catalog} WHERE oid >= 16384"  # noqa: S608  constants
-    for catalog, name in _CATALOGS.items()
+    for catalog, name in _NAME_COLUMN_BY_CATALOG.items()
 )
 _FIND_OBJECTS_QUERY = f"""\
 SELECT it.type, coalesce(it.schema, parent.schema), listed.name, it.identity, listed.oid::text || version,
@@ -53,7 +53,7 @@ SELECT it.type, coalesce(it.schema, parent.schema), listed.name, it.identity, li
     FROM (SELECT tableoid, oid, proname::text, '/' || hashtext(prosrc) FROM pg_proc WHERE oid >= 16384
         UNION ALL SELECT tableoid, oid, nspname, '' FROM pg_namespace
         UNION ALL SELECT tableoid, oid, extname, '' FROM pg_extension
-        {_OTHER_CATALOGS}
+        {_CATALOG_UNION_SQL}
     ) AS listed (catalog, oid, name, version)
     CROSS JOIN LATERAL pg_identify_object(catalog, listed.oid, 0) AS it
     LEFT JOIN LATERAL (SELECT deptype, (pg_identify_object(refclassid, refobjid, 0)).* FROM pg_depend
@@ -78,7 +78,7 @@ _HAS_DEPENDENTS_ERROR = "dependent_objects_still_exist"
 
 
 class PostgresObjects(SchemaObjects):
-    families = frozenset(
+    listable_object_families = frozenset(
         """table index function type schema extension trigger rule policy collation statistics publication event server
         operator cast text""".split()  # noqa: SIM905  shorter
     )
@@ -103,7 +103,7 @@ class PostgresObjects(SchemaObjects):
         listed = json.dumps(sorted(names))
         rows = await self.optional_rows("the objects of the database", _FIND_OBJECTS_QUERY, listed)
         if rows is None:  # the server only speaks PostgreSQL's protocol
-            self.families = frozenset({"table"})
+            self.listable_object_families = frozenset({"table"})
             sql = _RELATIONS_QUERY.format(names=NAME_LIST_SQL, condition="name IN (relname, '') AND relkind <> 'i'")
             rows = [fields for _, *fields in await self.rows(sql, listed)]
         return [DatabaseObject(kind.removesuffix(" object"), *fields) for kind, *fields in rows]

@@ -4,7 +4,7 @@ import re
 
 __all__ = ["describe_timeouts", "disable_timeouts"]
 
-_TIMEOUT_OPTION = re.compile(
+_TIMEOUT_OPTION_PATTERN = re.compile(
     r"(?<!\S)(?:-c\s*|--)(?P<setting>(?P<timeout>[\w-]*(?:statement|lock|transaction|session)(?<!deadlock).timeout)"
     r"=(?!0(?!\S))(?:\\.|\S)+)",
     re.IGNORECASE,
@@ -14,8 +14,8 @@ _TIMEOUT_OPTION = re.compile(
 def disable_timeouts(options: str) -> str:
     """Return the libpq ``options`` string with each timeout set to 0, for loads and metadata queries. Omitting a
     timeout would restore the role's default instead."""
-    return _TIMEOUT_OPTION.sub(r"-c \g<timeout>=0", options)
+    return _TIMEOUT_OPTION_PATTERN.sub(r"-c \g<timeout>=0", options)
 
 
 def describe_timeouts(options: str) -> str:
-    return "; ".join(f"{found['setting']} (only in runs)" for found in _TIMEOUT_OPTION.finditer(options))
+    return "; ".join(f"{found['setting']} (only in runs)" for found in _TIMEOUT_OPTION_PATTERN.finditer(options))

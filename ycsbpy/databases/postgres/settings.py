@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.config.masking import register_secrets
 from ycsbpy.config.values import printable
 from ycsbpy.databases.common.sampler import session_application_name
-from ycsbpy.databases.common.settings import format_address, host_and_port
+from ycsbpy.databases.common.settings import format_address, parse_host_and_port
 from ycsbpy.databases.common.tls import tls_context
 from ycsbpy.databases.postgres.libpq import is_socket_folder, password_file
 from ycsbpy.databases.sql.settings import Login, database_name, parse_single_address, sslmode_verification_level
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 __all__ = ["PostgresSettings", "ServerAddress"]
 
 _AUTH_METHODS = frozenset({"none", "password", "md5", "scram-sha-256", "gss", "sspi", "oauth"})
-_TLS_ORDER = {"disable": (False,), "allow": (False, True), "prefer": (True, False)}
+_TLS_ATTEMPTS_BY_SSLMODE = {"disable": (False,), "allow": (False, True), "prefer": (True, False)}
 _DEFAULT_TLS_FILES = {
     "pg.sslrootcert": "root.crt",
     "pg.sslcert": "postgresql.crt",
@@ -36,7 +36,7 @@ _DEFAULT_TLS_FILES = {
     "pg.sslcrldir": "",
 }
 _PYTHON_ONLY_PROPERTIES = ("pg.sslcrl", "pg.sslcrldir", "pg.sslnegotiation", "pg.ssl_max_protocol_version")
-_PGPASS_LINE = re.compile(r"((?:\\.|[^:\\])*):" * 4 + r"((?:\\.|[^:\\])*)")
+_PGPASS_LINE_PATTERN = re.compile(r"((?:\\.|[^:\\])*):" * 4 + r"((?:\\.|[^:\\])*)")
 _CONNECT_TIMEOUT_S = 10.0
 
 
@@ -73,13 +73,13 @@ class PostgresSettings:
     balances_load: bool
     connect_timeout_s: float
     """The connect timeout for each server."""
-    tls_order: tuple[bool, ...]
+    use_tls_per_attempt: tuple[bool, ...]
     """Whether to use TLS, for each successive connection attempt."""
     starts_with_tls: bool
     """Whether to start TLS without negotiation (``sslnegotiation=direct``)."""
     python_only_property: str
     """The name of a TLS property in use that the native engine does not support, or an empty string."""
-    startup: Mapping[str, str]
+    startup_parameters: Mapping[str, str]
     """The parameters of the startup message."""
     allowed_auth_methods: frozenset[str] | None
     """The allowed authentication methods, or ``None`` to allow all."""
@@ -113,7 +113,7 @@ class PostgresSettings:
             password=password,
             database=database_name(config, "pg"),
             tls=tls,
-            needs_tls=mode not in _TLS_ORDER,
+            needs_tls=mode not in _TLS_ATTEMPTS_BY_SSLMODE,
             timeout_s=seconds,
         )
         name = config.value("pg.application_name") or config.value("pg.fallback_application_name")
@@ -129,10 +129,10 @@ class PostgresSettings:
             balances_load=config.text("pg.load_balance_hosts") == "random",
             connect_timeout_s=max(0, config.integer("pg.connect_timeout"))
             or min(_CONNECT_TIMEOUT_S, seconds / len(servers)),
-            tls_order=_TLS_ORDER.get(mode, (True,)),
+            use_tls_per_attempt=_TLS_ATTEMPTS_BY_SSLMODE.get(mode, (True,)),
             starts_with_tls=config.text("pg.sslnegotiation") == "direct",
             python_only_property=python_only,
-            startup={parameter: text for parameter, text in startup.items() if text},
+            startup_parameters={parameter: text for parameter, text in startup.items() if text},
             allowed_auth_methods=_parse_require_auth(config),
             channel_binding=config.text("pg.channel_binding"),
             password_file=password_file(config),
@@ -151,7 +151,7 @@ class PostgresSettings:
             raise ConnectionError(f"it wants a password, and {file} is not used because others may read it")
         hosts = {server.host, "localhost"} if server.socket else {server.host}
         wanted = (hosts, {str(server.port)}, {login.database}, {login.user})
-        for match in filter(None, map(_PGPASS_LINE.match, file.read_text(errors="replace").splitlines())):
+        for match in filter(None, map(_PGPASS_LINE_PATTERN.match, file.read_text(errors="replace").splitlines())):
             *fields, password = (re.sub(r"\\(.)", r"\1", part) for part in match.groups())
             if all(given == "*" or given in fitting for given, fitting in zip(fields, wanted, strict=True)):
                 return password
@@ -182,7 +182,7 @@ def _parse_host_entry(config: Config, name: str, text: str) -> tuple[str, int]:
         return (parts["folder"], int(parts["port"])) if parts else (text, usual_port)
     if text.count(":") > 1 and not text.startswith("["):  # IPv6
         return text, usual_port
-    return host_and_port(config, name, text or "127.0.0.1", usual_port)
+    return parse_host_and_port(config, name, text or "127.0.0.1", usual_port)
 
 
 def _parse_require_auth(config: Config) -> frozenset[str] | None:
@@ -220,7 +220,7 @@ def _sslmode(config: Config) -> str:
         raise config.error(
             "pg.sslmode", "anybody can get a certificate that sslrootcert=system trusts; write verify-full"
         )
-    if is_direct and mode in _TLS_ORDER:
+    if is_direct and mode in _TLS_ATTEMPTS_BY_SSLMODE:
         raise config.error("pg.sslnegotiation", "direct needs TLS; add -p pg.sslmode=verify-full")
     return mode
 
@@ -245,11 +245,11 @@ def _build_tls_context(config: Config, mode: str) -> tuple[TlsContext, str]:
         context.maximum_version = ssl.TLSVersion.TLSv1_2
     if config.text("pg.sslnegotiation") == "direct":
         context.set_alpn_protocols(["postgresql"])
-    _add_revocations(context, config)
+    _load_revocation_lists(context, config)
     return context, next(iter(python_only), "")
 
 
-def _add_revocations(context: TlsContext, config: Config) -> None:
+def _load_revocation_lists(context: TlsContext, config: Config) -> None:
     for name, argument in (("pg.sslcrl", "cafile"), ("pg.sslcrldir", "capath")):
         if config.value(name):
             path = Path(config.text(name)).expanduser()

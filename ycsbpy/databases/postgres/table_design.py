@@ -6,7 +6,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.sql.layout import TableDesign
+from ycsbpy.databases.sql.layout import TableFeatures
 from ycsbpy.wording import format_count
 
 if TYPE_CHECKING:
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.databases.sql.dialect import SqlConnection
 
-__all__ = ["read_table_design"]
+__all__ = ["read_table_features"]
 
 _TABLE_INFO_QUERY = """SELECT row_to_json(facts)::text FROM (SELECT
 (SELECT partstrat FROM pg_catalog.pg_partitioned_table WHERE partrelid = t.oid) AS partitioning,
@@ -47,14 +47,14 @@ _ADMIN_ATTRIBUTES = ("grants", "its owner", "comments")
 _PARTITIONING = {"h": "hash", "l": "list", "r": "range"}
 
 
-async def read_table_design(connection: SqlConnection, table: str) -> TableDesign:
+async def read_table_features(connection: SqlConnection, table: str) -> TableFeatures:
     """Fetch a table's partitions, indexes and other customisations. ``table`` must be quoted."""
     ((text,),) = await connection.rows(_TABLE_INFO_QUERY, [table])
     info = json.loads(text)
-    return TableDesign(
+    return TableFeatures(
         custom_features=tuple(_describe_features(info)),
         admin_attributes=tuple(name for name in _ADMIN_ATTRIBUTES if info[name]),
-        counts_inserts=bool(info["partitioning"]) or not info["children"],
+        has_reliable_insert_count=bool(info["partitioning"]) or not info["children"],
     )
 
 

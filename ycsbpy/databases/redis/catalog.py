@@ -12,9 +12,9 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.calls import READS, WRITES
+from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
 from ycsbpy.databases.common.records import from_json
-from ycsbpy.databases.redis.checks import check_can_drop, check_can_list
+from ycsbpy.databases.redis.checks import check_can_drop, check_can_list_keys
 from ycsbpy.databases.redis.connection import encode_command
 from ycsbpy.databases.redis.hashes import parse_hash_reply
 from ycsbpy.databases.redis.layouts import metadata_key, record_key
@@ -57,7 +57,7 @@ class RedisCatalog(Catalog):
 
     async def notes(self, table: str) -> dict[str, str]:
         key = metadata_key(table)
-        reply = await self._router.send(READS, key, encode_command(("HGETALL", key)))
+        reply = await self._router.send(LOST_READ_OUTCOME, key, encode_command(("HGETALL", key)))
         if isinstance(reply, Result):
             if reply.error == "noperm":  # the job's checks warn about this
                 return {}
@@ -65,10 +65,10 @@ class RedisCatalog(Catalog):
         return {name: text.decode(errors="replace") for name, text in (parse_hash_reply(reply) or {}).items()}
 
     async def write_note(self, table: str, name: str, text: str) -> None:
-        await self._send_for_each_key(WRITES, "HSET", [metadata_key(table)], name, text)
+        await self._send_for_each_key(LOST_WRITE_OUTCOME, "HSET", [metadata_key(table)], name, text)
 
     async def delete_note(self, table: str, name: str) -> None:
-        await self._send_for_each_key(WRITES, "HDEL", [metadata_key(table)], name)
+        await self._send_for_each_key(LOST_WRITE_OUTCOME, "HDEL", [metadata_key(table)], name)
 
     async def is_empty(self, table: str) -> bool:
         return await self.has_no_keys(self.key_pages(record_key(table, b"")), f"the table {printable(table)}")
@@ -77,7 +77,7 @@ class RedisCatalog(Catalog):
         """Return whether a key scan finds nothing. Reports progress, because scanning a large database is slow."""
         visited, notified_s = 0, monotonic()
         async with aclosing(pages):
-            await check_can_list(self._router)
+            await check_can_list_keys(self._router)
             async for page in pages:
                 if page:
                     return False
@@ -92,12 +92,12 @@ class RedisCatalog(Catalog):
         prefix = record_key(table, b"")
         async for page in self.key_pages(prefix + selection.start):
             chosen = await selection.choose([key[len(prefix) :] for key in page], partial(self._read_rows, prefix))
-            await self._send_for_each_key(WRITES, "DEL", [prefix + key for key in chosen])
+            await self._send_for_each_key(LOST_WRITE_OUTCOME, "DEL", [prefix + key for key in chosen])
         return ()
 
     async def unlink(self, keys: Sequence[bytes]) -> None:
         """Delete keys that may be large. The server frees their memory in the background."""
-        await self._send_for_each_key(WRITES, "UNLINK", keys)
+        await self._send_for_each_key(LOST_WRITE_OUTCOME, "UNLINK", keys)
 
     async def key_pages(self, prefix: bytes) -> AsyncGenerator[list[bytes]]:
         """Yield the keys with a prefix, page by page.
@@ -122,13 +122,19 @@ class RedisCatalog(Catalog):
         rows: dict[bytes, Row | None] = {}
         keyprefix = self._keyprefix.encode(errors="surrogateescape")
         kinds = dict(
-            zip(keys, await self._send_for_each_key(READS, "TYPE", [prefix + key for key in keys]), strict=True)
+            zip(
+                keys,
+                await self._send_for_each_key(LOST_READ_OUTCOME, "TYPE", [prefix + key for key in keys]),
+                strict=True,
+            )
         )
         rows.update((key, None) for key, kind in kinds.items() if kind != b"none")
         for kind, command, decode in ((b"hash", "HGETALL", parse_hash_reply), (b"string", "GET", from_json)):
             some = [key for key in keys if kinds[key] == kind and b"/" not in key.removeprefix(keyprefix)]
             for key, reply in zip(
-                some, await self._send_for_each_key(READS, command, [prefix + key for key in some]), strict=True
+                some,
+                await self._send_for_each_key(LOST_READ_OUTCOME, command, [prefix + key for key in some]),
+                strict=True,
             ):
                 rows[key] = decode(reply) if reply else None
         return rows

@@ -62,9 +62,9 @@ class ConnectionSet(dict["Server", SharedConnection[RedisChannel]]):
 class _ChannelConnector(Connector[RedisChannel]):
     def __init__(self, connector: RedisConnector, router: Router, call_seconds: float) -> None:
         self._connector, self._router, self._call_seconds = connector, router, call_seconds
-        self.server_label, self.seconds, self.reconnects = (
+        self.server_label, self.connect_timeout_s, self.reconnects = (
             connector.server_label,
-            connector.seconds,
+            connector.connect_timeout_s,
             connector.reconnects,
         )
 
@@ -82,7 +82,7 @@ class _ChannelConnector(Connector[RedisChannel]):
             )
         except BaseException:
             wire.close()
-            self._router.suspect_failover()
+            self._router.refresh_slots_after_failure()
             raise
 
     def abort(self, connection: RedisChannel) -> None:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from hiredis import ReplyError
 
-from ycsbpy.databases.common.calls import READS
+from ycsbpy.databases.common.calls import LOST_READ_OUTCOME
 from ycsbpy.databases.redis.connection import encode_command
 from ycsbpy.databases.redis.counters import fetch_info
 from ycsbpy.databases.redis.layouts import metadata_key, record_key
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.router import Router
     from ycsbpy.drivers.capabilities import JobIntent
 
-__all__ = ["check_can_drop", "check_can_list", "check_job_allowed"]
+__all__ = ["check_can_drop", "check_can_list_keys", "check_job_allowed"]
 
 _PROBE_ARGUMENTS = {
     "HGETALL": (),
@@ -46,7 +46,7 @@ async def check_job_allowed(router: Router, intent: JobIntent, info: Mapping[str
     """
     config = intent.config
     if not intent.is_scenario:  # a scenario's commands and keys are unknown
-        await _check_records(router, intent)
+        await _check_record_operations(router, intent)
     if intent.writes and (master := master_of(info)):
         intent.warn(
             f"{router.masters()[0].connector.server_label} is a replica of {master}: "
@@ -55,7 +55,7 @@ async def check_job_allowed(router: Router, intent: JobIntent, info: Mapping[str
         )
     if not config.boolean("ignoremanifest"):
         key = metadata_key(intent.table)
-        reply = await router.send(READS, key, encode_command(("HGETALL", key)))
+        reply = await router.send(LOST_READ_OUTCOME, key, encode_command(("HGETALL", key)))
         if isinstance(reply, Result) and reply.error == "noperm":
             intent.warn(
                 "the user may not read the keys ycsbpy.tables/*, so the table has no manifest, and commands do not "
@@ -63,22 +63,22 @@ async def check_job_allowed(router: Router, intent: JobIntent, info: Mapping[str
             )
 
 
-async def _check_records(router: Router, intent: JobIntent) -> None:
+async def _check_record_operations(router: Router, intent: JobIntent) -> None:
     keyprefix = intent.config.text("keyprefix")
-    await _check_size(router, intent)
+    await _check_value_size(router, intent)
     for command in _needed_commands(intent):
-        await _check_allowed(router, command, intent.table, keyprefix)
+        await _check_command_allowed(router, command, intent.table, keyprefix)
     if intent.drops:
         await check_can_drop(router, intent.table, keyprefix)
 
 
 async def check_can_drop(router: Router, table: str, keyprefix: str) -> None:
     """Raise ``NotSupportedError`` if the table's keys cannot be listed or deleted."""
-    await check_can_list(router)
-    await _check_allowed(router, "DEL", table, keyprefix)
+    await check_can_list_keys(router)
+    await _check_command_allowed(router, "DEL", table, keyprefix)
 
 
-async def check_can_list(router: Router) -> None:
+async def check_can_list_keys(router: Router) -> None:
     """Raise ``NotSupportedError`` if ``SCAN`` is unavailable, or ``ClusterError`` if the server fails.
 
     twemproxy closes the connection on an unknown command. A second attempt distinguishes that from a server shutdown.
@@ -120,9 +120,9 @@ def _needed_commands(intent: JobIntent) -> list[str]:
     return commands
 
 
-async def _check_allowed(router: Router, command: str, table: str, keyprefix: str) -> None:
+async def _check_command_allowed(router: Router, command: str, table: str, keyprefix: str) -> None:
     key = record_key(table, f"{keyprefix}-{uuid.uuid4().hex}".encode(errors="surrogateescape"))
-    reply = await router.send(READS, key, encode_command((command, key, *_PROBE_ARGUMENTS[command])))
+    reply = await router.send(LOST_READ_OUTCOME, key, encode_command((command, key, *_PROBE_ARGUMENTS[command])))
     if not isinstance(reply, Result):
         return
     server = router.owner(key)
@@ -137,7 +137,7 @@ async def _check_allowed(router: Router, command: str, table: str, keyprefix: st
         raise NotSupportedError(f"{address} is a replica, and accepts no writes; {advice}")
 
 
-async def _check_size(router: Router, intent: JobIntent) -> None:
+async def _check_value_size(router: Router, intent: JobIntent) -> None:
     """Raise ``NotSupportedError`` if values exceed the server's size limits, which would close the connection."""
     config, record = intent.config, intent.max_record_bytes
     count = config.integer("fieldcount")

@@ -110,7 +110,7 @@ class RedisConnector(Connector[Connection]):
         self.host, self._port = address
         self.address = format_address(*address) if self._port else self.host
         self.server_label = f"redis at {self.address}"
-        self.seconds = settings.dial_seconds
+        self.connect_timeout_s = settings.dial_seconds
 
     async def dial(self) -> Connection:
         """Connect without a login."""

@@ -73,17 +73,19 @@ async def read_redis_stats(
         return ServerReading(missing_data_reason=f"{ALL_STATS_LABEL} (a proxy or an ACL rejects INFO)")
     masters = router.masters()
     replies = await asyncio.gather(*(_read_with_timeout(router, master) for master in masters))
-    samples, silent = {}, ""
+    samples, unresponsive = {}, ""
     for master, (info, _) in zip(masters, replies, strict=True):
         address = master.connector.address
         if info:
             samples[address] = CounterSample(_parse_counters(info), identity=info.get("run_id", ""))
         else:
-            silent = address
+            unresponsive = address
     requests = {"UPDATE": 1 if has_hashes else 2}
-    if silent:  # the settings of the other masters say nothing about this one
-        gap = f"the counters of {silent} (no response to INFO)"
-        return ServerReading(samples, missing_data_reason=gap, requests_per_record=requests, unresponsive_server=silent)
+    if unresponsive:  # the settings of the other masters say nothing about this one
+        missing_reason = f"the counters of {unresponsive} (no response to INFO)"
+        return ServerReading(
+            samples, missing_data_reason=missing_reason, requests_per_record=requests, unresponsive_server=unresponsive
+        )
     syncs = _merge_fsync_policies([_fsync_policy(*reply) for reply in replies])
     setup = Setup(
         syncs.waits_for_sync,
@@ -144,11 +146,11 @@ def _fsync_policy(info: Mapping[str, str], settings: Mapping[str, str]) -> _Fsyn
             waits_for_sync=None, settings={}, unknown_reason="whether Redis syncs its writes (it rejects CONFIG GET)"
         )
     if settings["appendfsync"] == "always" and settings.get(_NO_FSYNC_ON_REWRITE) == "yes":
-        gap = "which writes Redis syncs (none while it saves, or rewrites its log)"
+        missing_reason = "which writes Redis syncs (none while it saves, or rewrites its log)"
         return _FsyncPolicy(
             waits_for_sync=None,
             settings=select_settings(["appendfsync", _NO_FSYNC_ON_REWRITE], settings),
-            unknown_reason=gap,
+            unknown_reason=missing_reason,
         )
     return _FsyncPolicy(
         waits_for_sync=settings["appendfsync"] == "always", settings=select_settings(["appendfsync"], settings)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 import hiredis
 
-from ycsbpy.databases.common.calls import READS, WRITES
+from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
 from ycsbpy.databases.common.reconnects import ReconnectTracker
 from ycsbpy.databases.common.records import NOT_FOUND_RESULT, OK_RESULT, FieldOrder
 from ycsbpy.databases.redis.catalog import RedisCatalog
@@ -15,14 +15,14 @@ from ycsbpy.databases.redis.checks import check_job_allowed
 from ycsbpy.databases.redis.connection import RedisConnector, encode_command
 from ycsbpy.databases.redis.counters import fetch_info
 from ycsbpy.databases.redis.hashes import HashLayout
-from ycsbpy.databases.redis.layouts import count_or_failure, record_key
+from ycsbpy.databases.redis.layouts import parse_count_reply, record_key
 from ycsbpy.databases.redis.native import RedisAdapter
 from ycsbpy.databases.redis.properties import PROPERTIES, RedisSettings, settings_without_effect
 from ycsbpy.databases.redis.roles import info_without_login, master_of, refuse_sentinel
 from ycsbpy.databases.redis.router import REPLICA_ERRORS, Router
 from ycsbpy.databases.redis.scenario_commands import check_call
 from ycsbpy.databases.redis.scenario_tables import RedisPrefixes
-from ycsbpy.databases.redis.sessions import NO_TRANSACTIONS, RedisSessions
+from ycsbpy.databases.redis.sessions import NO_TRANSACTIONS_MESSAGE, RedisSessions
 from ycsbpy.databases.redis.strings import JsonStringLayout
 from ycsbpy.databases.redis.watcher import RedisWatcher
 from ycsbpy.drivers.base import Driver
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 __all__ = ["RedisDriver"]
 
-_NO_SCANS = Result(Outcome.FAILED, error="no_scans", detail="Redis cannot read records in key order")
+_SCAN_UNSUPPORTED_RESULT = Result(Outcome.FAILED, error="no_scans", detail="Redis cannot read records in key order")
 
 
 class RedisDriver(Driver):
@@ -60,7 +60,7 @@ class RedisDriver(Driver):
         self._catalog = RedisCatalog(self._catalog_router, config.text("keyprefix"))
         layout = HashLayout if config.text("redis.datatype") == "hash" else JsonStringLayout
         self._layout = layout(self._router, fields, field_names(config))
-        self._server = "unknown"
+        self._server_version = "unknown"
         self._info: Mapping[str, str] = {}
         self._sessions: RedisSessions | None = None
         self._runs_scenario = False
@@ -83,7 +83,7 @@ class RedisDriver(Driver):
         self._info = info
         for product in ("redis", "valkey", "dragonfly"):  # the others also claim a version of Redis
             if version := info.get(f"{product}_version"):
-                self._server = f"{product.title()} {version}"
+                self._server_version = f"{product.title()} {version}"
 
     async def _explain_refused_login(self, error: ClusterError) -> None:
         """After a failed login, raise a more specific error if the server is a Sentinel or a replica."""
@@ -106,7 +106,7 @@ class RedisDriver(Driver):
         size = self._settings.pool_size
         info = {
             "client": f"hiredis {hiredis.__version__}",
-            "server": self._server,
+            "server": self._server_version,
             "address": self._address(),
             "connections": "one for each client",
             "writes": "plain commands",
@@ -132,13 +132,13 @@ class RedisDriver(Driver):
 
     async def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Result:
         key = record_key(table, key)
-        reply = await self._router.send(READS, key, self._layout.read_command(key, fields))
+        reply = await self._router.send(LOST_READ_OUTCOME, key, self._layout.read_command(key, fields))
         if type(reply) is Result:
             return reply
         return self._layout.parse_read_reply(reply, fields) or await self._empty_row_or_missing(key)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
-        return _NO_SCANS
+        return _SCAN_UNSUPPORTED_RESULT
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         return (await self._layout.insert([(record_key(table, key), values)]))[0]
@@ -151,13 +151,13 @@ class RedisDriver(Driver):
 
     async def delete(self, table: str, key: bytes) -> Result:
         key = record_key(table, key)
-        return _delete_result(await self._router.send(WRITES, key, encode_command((b"DEL", key))))
+        return _delete_result(await self._router.send(LOST_WRITE_OUTCOME, key, encode_command((b"DEL", key))))
 
     async def batch_read(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         keys = [record_key(table, row.key) for row in rows]
         commands = [(key, self._layout.read_command(key, row.fields)) for key, row in zip(keys, rows, strict=True)]
         results = []
-        for key, row, reply in zip(keys, rows, await self._router.send_all(READS, commands), strict=True):
+        for key, row, reply in zip(keys, rows, await self._router.send_all(LOST_READ_OUTCOME, commands), strict=True):
             result = reply if type(reply) is Result else self._layout.parse_read_reply(reply, row.fields)
             results.append(result or await self._empty_row_or_missing(key))
         return results
@@ -172,12 +172,12 @@ class RedisDriver(Driver):
 
     async def batch_delete(self, table: str, rows: Sequence[Operation]) -> Sequence[Result]:
         commands = [(key, encode_command((b"DEL", key))) for key, _ in _to_writes(table, rows)]
-        return [_delete_result(reply) for reply in await self._router.send_all(WRITES, commands)]
+        return [_delete_result(reply) for reply in await self._router.send_all(LOST_WRITE_OUTCOME, commands)]
 
     async def _empty_row_or_missing(self, key: bytes) -> Result:
         """Return an empty row if the key exists, otherwise ``NOT_FOUND_RESULT``. Used when a read finds none of its
         fields."""
-        reply = await self._router.send(READS, key, encode_command((b"EXISTS", key)))
+        reply = await self._router.send(LOST_READ_OUTCOME, key, encode_command((b"EXISTS", key)))
         if type(reply) is Result:
             return reply
         return Result(Outcome.OK, {}) if reply else NOT_FOUND_RESULT
@@ -188,7 +188,7 @@ class RedisDriver(Driver):
     def _check_job(self, intent: JobIntent) -> None:
         self._runs_scenario = intent.is_scenario
         if intent.transactions:
-            raise NotSupportedError(NO_TRANSACTIONS)
+            raise NotSupportedError(NO_TRANSACTIONS_MESSAGE)
         for warning in settings_without_effect(self._config):
             intent.warn(warning)
 
@@ -197,7 +197,7 @@ class RedisDriver(Driver):
 
     def _watcher(self) -> RedisWatcher:
         has_hashes = isinstance(self._layout, HashLayout)
-        has_info = self._server != "unknown"
+        has_info = self._server_version != "unknown"
         return RedisWatcher(
             self._catalog_router, has_info=has_info, has_hashes=has_hashes, is_scenario=self._runs_scenario
         )
@@ -222,7 +222,7 @@ class RedisDriver(Driver):
 
 
 def _delete_result(reply: object) -> Result:
-    count = count_or_failure(reply)
+    count = parse_count_reply(reply)
     if isinstance(count, Result):
         return count
     return OK_RESULT if count else NOT_FOUND_RESULT

@@ -11,10 +11,10 @@ from itertools import chain
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.calls import READS, WRITES
+from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
 from ycsbpy.databases.common.records import NOT_FOUND_RESULT, OK_RESULT
 from ycsbpy.databases.redis.connection import encode_command
-from ycsbpy.databases.redis.layouts import RecordLayout, count_or_failure
+from ycsbpy.databases.redis.layouts import RecordLayout, parse_count_reply
 from ycsbpy.ops import Outcome, Result
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["HashLayout", "parse_hash_reply"]
 
-_CHECKED_UPDATES_AFTER_MISS = 1000
+_EXISTENCE_CHECKS_AFTER_MISS = 1000
 """How many updates check that their record exists before writing, after an update has found a record missing.
 
 Without the check, ``HSET`` would create the missing record, and readers could see it before it is deleted again.
@@ -36,7 +36,7 @@ _UNDO_WINDOW_S = 0.2
 _MAX_UNDO_ATTEMPTS = 3
 _MAX_UNDO_DEADLINES = 10_000
 _POLL_INTERVAL_S = 0.002
-_NO_FIELDS = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be empty")
+_NO_FIELDS_RESULT = Result(Outcome.FAILED, error="no_fields", detail="a hash cannot be empty")
 
 
 def parse_hash_reply(reply: list[bytes]) -> dict[str, bytes] | None:
@@ -53,7 +53,7 @@ class HashLayout(RecordLayout):
         self._expects_existing_record = True
         """Whether the next insert probably replaces a record. If so, the insert pipelines an ``HKEYS`` to find old
         fields to delete."""
-        self._checked_updates_left = 0
+        self._existence_checks_left = 0
         self._has_partial_records = False
         self._undo_deadlines: dict[bytes, float] = {}
         """For each key that an update created by accident: the time until which other clients may still be deleting the
@@ -64,13 +64,13 @@ class HashLayout(RecordLayout):
 
     def parse_read_reply(self, reply: Any, fields: Sequence[str] | None) -> Result | None:
         if not fields:
-            return self._fields.result(parse_hash_reply(reply), fields) if reply else NOT_FOUND_RESULT
+            return self._fields.read_result(parse_hash_reply(reply), fields) if reply else NOT_FOUND_RESULT
         found = {name: value for name, value in zip(fields, reply, strict=True) if value is not None}
-        return self._fields.result(found, fields) if found else None
+        return self._fields.read_result(found, fields) if found else None
 
     async def insert(self, writes: Sequence[RecordWrite]) -> list[Result]:
         if not all(values for _, values in writes):
-            return [(await self.insert([(key, values)]))[0] if values else _NO_FIELDS for key, values in writes]
+            return [(await self.insert([(key, values)]))[0] if values else _NO_FIELDS_RESULT for key, values in writes]
         last, last_values = {key: index for index, (key, _) in enumerate(writes)}, dict(writes)
         listed_keys = [
             key
@@ -78,10 +78,10 @@ class HashLayout(RecordLayout):
             if self._expects_existing_record or not self._has_all_fields(values)
         ]
         commands = [*map(_hset, writes), *((key, encode_command((b"HKEYS", key))) for key in listed_keys)]
-        replies = await self._router.send_all(WRITES, commands)
+        replies = await self._router.send_all(LOST_WRITE_OUTCOME, commands)
         stored_names = dict(zip(listed_keys, replies[len(writes) :], strict=True))
         results = [
-            count if type(count) is Result else OK_RESULT for count in map(count_or_failure, replies[: len(writes)])
+            count if type(count) is Result else OK_RESULT for count in map(parse_count_reply, replies[: len(writes)])
         ]
         for key, index in last.items():
             if results[index] is not OK_RESULT:
@@ -96,20 +96,20 @@ class HashLayout(RecordLayout):
 
     async def _delete_other_fields(self, key: bytes, values: Mapping[str, bytes], names: Any) -> Result:
         if names is None:
-            names = await self._router.send(READS, key, encode_command((b"HKEYS", key)))
+            names = await self._router.send(LOST_READ_OUTCOME, key, encode_command((b"HKEYS", key)))
         if type(names) is Result:
-            return _as_unknown(names)
+            return _with_unknown_outcome(names)
         if others := [name for name in names if name.decode(errors="replace") not in values]:
             (reply,) = await self._write([(key, encode_command((b"HDEL", key, *others)))])
             if type(reply) is Result:
-                return _as_unknown(reply)
+                return _with_unknown_outcome(reply)
         return OK_RESULT
 
     async def update(self, writes: Sequence[RecordWrite]) -> list[Result]:
         unsuccessful: dict[bytes, Result] = {}
-        if self._checked_updates_left > 0:
-            self._checked_updates_left -= len(writes)
-            unsuccessful = await self._find_absent(list({key: None for key, _ in writes}))
+        if self._existence_checks_left > 0:
+            self._existence_checks_left -= len(writes)
+            unsuccessful = await self._find_missing_records(list({key: None for key, _ in writes}))
         sent = [(key, values) for key, values in writes if key not in unsuccessful]
         replies = await self._write(list(map(_hset, sent)))
         if not unsuccessful and not any(replies):
@@ -117,14 +117,14 @@ class HashLayout(RecordLayout):
         left = iter(replies)
         results = [unsuccessful.get(key) or next(left) for key, _ in writes]
         if added := _added_fields(sent, replies):
-            unsuccessful |= await self._undo_if_missing(added)
+            unsuccessful |= await self._undo_updates_of_missing_records(added)
         pairs = zip(writes, results, strict=True)
         return [result if type(result) is Result else unsuccessful.get(key, OK_RESULT) for (key, _), result in pairs]
 
     async def _write(self, commands: Sequence[KeyedCommand]) -> list[int | Result]:
-        return list(map(count_or_failure, await self._router.send_all(WRITES, commands)))
+        return list(map(parse_count_reply, await self._router.send_all(LOST_WRITE_OUTCOME, commands)))
 
-    async def _undo_if_missing(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
+    async def _undo_updates_of_missing_records(self, added: dict[bytes, dict[str, bytes]]) -> dict[bytes, Result]:
         """Undo the updates that may have created a missing record. Return results only for unsuccessful updates.
 
         Each client deletes only the fields that it added, so nothing is left after the last client. If the record still
@@ -132,15 +132,15 @@ class HashLayout(RecordLayout):
         """
         unsuccessful: dict[bytes, Result] = {}
         for _ in range(_MAX_UNDO_ATTEMPTS):
-            self._checked_updates_left = _CHECKED_UPDATES_AFTER_MISS
+            self._existence_checks_left = _EXISTENCE_CHECKS_AFTER_MISS
             if len(self._undo_deadlines) > _MAX_UNDO_DEADLINES:
                 self._undo_deadlines.clear()
             self._undo_deadlines |= dict.fromkeys(added, monotonic() + _UNDO_WINDOW_S)
             commands = [(key, encode_command((b"HDEL", key, *values))) for key, values in added.items()]
             for key, reply in zip(added, await self._write(commands), strict=True):
                 if type(reply) is Result:
-                    unsuccessful[key] = _as_unknown(reply)
-            unsuccessful |= await self._find_absent([key for key in added if key not in unsuccessful])
+                    unsuccessful[key] = _with_unknown_outcome(reply)
+            unsuccessful |= await self._find_missing_records([key for key in added if key not in unsuccessful])
             again = [(key, values) for key, values in added.items() if key not in unsuccessful]
             replies = await self._write(list(map(_hset, again)))
             unsuccessful |= {
@@ -151,7 +151,7 @@ class HashLayout(RecordLayout):
                 break
         return unsuccessful
 
-    async def _find_absent(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
+    async def _find_missing_records(self, keys: Sequence[bytes]) -> dict[bytes, Result]:
         """Check which records exist. Return ``NOT_FOUND_RESULT`` or a failure for each key that is not known to exist.
 
         An incomplete or recently missing record may consist of updates that other clients are about to undo, so it is
@@ -160,17 +160,19 @@ class HashLayout(RecordLayout):
         unsuccessful: dict[bytes, Result] = {}
         deadline = monotonic() + _UNDO_WINDOW_S
         while True:
-            lengths = await self._router.send_all(READS, [(key, encode_command((b"HLEN", key))) for key in keys])
+            lengths = await self._router.send_all(
+                LOST_READ_OUTCOME, [(key, encode_command((b"HLEN", key))) for key in keys]
+            )
             uncertain, now = [], monotonic()
             for key, length in zip(keys, lengths, strict=True):
                 if type(length) is Result:
                     unsuccessful[key] = length
                 elif not length:
                     unsuccessful[key] = NOT_FOUND_RESULT
-                    self._checked_updates_left = _CHECKED_UPDATES_AFTER_MISS
-                elif length < len(self._names) and now > deadline:
+                    self._existence_checks_left = _EXISTENCE_CHECKS_AFTER_MISS
+                elif length < len(self._field_names) and now > deadline:
                     self._has_partial_records = True
-                elif length < len(self._names) or now < self._undo_deadlines.get(key, 0):
+                elif length < len(self._field_names) or now < self._undo_deadlines.get(key, 0):
                     uncertain.append(key)
             if not uncertain or self._has_partial_records:
                 return unsuccessful
@@ -199,5 +201,5 @@ def _added_fields(writes: Sequence[RecordWrite], replies: Sequence[Any]) -> dict
     return added
 
 
-def _as_unknown(failure: Result) -> Result:
+def _with_unknown_outcome(failure: Result) -> Result:
     return failure._replace(outcome=Outcome.UNKNOWN)

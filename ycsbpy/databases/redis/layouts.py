@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.common.records import FieldOrder
     from ycsbpy.databases.redis.router import Router
 
-__all__ = ["UNCONFIRMED_WRITE", "RecordLayout", "RecordWrite", "count_or_failure", "metadata_key", "record_key"]
+__all__ = ["UNCONFIRMED_WRITE", "RecordLayout", "RecordWrite", "metadata_key", "parse_count_reply", "record_key"]
 
 RecordWrite = tuple[bytes, "Mapping[str, bytes]"]
 """A Redis key and the field values to write to it."""
@@ -29,7 +29,7 @@ def metadata_key(table: str) -> bytes:
     return record_key("ycsbpy.tables", table.encode(errors="surrogateescape"))
 
 
-def count_or_failure(reply: Any) -> int | Result:
+def parse_count_reply(reply: Any) -> int | Result:
     """Return a write's reply if it is an integer or a failure ``Result``. For any other reply, such as ``QUEUED``,
     return a ``Result`` with an unknown outcome."""
     return reply if type(reply) in (int, Result) else UNCONFIRMED_WRITE
@@ -44,7 +44,7 @@ class RecordLayout(ABC):
     def __init__(self, router: Router, fields: FieldOrder, names: Sequence[str]) -> None:
         self._router = router
         self._fields = fields
-        self._names = frozenset(names)
+        self._field_names = frozenset(names)
 
     @abstractmethod
     def read_command(self, key: bytes, fields: Sequence[str] | None) -> bytes: ...
@@ -62,4 +62,4 @@ class RecordLayout(ABC):
         """Update existing records. Each write must have at least one value."""
 
     def _has_all_fields(self, values: Mapping[str, bytes]) -> bool:
-        return values.keys() >= self._names
+        return values.keys() >= self._field_names

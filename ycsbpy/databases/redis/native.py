@@ -40,7 +40,7 @@ class RedisAdapter(ServerAdapter):
 
     def __init__(self, config: Config, settings: RedisSettings, router: Router) -> None:
         self.server_label = router.masters()[0].connector.server_label
-        self.renewals = router.renewals
+        self.reconnects = router.renewals
         self.call_timeout_s, self.connect_timeout_s = settings.call_seconds, settings.dial_seconds
         self._config, self._settings, self._router = config, settings, router
         self._is_hash = config.text("redis.datatype") == "hash"
@@ -49,11 +49,11 @@ class RedisAdapter(ServerAdapter):
         """The Redis node's address for each of the engine's connection pools, by pool index."""
         self._active_pools: set[int] = set()
         """The indexes of the connection pools in use: one for each master, and one for each target of a redirect."""
-        self._ranges: list[int] = []
+        self._slot_ranges: list[int] = []
         self._update_slot_ranges()
 
     def unsupported_reason(self, work: EngineRequirements) -> str:
-        if self._settings.is_cluster and work.batch > 1:
+        if self._settings.is_cluster and work.batch_size > 1:
             return "a batch is divided among the nodes of the cluster"
         if not self._is_hash and (reason := json_unsupported_reason(self._config)):
             return reason
@@ -91,7 +91,7 @@ class RedisAdapter(ServerAdapter):
         self._loop, self._context = asyncio.get_running_loop(), copy_context()
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:
-        connector = RedisConnector(self._settings, self._addresses[pool], self.renewals)
+        connector = RedisConnector(self._settings, self._addresses[pool], self.reconnects)
         if pool not in self._active_pools:
             raise ClusterError(f"{connector.server_label} is no longer a master")
         await log_in(wire, connector)
@@ -104,7 +104,7 @@ class RedisAdapter(ServerAdapter):
         settings = self._settings
         if topic == "settings":
             flags = (self._is_hash, settings.pool_size == 0, settings.is_cluster)
-            return [record_key(self.table, b""), *map(int, flags), settings.redirects, *self._ranges]
+            return [record_key(self.table, b""), *map(int, flags), settings.redirects, *self._slot_ranges]
         redirecting_pool, node = args
         address = parse_node_address(node.decode(errors="replace"), self._addresses[int(redirecting_pool)])
         if address is None:
@@ -117,18 +117,18 @@ class RedisAdapter(ServerAdapter):
 
     def on_connection_lost(self, pool: int) -> None:
         if self._settings.is_cluster:
-            self._router.refresh_soon(self._on_slots_refreshed)  # a replica may have taken over
+            self._router.schedule_slot_refresh(self._on_slots_refreshed)  # a replica may have taken over
 
     def _on_redirect(self) -> None:
-        self._resize()
-        self._router.refresh_soon(self._on_slots_refreshed)
+        self._resize_pools()
+        self._router.schedule_slot_refresh(self._on_slots_refreshed)
 
     def _on_slots_refreshed(self) -> None:
         if self._update_slot_ranges():
-            self._resize()
-            self.connections.broadcast(self._ranges)
+            self._resize_pools()
+            self.connections.broadcast(self._slot_ranges)
 
-    def _resize(self) -> None:
+    def _resize_pools(self) -> None:
         self.connections.resize(self.pool_sizes(self.connections.clients, self.connections.threads))
 
     def _update_slot_ranges(self) -> bool:
@@ -136,9 +136,9 @@ class RedisAdapter(ServerAdapter):
         with self._lock:
             ranges = [(first, end, self._pool_of(address)) for first, end, address in self._router.slot_ranges()]
             words = [number for each in ranges for number in each]
-            if words == self._ranges:
+            if words == self._slot_ranges:
                 return False
-            self._ranges, self._active_pools = words, {pool for _, _, pool in ranges}
+            self._slot_ranges, self._active_pools = words, {pool for _, _, pool in ranges}
         return True
 
     def _pool_of(self, address: Address) -> int:

@@ -10,7 +10,12 @@ from typing import TYPE_CHECKING, Self
 from ycsbpy.config.no_effect_warnings import no_effect_warning
 from ycsbpy.config.property_class import Property, Refusal
 from ycsbpy.config.values import Kind
-from ycsbpy.databases.common.settings import go_duration_property, host_and_port, read_go_duration_s, tag_as_go_ycsb
+from ycsbpy.databases.common.settings import (
+    go_duration_property,
+    parse_host_and_port,
+    read_go_duration_s,
+    tag_as_go_ycsb,
+)
 from ycsbpy.databases.common.tls import tls_context
 
 if TYPE_CHECKING:
@@ -24,8 +29,8 @@ __all__ = ["PROPERTIES", "Address", "RedisSettings", "settings_without_effect"]
 Address = tuple[str, int]
 """A host and a port, or the path of a socket and 0."""
 
-_TLS_FILES = {"ca": "redis.tls_ca", "cert": "redis.tls_cert", "key": "redis.tls_key"}
-_SKIP_VERIFY = "redis.tls_insecure_skip_verify"
+_TLS_FILE_PROPERTIES = {"ca": "redis.tls_ca", "cert": "redis.tls_cert", "key": "redis.tls_key"}
+_SKIP_VERIFY_PROPERTY = "redis.tls_insecure_skip_verify"
 _TIMEOUT_PROPERTIES = ("redis.read_timeout", "redis.write_timeout", "redis.pool_timeout")
 _SPARE_CONNECTIONS = 8
 _NO_RETRY_REASON = "no command is sent twice, because a retry would hide a lost response"
@@ -88,7 +93,7 @@ _GO_YCSB_PROPERTIES = tag_as_go_ycsb(
     Property("redis.tls_ca", Kind.PATH, "", "The CA certificate file. Any redis.tls_ property turns on TLS."),
     Property("redis.tls_cert", Kind.PATH, "", "The client certificate file."),
     Property("redis.tls_key", Kind.PATH, "", "The private key file of the client certificate."),
-    Property(_SKIP_VERIFY, Kind.BOOL, "false", "Accept any certificate of the server."),
+    Property(_SKIP_VERIFY_PROPERTY, Kind.BOOL, "false", "Accept any certificate of the server."),
     Property(
         "redis.max_retries",
         Kind.INT,
@@ -131,7 +136,7 @@ class RedisSettings:
     @classmethod
     def from_config(cls, config: Config) -> Self:
         """Parse and validate the ``redis.*`` properties. Raises ``PropertyError``."""
-        is_cluster, tls = config.text("redis.mode") == "cluster", _tls(config)
+        is_cluster, tls = config.text("redis.mode") == "cluster", _make_tls_context(config)
         if is_cluster and config.integer("redis.db"):
             raise config.error("redis.db", "a cluster has only the database 0")
         if config.text("redis.username") and not config.text("redis.password"):
@@ -144,7 +149,7 @@ class RedisSettings:
             if "://" in config.text("redis.addr"):
                 raise config.error("redis.addr", "takes HOST:PORT; write the URL in place of the database's name")
             parts = re.split("[;,]", re.sub("[;,]$", "", config.text("redis.addr")))
-            addresses = tuple(host_and_port(config, "redis.addr", part, 6379) for part in parts)
+            addresses = tuple(parse_host_and_port(config, "redis.addr", part, 6379) for part in parts)
         if len(addresses) > 1 and not is_cluster:
             raise config.error("redis.addr", "has several addresses, which needs redis.mode=cluster")
         return cls(
@@ -182,14 +187,16 @@ def settings_without_effect(config: Config) -> Iterator[str]:
         yield no_effect_warning(
             "redis.max_redirects", "it needs a cluster", "redis.max_redirects has no effect without redis.mode=cluster"
         )
-    needs_tls = [name for name in (*_TLS_FILES.values(), _SKIP_VERIFY) if config.value(name)]
+    needs_tls = [name for name in (*_TLS_FILE_PROPERTIES.values(), _SKIP_VERIFY_PROPERTY) if config.value(name)]
     if needs_tls and config.was_set("redis.tls") and not config.boolean("redis.tls"):
         yield f"redis.tls=false has no effect, because {needs_tls[0]} turns on TLS"
     if 0 < (config.optional_integer("redis.pool_size") or 0) < config.integer("native.threads"):
         yield "redis.pool_size is exceeded, because each of the native.threads needs a connection"
 
 
-def _tls(config: Config) -> TlsContext | None:
-    if not any(map(config.value, ("redis.tls", *_TLS_FILES.values(), _SKIP_VERIFY))):
+def _make_tls_context(config: Config) -> TlsContext | None:
+    if not any(map(config.value, ("redis.tls", *_TLS_FILE_PROPERTIES.values(), _SKIP_VERIFY_PROPERTY))):
         return None
-    return tls_context(config, **_TLS_FILES, check="nothing" if config.boolean(_SKIP_VERIFY) else "name")
+    return tls_context(
+        config, **_TLS_FILE_PROPERTIES, check="nothing" if config.boolean(_SKIP_VERIFY_PROPERTY) else "name"
+    )

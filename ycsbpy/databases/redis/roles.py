@@ -35,7 +35,7 @@ async def info_without_login(connector: RedisConnector) -> dict[str, str]:
     A Sentinel rejects ``SELECT`` and its masters' password, but may still respond to ``INFO``.
     """
     try:
-        async with asyncio.timeout(connector.seconds):
+        async with asyncio.timeout(connector.connect_timeout_s):
             connection = await connector.dial()
             try:
                 replies = await connection.request_all([*connector.login_commands(), encode_command(("INFO",))])

@@ -34,14 +34,14 @@ KeyedCommand = tuple[bytes, bytes]
 REPLICA_ERRORS = ("readonly", "masterdown")
 """The error codes which show that the server is a replica."""
 
-_SLOTS = 16384
+_SLOT_COUNT = 16384
 _REFRESH_PAUSE_S = 0.5
 _MIN_CLIENTS = 8
 """The number of clients for which connection pools are sized when no load or run is active, for example in ``verify
 data``."""
 _ASKING = encode_command(("ASKING",))
 _FAILURE_TYPES = (ReplyError, Result)
-_REDIRECT = re.compile(r"(?P<kind>MOVED|ASK) (?P<slot>[0-9]{1,5}) (?P<node>\S+)")
+_REDIRECT_PATTERN = re.compile(r"(?P<kind>MOVED|ASK) (?P<slot>[0-9]{1,5}) (?P<node>\S+)")
 _NODE_ADDRESS_PATTERN = re.compile(r"\[?(?P<host>\S*?)\]?:(?P<port>[1-9][0-9]{0,4})")
 _NOT_APPLIED_PATTERN = re.compile(r"(?!ERR )[A-Z]+ |ERR .*(unknown command|Protocol error)")
 """Matches errors from Redis itself, after which nothing was written. Others may come from a proxy that lost the
@@ -56,7 +56,7 @@ def slot_of(key: bytes) -> int:
     """Return a key's cluster hash slot. If the key has a hash tag in braces, only the tag is hashed."""
     if (begin := key.find(b"{") + 1) and (end := key.find(b"}", begin)) > begin:
         key = key[begin:end]
-    return crc_hqx(key, 0) % _SLOTS
+    return crc_hqx(key, 0) % _SLOT_COUNT
 
 
 def parse_node_address(text: str, reported_by: Address) -> Address | None:
@@ -96,9 +96,9 @@ class Router:
         self._calls = CallRunner(settings.call_seconds, classify_error)
         self._clients = _MIN_CLIENTS
         self._servers: dict[Address, Server] = {}
-        seeds = [self._server(address) for address in settings.addresses]
-        self._slot_owners = [seeds[0]] * _SLOTS
-        self._refreshing: asyncio.Task[None] | None = None
+        seeds = [self._get_or_add_server(address) for address in settings.addresses]
+        self._slot_owners = [seeds[0]] * _SLOT_COUNT
+        self._slot_refresh_task: asyncio.Task[None] | None = None
 
     async def open(self) -> None:
         """Discover the masters and connect to them. Raises ``ClusterError``."""
@@ -120,9 +120,9 @@ class Router:
                 await master.open()
 
     async def close(self) -> None:
-        if self._refreshing is not None:
-            self._refreshing.cancel()
-            await asyncio.wait([self._refreshing])
+        if self._slot_refresh_task is not None:
+            self._slot_refresh_task.cancel()
+            await asyncio.wait([self._slot_refresh_task])
         self._calls.close()
         for server in self._servers.values():
             server.close()
@@ -184,27 +184,27 @@ class Router:
     def owner(self, key: bytes) -> Server:
         return self._slot_owners[slot_of(key) if self._settings.is_cluster else 0]
 
-    def redirect(self, server: Server, reply: object) -> Redirect | None:
+    def resolve_redirect(self, server: Server, reply: object) -> Redirect | None:
         """Parse a ``MOVED`` or ``ASK`` reply, or return ``None`` for other replies. ``MOVED`` also updates the slot
         map."""
-        if not isinstance(reply, ReplyError) or not (redirect := _REDIRECT.fullmatch(str(reply))):
+        if not isinstance(reply, ReplyError) or not (redirect := _REDIRECT_PATTERN.fullmatch(str(reply))):
             return None
         address, slot = parse_node_address(redirect["node"], _address_of(server)), int(redirect["slot"])
-        if address is None or slot >= _SLOTS:
+        if address is None or slot >= _SLOT_COUNT:
             return None
-        target = self._server(address)
+        target = self._get_or_add_server(address)
         if redirect["kind"] == "MOVED" and self._slot_owners[slot] is not target:
             self._slot_owners[slot] = target
             connection_log().notify_failover()
-            self.refresh_soon()
+            self.schedule_slot_refresh()
         return Redirect(target, needs_asking=redirect["kind"] == "ASK")
 
-    def suspect_failover(self) -> None:
+    def refresh_slots_after_failure(self) -> None:
         """Refresh a cluster's slot map after a node failed to respond, because a replica may have taken over."""
         if self._settings.is_cluster:
-            self.refresh_soon()
+            self.schedule_slot_refresh()
 
-    def _server(self, address: Address) -> Server:
+    def _get_or_add_server(self, address: Address) -> Server:
         if address not in self._servers:
             connector, size = RedisConnector(self._settings, address, self.renewals), self._settings.pool_size
             self._servers[address] = (
@@ -215,13 +215,13 @@ class Router:
     def _resolve_node(self, server: Server, host: str, port: int) -> Server:
         """Return the node at an address that ``server`` reported. An empty host means the host of ``server``."""
         default_host, _ = _address_of(server)
-        return self._server((host or default_host, port))
+        return self._get_or_add_server((host or default_host, port))
 
     async def _follow_redirects(self, if_lost: Outcome, command: KeyedCommand, server: Server, reply: Any) -> Any:
         """Resend a command until it is no longer redirected. This is safe: a redirecting node has not executed it."""
         _, data = command
         for _ in range(self._settings.redirects if self._settings.is_cluster else 0):
-            if (redirect := self.redirect(server, reply)) is None:
+            if (redirect := self.resolve_redirect(server, reply)) is None:
                 break
             server = redirect.server
             pipeline = [_ASKING, data] if redirect.needs_asking else [data]
@@ -232,10 +232,10 @@ class Router:
                 self.renewals.record_failover_error(server.connector.server_label, failure.detail)
             return failure._replace(outcome=min(failure.outcome, if_lost))
         if isinstance(reply, Result):
-            self.suspect_failover()
+            self.refresh_slots_after_failure()
         return reply
 
-    def refresh_soon(self, on_refreshed: Callable[[], None] = lambda: None) -> None:
+    def schedule_slot_refresh(self, on_refreshed: Callable[[], None] = lambda: None) -> None:
         """Reload the slot map in the background, unless it was just reloaded."""
 
         async def refresh() -> None:
@@ -247,8 +247,8 @@ class Router:
                 on_refreshed()
             await asyncio.sleep(_REFRESH_PAUSE_S)
 
-        if self._refreshing is None or self._refreshing.done():
-            self._refreshing = asyncio.create_task(refresh())
+        if self._slot_refresh_task is None or self._slot_refresh_task.done():
+            self._slot_refresh_task = asyncio.create_task(refresh())
 
     async def _read_slots(self) -> None:
         """Load the slot map from the first node that provides it, trying connected nodes first.

@@ -28,7 +28,7 @@ __all__ = [
     "CommandTable",
     "check_call",
     "check_command_args",
-    "check_multi",
+    "check_multi_exec_pairs",
 ]
 
 CommandArgs = tuple[object, ...] | list[object]
@@ -36,7 +36,7 @@ CommandArgs = tuple[object, ...] | list[object]
 ATOMIC_ADVICE = 'write a script with EVAL, or one pipeline: db.command([("MULTI",), …, ("EXEC",)])'
 
 _SCRIPT_COMMANDS = ("EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO")
-_WITH_SUBCOMMANDS = ("CLIENT", "CONFIG", "FUNCTION", "SCRIPT")
+_COMMANDS_WITH_SUBCOMMANDS = ("CLIENT", "CONFIG", "FUNCTION", "SCRIPT")
 _STREAM_READS = ("XREAD", "XREADGROUP")
 """The stream reads, which block only with the option ``BLOCK``."""
 _POSITION_COMMANDS = ("ZRANK", "ZREVRANK", "LPOS", "BITPOS")
@@ -91,7 +91,7 @@ class CommandInfo:
     @property
     def is_identified_by_name(self) -> bool:
         """Whether the name alone identifies the command, with no subcommand or forbidden option to check."""
-        return " " not in self.name and self.name not in (*_WITH_SUBCOMMANDS, *_STREAM_READS)
+        return " " not in self.name and self.name not in (*_COMMANDS_WITH_SUBCOMMANDS, *_STREAM_READS)
 
     def is_hit(self, reply: object) -> bool:
         """Return whether a read's reply shows that the key, field or member exists. ``TTL`` returns -2 for a miss."""
@@ -119,9 +119,9 @@ class CommandTable:
     command except well-known reads is assumed to write."""
 
     def __init__(self) -> None:
-        self.was_read = False
+        self.is_loaded = False
         self._infos: dict[str, CommandInfo] = {}
-        self._with_subcommands = set(_WITH_SUBCOMMANDS)
+        self._with_subcommands = set(_COMMANDS_WITH_SUBCOMMANDS)
 
     @property
     def is_from_server(self) -> bool:
@@ -134,7 +134,7 @@ class CommandTable:
             if not self._infos:
                 with suppress(AttributeError, IndexError, KeyError, TypeError, ValueError):  # unexpected reply format
                     self._add(await _fetch_commands(master))
-        self.was_read = True
+        self.is_loaded = True
 
     def find(self, args: CommandArgs) -> CommandInfo:
         """Look up a command. Raises ``UsageError`` if it would block or change the connection, which clients share."""
@@ -144,7 +144,7 @@ class CommandTable:
         if name in self._with_subcommands and len(args) > 1:
             name = f"{name} {_uppercase_name(args[1])}"
         info = self._infos.get(name) or _guess_info(name)
-        _check_safe_to_share(info, args)
+        _check_safe_on_shared_connection(info, args)
         if name in self._with_subcommands:  # the server will report the missing subcommand
             return replace(info, name=f"{name} …")
         return info
@@ -173,7 +173,7 @@ def check_call(arguments: CommandArgs) -> None:
     for args in pipeline:
         check_command_args(args)
         encode_command(args)
-    check_multi([CommandTable().find(args).name for args in pipeline])
+    check_multi_exec_pairs([CommandTable().find(args).name for args in pipeline])
 
 
 def check_command_args(args: object) -> None:
@@ -187,7 +187,7 @@ def check_command_args(args: object) -> None:
         raise UsageError('db.command needs the words of a command, as in db.command("GET", key)')
 
 
-def check_multi(names: Sequence[str]) -> None:
+def check_multi_exec_pairs(names: Sequence[str]) -> None:
     """Raise ``UsageError`` unless each ``MULTI`` has an ``EXEC``. An open one would queue other clients' commands."""
     markers = [name for name in names if name in ("MULTI", "EXEC")]
     if markers != ["MULTI", "EXEC"] * (len(markers) // 2):
@@ -200,14 +200,14 @@ async def _fetch_commands(server: Server) -> Sequence[Any]:
     with suppress(ClusterError, OSError, ReplyError):
         connection = await server.connector.connect_with_timeout()
         try:
-            async with asyncio.timeout(server.connector.seconds):
+            async with asyncio.timeout(server.connector.connect_timeout_s):
                 return list(await connection.execute("COMMAND"))
         finally:
             connection.abort()
     return []
 
 
-def _check_safe_to_share(info: CommandInfo, args: CommandArgs) -> None:
+def _check_safe_on_shared_connection(info: CommandInfo, args: CommandArgs) -> None:
     name = info.name
     if name in _CONNECTION_STATE_COMMANDS:
         advice = _CONNECTION_STATE_COMMANDS[name]

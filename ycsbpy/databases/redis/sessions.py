@@ -20,7 +20,12 @@ from ycsbpy.databases.common.calls import take_connection
 from ycsbpy.databases.redis.channels import ConnectionSet, to_statement_error
 from ycsbpy.databases.redis.rename_check import RenameCheck
 from ycsbpy.databases.redis.router import classify_error, slot_of
-from ycsbpy.databases.redis.scenario_commands import ATOMIC_ADVICE, CommandTable, check_command_args, check_multi
+from ycsbpy.databases.redis.scenario_commands import (
+    ATOMIC_ADVICE,
+    CommandTable,
+    check_command_args,
+    check_multi_exec_pairs,
+)
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES
 from ycsbpy.drivers.scenario_tables import CURRENT_GUARD
 from ycsbpy.drivers.sessions import (
@@ -42,9 +47,9 @@ if TYPE_CHECKING:
     from ycsbpy.databases.redis.router import Router, Server
     from ycsbpy.databases.redis.scenario_commands import CommandArgs, CommandInfo
 
-__all__ = ["NO_TRANSACTIONS", "RedisSessions"]
+__all__ = ["NO_TRANSACTIONS_MESSAGE", "RedisSessions"]
 
-NO_TRANSACTIONS = f"Redis cannot roll a transaction back; leave out transaction=, and {ATOMIC_ADVICE}"
+NO_TRANSACTIONS_MESSAGE = f"Redis cannot roll a transaction back; leave out transaction=, and {ATOMIC_ADVICE}"
 
 _MAX_CACHED_COMMANDS = 1000
 _ASKING = encode_command(["ASKING"])
@@ -118,7 +123,7 @@ class RedisSessions(SessionFactory):
         )
 
     def check_transaction(self, isolation: str) -> None:
-        raise NotSupportedError(NO_TRANSACTIONS)
+        raise NotSupportedError(NO_TRANSACTIONS_MESSAGE)
 
     def for_operation_kind(self, kind: int) -> Self:
         other = copy.copy(self)
@@ -145,7 +150,7 @@ class RedisSessions(SessionFactory):
         for connections in (*self.connection_sets, self._unmeasured_connections):
             connections.close()
 
-    def find(self, args: CommandArgs) -> _CommandType:
+    def resolve_command(self, args: CommandArgs) -> _CommandType:
         """Look up and validate a command that is not cached. Raises ``UsageError`` if it is not allowed."""
         info = self.command_table.find(args)
         if self.only_reads and not info.only_reads:
@@ -172,7 +177,7 @@ class RedisSession(Session):
 
     def __init__(self, sessions: RedisSessions, connections: ConnectionSet, *, is_exclusive: bool) -> None:
         self._sessions, self._connections, self._owns_connections = sessions, connections, is_exclusive
-        self._writes = 0
+        self._possible_write_count = 0
         """The number of commands that may have written something."""
 
     async def command(self, args: CommandArgs) -> Any:
@@ -191,7 +196,7 @@ class RedisSession(Session):
             return await self._send_slow_path(args)
         began_ns = monotonic_ns()
         exchange = channel.send_commands(data, 1)
-        self._writes += command.writes
+        self._possible_write_count += command.writes
         try:
             [reply] = await exchange
         except StatementError:
@@ -208,12 +213,12 @@ class RedisSession(Session):
     async def _send_slow_path(self, args: CommandArgs) -> Any:
         """Send a pipeline, or a command that is not cached, needs a new connection, or goes to all masters."""
         sessions = self._sessions
-        if not sessions.command_table.was_read:
+        if not sessions.command_table.is_loaded:
             await sessions.command_table.read(sessions.router.masters())
         if len(args) == 1 and isinstance(args[0], list):
             return await self._send_parts(self._split_pipeline(args[0]))
         check_command_args(args)
-        command = sessions.find(args)
+        command = sessions.resolve_command(args)
         if sessions.is_cluster and command.info.name in _BROADCAST_COMMANDS:
             return await self._broadcast(command, args)
         [reply] = await self._send_parts(self._split_pipeline([args]))
@@ -221,7 +226,7 @@ class RedisSession(Session):
 
     @property
     def has_committed(self) -> bool:
-        return self._writes > 0
+        return self._possible_write_count > 0
 
     def release(self) -> None:
         if self._owns_connections:
@@ -240,10 +245,10 @@ class RedisSession(Session):
             check_command_args(args)
             packed.append(encode_command(args))
             marker = sessions.multi_exec_cache.get(args[0]) if len(args) == 1 else None
-            commands.append(marker or sessions.command_cache.get(args[0]) or sessions.find(args))
+            commands.append(marker or sessions.command_cache.get(args[0]) or sessions.resolve_command(args))
         names = [command.info.name for command in commands]
         if "MULTI" in names or "EXEC" in names:
-            check_multi(names)
+            check_multi_exec_pairs(names)
         if not sessions.is_cluster:
             return [_PipelinePart(sessions.router.owner(b""), commands, b"".join(packed))] if commands else []
         if not _BROADCAST_COMMANDS.isdisjoint(names):
@@ -290,7 +295,7 @@ class RedisSession(Session):
         for part, channel in zip(parts, channels, strict=True):
             exchanges.append(channel.send_commands(part.data, len(part.commands)))
             for command in part.commands:
-                self._writes += command.writes
+                self._possible_write_count += command.writes
         return await self._collect_replies(parts, exchanges, began_ns)
 
     async def _collect_replies(
@@ -329,7 +334,7 @@ class RedisSession(Session):
     def _handle_lost_connection(self, part: _PipelinePart, error: StatementError) -> list[Any]:
         """Handle a lost connection, and return ``error`` as the reply to each command."""
         self._connections[part.server].take_idle()  # counts the lost connection, also if no further call needs one
-        self._sessions.router.suspect_failover()
+        self._sessions.router.refresh_slots_after_failure()
         return [error] * len(part.commands)
 
     async def _follow_redirects(self, part: _PipelinePart, replies: list[Any]) -> list[Any]:
@@ -339,7 +344,9 @@ class RedisSession(Session):
         """
         sessions = self._sessions
         for _ in range(sessions.redirects if sessions.is_cluster else 0):
-            redirect = sessions.router.redirect(part.server, _first_error(replies)) if _was_rejected(replies) else None
+            redirect = (
+                sessions.router.resolve_redirect(part.server, _first_error(replies)) if _was_rejected(replies) else None
+            )
             if redirect is None:
                 break
             part.server = redirect.server
@@ -378,7 +385,7 @@ class RedisSession(Session):
             failures.append(failure)
             command.counts.failed += 1
             if failure.result.outcome is Outcome.FAILED and error is result:  # a nested error means a partial success
-                self._writes -= command.writes
+                self._possible_write_count -= command.writes
             if (refused := classify_error(error)) is not None and sessions.router.renewals.is_failover_error(refused):
                 sessions.router.renewals.record_failover_error(part.server.connector.server_label, refused.detail)
         return sorted(failures, key=lambda failure: failure.result.error == "execabort")

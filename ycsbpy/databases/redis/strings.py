@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.common.calls import READS, WRITES
+from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME
 from ycsbpy.databases.common.records import (
     BAD_RECORD_RESULT,
     NOT_FOUND_RESULT,
@@ -30,15 +30,18 @@ class JsonStringLayout(RecordLayout):
         return encode_command((b"GET", key))
 
     def parse_read_reply(self, reply: Any, fields: Sequence[str] | None) -> Result:
-        return NOT_FOUND_RESULT if reply is None else self._fields.result(from_json(reply), fields)
+        return NOT_FOUND_RESULT if reply is None else self._fields.read_result(from_json(reply), fields)
 
     async def insert(self, writes: Sequence[RecordWrite]) -> list[Result]:
         commands = [(key, encode_command((b"SET", key, to_json(values)))) for key, values in writes]
-        return [_parse_set_reply(reply, UNCONFIRMED_WRITE) for reply in await self._router.send_all(WRITES, commands)]
+        return [
+            _parse_set_reply(reply, UNCONFIRMED_WRITE)
+            for reply in await self._router.send_all(LOST_WRITE_OUTCOME, commands)
+        ]
 
     async def update(self, writes: Sequence[RecordWrite]) -> list[Result]:
         keys = list({key: None for key, values in writes if not self._has_all_fields(values)})
-        replies = await self._router.send_all(READS, [(key, self.read_command(key, None)) for key in keys])
+        replies = await self._router.send_all(LOST_READ_OUTCOME, [(key, self.read_command(key, None)) for key in keys])
         stored = dict(zip(keys, replies, strict=True))
         texts = []
         for key, values in writes:
@@ -47,7 +50,10 @@ class JsonStringLayout(RecordLayout):
                 stored[key] = text  # later writes in the batch build on this one
             texts.append((key, text))
         commands = [(key, encode_command((b"SET", key, text, b"XX"))) for key, text in texts if isinstance(text, bytes)]
-        results = (_parse_set_reply(reply, NOT_FOUND_RESULT) for reply in await self._router.send_all(WRITES, commands))
+        results = (
+            _parse_set_reply(reply, NOT_FOUND_RESULT)
+            for reply in await self._router.send_all(LOST_WRITE_OUTCOME, commands)
+        )
         return [next(results) if isinstance(text, bytes) else text for _, text in texts]
 
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED
-from ycsbpy.databases.sql.layout import KeyIndex, TableDesign, TableLayout, TableName
+from ycsbpy.databases.sql.layout import KeyIndex, TableFeatures, TableLayout, TableName
 from ycsbpy.databases.sql.optional_queries import OptionalQueries
 from ycsbpy.databases.sql.settings import KEY_COLUMN, KEY_LENGTH, MAX_NAME_BYTES, NOTES, schema_and_table
 from ycsbpy.drivers.catalog import UNMEASURED_S, Catalog
@@ -32,7 +32,9 @@ T = TypeVar("T")
 
 _CONCURRENT_CREATE_ERRORS = ("unique_violation", "duplicate_table", "duplicate_object")
 """The errors from PostgreSQL's CREATE TABLE IF NOT EXISTS when two commands create the table concurrently."""
-_UNKNOWN_DESIGN = TableDesign(admin_attributes=("any partitions, indexes or options (they could not be read)",))
+_UNKNOWN_TABLE_FEATURES = TableFeatures(
+    admin_attributes=("any partitions, indexes or options (they could not be read)",)
+)
 
 
 class SqlCatalog(Catalog):
@@ -76,17 +78,17 @@ class SqlCatalog(Catalog):
         dialect = self._dialect
         metadata_table, about = await self.metadata_location(table)
         sql = f"INSERT INTO {metadata_table} (about, name, note) VALUES ({dialect.placeholders(3)}) "
-        sql += dialect.on_conflict(["about", "name"], ["note"])
+        sql += dialect.upsert_clause(["about", "name"], ["note"])
 
         def write(connection: SqlConnection) -> Awaitable[int]:
             return connection.execute_write(sql, [about, name, text])
 
         if isinstance(await self.run_admin(write, NO_TABLE), Result):
             columns = f"about {dialect.key_type(64)}, name {dialect.key_type(32)}, note {dialect.metadata_column_type}"
-            await self.create_if_missing(f"{metadata_table} ({columns}, PRIMARY KEY (about, name))")
+            await self.create_table_if_missing(f"{metadata_table} ({columns}, PRIMARY KEY (about, name))")
             await self.run_admin(write)
 
-    async def create_if_missing(self, definition: str) -> None:
+    async def create_table_if_missing(self, definition: str) -> None:
         """Create a table unless it exists. The definition begins with the table's name."""
         create = f"CREATE TABLE IF NOT EXISTS {definition}"
         await self.run_admin(lambda connection: connection.command(create), *_CONCURRENT_CREATE_ERRORS)
@@ -112,11 +114,11 @@ class SqlCatalog(Catalog):
         layout = await self.refresh_layout(table)
         if not layout.exists:
             fields = self._statements.fields
-            create = partial(self._dialect.create, table=layout.name, fields=fields, length=self._value_length)
+            create = partial(self._dialect.create_table, table=layout.name, fields=fields, length=self._value_length)
             await self.run_admin(create, *_CONCURRENT_CREATE_ERRORS)
             await self.refresh_layout(table)
         self.check_columns(table, writes=True)
-        await self.choose_insert(table)
+        await self.choose_insert_or_upsert(table)
 
     async def analyze(self, table: str) -> None:
         await self._command_on_table(self._dialect.analyze_command, table)
@@ -136,7 +138,7 @@ class SqlCatalog(Catalog):
     async def _drop_for_load(self, table: str, selection: Selection, why_replaced: str) -> list[str]:
         """Truncate or drop the table before a load. Return messages about the customisations that are kept or lost."""
         layout, lost_with_rows = self._statements.layout(table), self._dialect.lost_on_truncate
-        parts = printable(", ".join((*layout.custom_features, *layout.design.admin_attributes)), 400)
+        parts = printable(", ".join((*layout.custom_features, *layout.features.admin_attributes)), 400)
         remarks = []
         if why_replaced:
             await self._command_on_table("DROP TABLE IF EXISTS", table)
@@ -166,11 +168,11 @@ class SqlCatalog(Catalog):
         """
         layout = self._statements.layout(table)
         reason = self._table_incompatibility(layout, writes=True) or self.insert_incompatibility(layout, max_key_bytes)
-        why_replaced = f"it {reason}" if reason else layout.design.recreate_reason
+        why_replaced = f"it {reason}" if reason else layout.features.recreate_reason
         if not (
             why_replaced
             or layout.custom_features
-            or layout.design.admin_attributes
+            or layout.features.admin_attributes
             or self._has_default_columns(layout)
         ):
             why_replaced = "it has other columns"
@@ -212,7 +214,7 @@ class SqlCatalog(Catalog):
             return f"holds {key.length:,} bytes in {KEY_COLUMN}, but keys have up to {max_key_bytes:,}"
         return ""
 
-    async def choose_insert(self, table: str) -> None:
+    async def choose_insert_or_upsert(self, table: str) -> None:
         """Fall back from upserts to plain inserts if the user lacks the UPDATE privilege."""
         statements = self._statements
         rejection = await self.probe_statement(
@@ -224,9 +226,11 @@ class SqlCatalog(Catalog):
     async def may_create(self, table: str) -> bool:
         """Return whether the user has the privilege to create the table. Raises ``NotSupportedError`` if the rows are
         so wide that a further privilege is needed, which the user lacks."""
-        width = partial(self._dialect.check_width, count=len(self._statements.fields), length=self._value_length)
+        width = partial(
+            self._dialect.check_wide_table_privilege, count=len(self._statements.fields), length=self._value_length
+        )
         await self.optional_queries.try_query("the width of a row", width)
-        query = partial(self._dialect.may_create, table=await self._resolve_name_cached(table))
+        query = partial(self._dialect.may_create_table, table=await self._resolve_name_cached(table))
         return await self.optional_queries.try_query("the privilege to create a table", query) is not False
 
     async def probe_statement(self, sql: str, parameters: int) -> Result | None:
@@ -239,7 +243,7 @@ class SqlCatalog(Catalog):
             return ""
         if KEY_COLUMN.lower() not in layout.columns:
             return f"has no column {KEY_COLUMN}, so it is not a benchmark table"
-        if writes and layout.design.engine == "BLACKHOLE":
+        if writes and layout.features.engine == "BLACKHOLE":
             return "has the engine BLACKHOLE, which stores nothing"
         return self._column_incompatibility(layout, writes=writes)
 
@@ -282,16 +286,16 @@ class SqlCatalog(Catalog):
         dialect, try_query = self._dialect, self.optional_queries.try_query
         columns = await try_query("the table's columns", partial(dialect.columns, table=name))
         if isinstance(columns, Result):
-            return TableLayout(name, exists=columns.error == NOT_ALLOWED or await self._exists(name, columns))
+            return TableLayout(name, exists=columns.error == NOT_ALLOWED or await self._table_exists(name, columns))
         key = await try_query("the table's key", partial(dialect.key_index, table=name))
         if isinstance(key, Result):
             key = KeyIndex()
-        design = await try_query("the table's layout", partial(dialect.fetch_table_design, table=name))
+        design = await try_query("the table's layout", partial(dialect.fetch_table_features, table=name))
         if isinstance(design, Result):
-            design = _UNKNOWN_DESIGN
-        return TableLayout(name, exists=True, columns=columns, key=key, can_upsert=key.is_unique, design=design)
+            design = _UNKNOWN_TABLE_FEATURES
+        return TableLayout(name, exists=True, columns=columns, key=key, can_upsert=key.is_unique, features=design)
 
-    async def _exists(self, name: TableName, failure: Result) -> bool:
+    async def _table_exists(self, name: TableName, failure: Result) -> bool:
         """Return whether a table exists, given the ``failure`` of the query for its columns."""
         if failure.error == NO_TABLE:
             return False

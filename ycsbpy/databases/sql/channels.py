@@ -15,7 +15,7 @@ from ycsbpy.databases.common.cancellations import duplicate_socket
 from ycsbpy.databases.common.connections import Connector
 from ycsbpy.databases.common.wire import Wire
 from ycsbpy.databases.sql.statements.parsing import StatementEffect, calls_procedure
-from ycsbpy.databases.sql.statements.values import ADVICE_ON_LISTS
+from ycsbpy.databases.sql.statements.values import LIST_PARAMETER_HINT
 from ycsbpy.drivers.access import WRITE_CONFLICT
 from ycsbpy.drivers.connection_log import connection_log
 from ycsbpy.drivers.sessions import MAX_RESULT_BYTES, StatementError
@@ -47,12 +47,12 @@ _SCRIPT_ERROR_SQLSTATES = ("0A", "21", "22", "23", "2B", "3F", "42", "44", "45",
 """The SQLSTATE classes for invalid statements and constraint violations. Such a statement has changed nothing."""
 _MYSQL_SCRIPT_ERROR_CODES = ("1210/", "1295/", "1364/", "1366/")
 """The MySQL error numbers that mean an invalid statement, but have the generic SQLSTATE."""
-_AMBIGUOUS_RESULT = "40003"
+_UNKNOWN_OUTCOME_SQLSTATE = "40003"
 """The SQLSTATE for an unknown outcome. After any other error, a query has changed nothing, even if it calls a function
 that writes."""
-_BAD_PROCEDURE_CALL = re.compile(r"PROCEDURE \S*\.(\w+)(?: does not exist|; expected)")
+_BAD_PROCEDURE_CALL_PATTERN = re.compile(r"PROCEDURE \S*\.(\w+)(?: does not exist|; expected)")
 _TYPE_INFERENCE_ERRORS = ("invalid input syntax for type interval", "could not determine data type of parameter")
-_LIST_PARAMETER_ERROR = re.compile(
+_LIST_PARAMETER_ERROR_PATTERN = re.compile(
     r'invalid input syntax for type [\w ]+: "\{.*|operator does not exist: [^[]* text\[\]'
 )
 _ADVICE_TO_CAST = "; write the value's type after its first placeholder, as in $1::timestamp"
@@ -62,13 +62,17 @@ class SqlChannelConnector(Connector[SqlChannel]):
     """Opens the native engine connections that carry a scenario's SQL, and converts their errors to exceptions."""
 
     on_connect: Callable[[SqlChannel], Awaitable[None]] | None = None
-    may_have_settings = False
+    may_have_dirty_sessions = False
     """Whether a hook such as ``schema`` may have used some connections, and so changed their session settings."""
 
     def __init__(self, dialect: Dialect, adapter: ServerAdapter, clients: int) -> None:
         """Create the connector. ``clients`` is the total number of clients over all workers."""
         self._dialect, self._adapter, self._clients = dialect, adapter, clients
-        self.server_label, self.seconds, self.reconnects = dialect.server_label, dialect.seconds, dialect.reconnects
+        self.server_label, self.connect_timeout_s, self.reconnects = (
+            dialect.server_label,
+            dialect.connect_timeout_s,
+            dialect.reconnects,
+        )
         self._numbers = itertools.count()
         self._free_numbers: list[int] = []
         """A heap of the numbers of closed connections. A connection's number selects its server, so reusing the numbers
@@ -110,11 +114,11 @@ class SqlChannelConnector(Connector[SqlChannel]):
         """Return the size of each connection's prepared statement cache; 0 if statements are not prepared."""
         if not self._dialect.prepares_statements:
             return 0
-        if (limit := self._dialect.prepared_limit) is None:
+        if (limit := self._dialect.max_prepared_statements) is None:
             return _MAX_PREPARED_STATEMENTS
         return max(1, min(_MAX_PREPARED_STATEMENTS, int(_PREPARED_LIMIT_FRACTION * limit) // self._clients))
 
-    def check_cache_size(self, statements: int) -> None:
+    def warn_if_statement_cache_too_small(self, statements: int) -> None:
         """Warn before a run if each client has more statements than its cache holds."""
         if not 0 < (size := self.statement_cache_size()) < statements:
             return
@@ -164,12 +168,12 @@ class SqlChannelConnector(Connector[SqlChannel]):
             error = StatementError(Outcome.FAILED, conflict, result.detail)
             error.is_autocommit_conflict = autocommit_effect in (StatementEffect.READS, StatementEffect.WRITES)
             return error
-        is_failed_query = autocommit_effect == StatementEffect.READS and sqlstate != _AMBIGUOUS_RESULT
+        is_failed_query = autocommit_effect == StatementEffect.READS and sqlstate != _UNKNOWN_OUTCOME_SQLSTATE
         is_script_error = sqlstate.startswith(_SCRIPT_ERROR_SQLSTATES) or code.startswith(_MYSQL_SCRIPT_ERROR_CODES)
         outcome = Outcome.FAILED if is_reversible or is_script_error or is_failed_query else result.outcome
         advice = _ADVICE_TO_CAST if text.startswith(_TYPE_INFERENCE_ERRORS) else ""
-        if _LIST_PARAMETER_ERROR.fullmatch(text):
-            advice = f"; {ADVICE_ON_LISTS}"
+        if _LIST_PARAMETER_ERROR_PATTERN.fullmatch(text):
+            advice = f"; {LIST_PARAMETER_HINT}"
         return StatementError(outcome, result.error, result.detail + advice, is_script_error=is_script_error)
 
     def on_partial_failure(
@@ -182,7 +186,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
         implicitly before DDL.
         """
         text, syntax = statement.decode(), self._dialect.syntax
-        wrong_call = _BAD_PROCEDURE_CALL.search(error.result.detail)
+        wrong_call = _BAD_PROCEDURE_CALL_PATTERN.search(error.result.detail)
         if wrong_call and re.search(rf"\b{wrong_call[1]}\b", text):  # the statement's own procedure has not begun
             return error
         if was_in_transaction:
@@ -194,7 +198,7 @@ class SqlChannelConnector(Connector[SqlChannel]):
     def statements_evicted(self, server: str, count: int, /) -> None:
         """Log that ``count`` prepared statements were evicted from a full cache."""
         advice = "use fewer distinct statements: fewer tables, and $1 and $2 in place of any values"
-        if self._dialect.prepared_limit is not None:
+        if self._dialect.max_prepared_statements is not None:
             advice = f"raise its max_prepared_stmt_count if the clients together need more, or {advice}"
         connection_log().record_evictions(server, count, advice)
 

@@ -24,7 +24,7 @@ from ycsbpy.errors import ClusterError
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ycsbpy.databases.sql.layout import Column, KeyIndex, TableDesign, TableName
+    from ycsbpy.databases.sql.layout import Column, KeyIndex, TableFeatures, TableName
     from ycsbpy.databases.sql.settings import Login
     from ycsbpy.databases.sql.statements.parsing import Syntax
     from ycsbpy.ops import Result
@@ -37,7 +37,7 @@ __all__ = [
     "NoTlsError",
     "NotCommittedError",
     "SqlConnection",
-    "proves_failure",
+    "proves_not_applied",
 ]
 
 NO_TABLE, NOT_ALLOWED = "no_such_table", "not_allowed"
@@ -48,7 +48,7 @@ STATEMENT_CACHE_SIZE = 64
 _NOT_APPLIED_SQLSTATES = ("0A", "21", "22", "23", "25", "28", "3D", "3F", "40001", "40P01", "42", "53", "54", "55")
 
 
-def proves_failure(sqlstate: str) -> bool:
+def proves_not_applied(sqlstate: str) -> bool:
     """Return whether this SQLSTATE proves that the statement changed nothing.
 
     After other errors, such as an interruption or CockroachDB's ambiguous result (40003), the statement may have been
@@ -135,7 +135,7 @@ class SqlConnection(ABC):
 class Dialect(Connector[SqlConnection]):
     """Opens connections, classifies errors and generates SQL for one family of SQL servers.
 
-    Server-dependent attributes are valid only after ``identify``.
+    Server-dependent attributes are valid only after ``detect_server``.
     """
 
     library: ClassVar[str]
@@ -155,10 +155,10 @@ class Dialect(Connector[SqlConnection]):
     """The index hint that makes a read use the primary key. It follows the table name."""
     prepares_statements = True
     """Whether a statement is prepared once for a connection. Otherwise its text is sent with each call."""
-    prepared_limit: int | None = None
+    max_prepared_statements: int | None = None
     """The server-wide limit on prepared statements, if there is one."""
     shard = UNSHARDED
-    is_run = False
+    is_run_command = False
     has_pooler = False
     is_read_only = False
     """Whether the server is known to refuse all writes."""
@@ -173,12 +173,12 @@ class Dialect(Connector[SqlConnection]):
         self.tls = login.tls
         self.address = self.socket or ",".join(format_address(*one) for one in self.addresses)
         self.set_display_name(name)
-        self.seconds = min(self.seconds, login.timeout_s)
+        self.connect_timeout_s = min(self.connect_timeout_s, login.timeout_s)
         self.cancellations = CallCanceller()
-        self.plan_connections(range(0))
+        self.assign_servers_to_connections(range(0))
         self._is_tls_settled = login.needs_tls
 
-    def variables_statement(self) -> str:
+    def set_variables_sql(self) -> str:
         """Return the statement that sets the user's session variables at login. If it is rejected, the login fails."""
         return ""
 
@@ -186,7 +186,7 @@ class Dialect(Connector[SqlConnection]):
         """Set the server's product name for messages."""
         self._name, self.server_label = name, f"{name} at {self.address}"
 
-    def connections_for(self, clients: int) -> int:
+    def connection_count_for(self, clients: int) -> int:
         """Return the number of connections to open: one per client, and in an unsharded run at least one per server."""
         return max(clients, len(self.addresses)) if self.shard.is_unsharded else clients
 
@@ -197,7 +197,7 @@ class Dialect(Connector[SqlConnection]):
         """
         return self.addresses[(self.shard.index + number * self.shard.count + skipped) % len(self.addresses)]
 
-    def plan_connections(self, numbers: range) -> None:
+    def assign_servers_to_connections(self, numbers: range) -> None:
         """Choose the server for each of the next ``connect`` calls, so that connections are spread evenly. ``numbers``
         are the indexes of the connections about to be opened. Later calls go round-robin."""
         later = (self.address_of(0, skipped) for skipped in itertools.count())
@@ -278,7 +278,7 @@ class Dialect(Connector[SqlConnection]):
         """Convert a server error to the result of a write, or return ``None`` if the error closes the connection."""
 
     @abstractmethod
-    async def identify(self, connection: SqlConnection) -> str:
+    async def detect_server(self, connection: SqlConnection) -> str:
         """Detect the server product, and return its name and version."""
 
     @abstractmethod
@@ -300,7 +300,7 @@ class Dialect(Connector[SqlConnection]):
         return ".".join(self.quoted(part) for part in (table.schema, table.name) if part)
 
     @abstractmethod
-    def unpadded(self, column: str) -> str:
+    def strip_padding_sql(self, column: str) -> str:
         """Return an SQL expression for a column's value without its padding."""
 
     @abstractmethod
@@ -312,7 +312,7 @@ class Dialect(Connector[SqlConnection]):
         """Return a string column type that compares bytewise."""
 
     @abstractmethod
-    def on_conflict(self, keys: Sequence[str], others: Sequence[str]) -> str:
+    def upsert_clause(self, keys: Sequence[str], others: Sequence[str]) -> str:
         """Return the clause that turns an INSERT into an upsert. The column names must already be quoted."""
 
     @abstractmethod
@@ -323,9 +323,9 @@ class Dialect(Connector[SqlConnection]):
     async def key_index(self, connection: SqlConnection, table: TableName) -> KeyIndex: ...
 
     @abstractmethod
-    async def fetch_table_design(self, connection: SqlConnection, table: TableName) -> TableDesign: ...
+    async def fetch_table_features(self, connection: SqlConnection, table: TableName) -> TableFeatures: ...
 
-    def design_mismatch_warning(self, design: TableDesign | None) -> str:
+    def table_mismatch_warning(self, design: TableFeatures | None) -> str:
         """Return a warning if the table's structure contradicts a property such as ``tidb.cluster_index``, or an empty
         string. ``design`` is ``None`` for a table that is yet to be created."""
         return ""
@@ -335,14 +335,14 @@ class Dialect(Connector[SqlConnection]):
         await connection.rows(f"EXPLAIN {sql}", [""] * parameters)
 
     @abstractmethod
-    def too_wide_reason(self, count: int, length: int) -> str:
+    def table_too_wide_reason(self, count: int, length: int) -> str:
         """Return why a table cannot have ``count`` fields of ``length`` bytes, or an empty string if it can."""
 
     @abstractmethod
-    def too_large_reason(self, size: int) -> str:
+    def write_too_large_reason(self, size: int) -> str:
         """Return why the server would reject a write of ``size`` bytes, with advice; empty if it would accept it."""
 
-    def default_too_wide_reason(self, count: int, length: int) -> str:
+    def too_wide_for_defaults_reason(self, count: int, length: int) -> str:
         """Return why a server with default settings would reject a table of ``count`` fields of ``length`` bytes, or an
         empty string. A dry run uses this, because it cannot read the real settings."""
         return ""
@@ -351,16 +351,18 @@ class Dialect(Connector[SqlConnection]):
         """Return a warning about the storage overhead of records this wide, or an empty string."""
         return ""
 
-    async def check_width(self, connection: SqlConnection, count: int, length: int) -> None:
+    async def check_wide_table_privilege(self, connection: SqlConnection, count: int, length: int) -> None:
         """Raise ``NotSupportedError`` if creating a table this wide needs a privilege that the user lacks. Nothing is
         written."""
 
     @abstractmethod
-    async def may_create(self, connection: SqlConnection, table: TableName) -> bool:
+    async def may_create_table(self, connection: SqlConnection, table: TableName) -> bool:
         """Return false if the user certainly lacks the privilege to create the table. Nothing is written."""
 
     @abstractmethod
-    async def create(self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int) -> None:
+    async def create_table(
+        self, connection: SqlConnection, table: TableName, fields: Sequence[str], length: int
+    ) -> None:
         """Create a table of records, unless it exists."""
 
     def create_table_sql(self, table: TableName, fields: Sequence[str], value_type: str, key_option: str = "") -> str:

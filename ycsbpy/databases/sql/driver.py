@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ycsbpy.config.shard import Shard
 from ycsbpy.config.values import printable
-from ycsbpy.databases.common.calls import READS, WRITES, CallRunner
+from ycsbpy.databases.common.calls import LOST_READ_OUTCOME, LOST_WRITE_OUTCOME, CallRunner
 from ycsbpy.databases.common.connections import Pool
 from ycsbpy.databases.common.watcher import ServerReading, ServerWatcher
 from ycsbpy.databases.sql.catalog import SqlCatalog
@@ -25,7 +25,7 @@ from ycsbpy.databases.sql.dialect import NO_TABLE, NOT_ALLOWED, NotCommittedErro
 from ycsbpy.databases.sql.job_checks import SqlJobChecks
 from ycsbpy.databases.sql.layout import TableLayout, TableName
 from ycsbpy.databases.sql.record_statements import RecordStatements
-from ycsbpy.databases.sql.settings import KEY_LENGTH, NOTES, check_names, value_length
+from ycsbpy.databases.sql.settings import KEY_LENGTH, NOTES, check_names, max_value_length
 from ycsbpy.drivers.base import Driver
 from ycsbpy.drivers.capabilities import Capabilities, engine_adapter_of
 from ycsbpy.drivers.data_limits import DataLimits
@@ -93,7 +93,7 @@ class SqlDriver(Driver):
         self._pool = Pool(dialect)
         self._admin_pool = Pool(dialect, 1)
         """A dedicated connection for the catalog, so that metadata queries and clients do not block each other."""
-        self._value_length = value_length(config)
+        self._value_length = max_value_length(config)
         self._catalog = SqlCatalog(
             dialect, self._calls, self._admin_pool, self._pool, self.statements, self._value_length
         )
@@ -106,20 +106,20 @@ class SqlDriver(Driver):
         self._total_clients = 1
 
     async def open(self) -> None:
-        self._server = await self._identify()
+        self._server = await self._detect_server()
         await self._catalog.refresh_layout(self._table)
 
-    async def _identify(self) -> str:
+    async def _detect_server(self) -> str:
         with force_leader_reads():
-            return await self._calls.run_admin(self._admin_pool, self.dialect.identify)
+            return await self._calls.run_admin(self._admin_pool, self.dialect.detect_server)
 
     async def expect_clients(self, count: int) -> None:
         """Open the clients' connections. The first call opens them all afresh, so that a load balancer spreads them
         evenly."""
         if not self._has_clients:
             await self.release_connections()
-        connections = self.dialect.connections_for(count)
-        self.dialect.plan_connections(range(len(self._pool), connections))
+        connections = self.dialect.connection_count_for(count)
+        self.dialect.assign_servers_to_connections(range(len(self._pool), connections))
         await self._pool.fill(connections)
         self._has_clients = True
 
@@ -199,10 +199,10 @@ class SqlDriver(Driver):
         return tables
 
     def checks(self, intent: JobIntent) -> SqlJobChecks:
-        self.dialect.is_run = intent.command == "run" and not intent.verifies
+        self.dialect.is_run_command = intent.command == "run" and not intent.verifies
         self._scenario_table_names = intent.scenario_tables
         self._total_clients = max(1, intent.config.integer("threadcount"))
-        return SqlJobChecks(self.dialect, self._catalog, self.statements, intent, is_open=bool(self._server))
+        return SqlJobChecks(self.dialect, self._catalog, self.statements, intent, is_connected=bool(self._server))
 
     @abstractmethod
     async def read_server_stats(self) -> ServerReading:
@@ -215,11 +215,11 @@ class SqlDriver(Driver):
     async def read_stats_with_layout(self) -> ServerReading:
         reading = await self.read_server_stats()
         layout = self.statements.layout(self._table)
-        if not self._scenario_table_names and (traits := (*layout.design.default_features, *layout.custom_features)):
+        if not self._scenario_table_names and (traits := (*layout.features.default_features, *layout.custom_features)):
             return replace(reading, setup=replace(reading.setup or Setup(), layout=printable(", ".join(traits), 400)))
         return reading
 
-    async def _written_table(self) -> TableLayout:
+    async def _written_table_layout(self) -> TableLayout:
         """Return the layout of the table that the workload writes to, so that the report can state how durable the
         writes are.
 
@@ -237,9 +237,9 @@ class SqlDriver(Driver):
     async def _send_to_idle_sessions(self, sql: str) -> None:
         """Send a statement on each idle scenario connection, ignoring errors."""
         if self._channels is not None:
-            await self.access(self._table).send_on_idle(sql)
+            await self.access(self._table).send_on_idle_connections(sql)
 
-    async def _rows_if_allowed(
+    async def _query_or_empty(
         self, pool: Pool[SqlConnection], query: Callable[[SqlConnection], Awaitable[Sequence[Sequence[Any]]]]
     ) -> Sequence[Sequence[Any]]:
         """Run a query, and return no rows if the server rejects it. Raises ``ClusterError`` if the server does not
@@ -265,18 +265,18 @@ class SqlDriver(Driver):
 
     def read(self, table: str, key: bytes, fields: Sequence[str] | None) -> Coroutine[Any, Any, Result]:
         sql, names = self.statements.read(table, fields if fields is None else tuple(fields))
-        return self._calls.run(self._pool, READS, _read, sql, names, key)
+        return self._calls.run(self._pool, LOST_READ_OUTCOME, _read, sql, names, key)
 
     def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Coroutine[Any, Any, Result]:
-        return self._calls.run(self._pool, WRITES, self._update, table, key, values)
+        return self._calls.run(self._pool, LOST_WRITE_OUTCOME, self._update, table, key, values)
 
     async def scan(self, table: str, start_key: bytes, count: int, fields: Sequence[str] | None) -> Result:
         sql, names = self.statements.scan(table, fields if fields is None else tuple(fields))
-        result = await self._calls.run(self._pool, READS, _scan, sql, names, start_key, count)
+        result = await self._calls.run(self._pool, LOST_READ_OUTCOME, _scan, sql, names, start_key, count)
         return Result(_OK, rows=[], keys=[]) if result == _NOT_FOUND_RESULT else result
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
-        result = await self._calls.run(self._pool, WRITES, self._insert, table, {key: values})
+        result = await self._calls.run(self._pool, LOST_WRITE_OUTCOME, self._insert, table, {key: values})
         return _NO_TABLE_RESULT if result == _NOT_FOUND_RESULT else result
 
     async def delete(self, table: str, key: bytes) -> Result:
@@ -298,7 +298,7 @@ class SqlDriver(Driver):
     def partial_insert_result(self, table: str) -> Result:
         """Return the result for an insert that affected fewer rows than were sent. The server does not report which
         rows."""
-        return _NOT_STORED_RESULT if self.statements.layout(table).design.counts_inserts else _OK_RESULT
+        return _NOT_STORED_RESULT if self.statements.layout(table).features.has_reliable_insert_count else _OK_RESULT
 
     async def _update(self, connection: SqlConnection, table: str, key: bytes, values: Row) -> Result:
         parameters = [*map(bytes.decode, values.values()), key.decode()]
@@ -325,14 +325,14 @@ class SqlDriver(Driver):
         if all(row.fields is not None for row in rows):
             fields = self.statements.sort_fields(name for row in rows for name in row.fields or ())
         sql, names = self.statements.read_many(table, fields, len(rows))
-        found = await self._calls.run(self._pool, READS, _read_many, sql, names, [row.key for row in rows])
+        found = await self._calls.run(self._pool, LOST_READ_OUTCOME, _read_many, sql, names, [row.key for row in rows])
         if isinstance(found, Result):
             return [found] * len(rows)
         return [_read_result(found.get(row.key), row.fields) for row in rows]
 
     async def _insert_chunk(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         records = {row.key: row.values or {} for row in rows}
-        result = await self._calls.run(self._pool, WRITES, self._insert, table, records)
+        result = await self._calls.run(self._pool, LOST_WRITE_OUTCOME, self._insert, table, records)
         return [_NO_TABLE_RESULT if result == _NOT_FOUND_RESULT else result] * len(rows)
 
     async def _update_chunk(self, table: str, rows: Sequence[Operation]) -> list[Result]:
@@ -344,7 +344,9 @@ class SqlDriver(Driver):
         The server reports only a count. The missing records are assumed to be the first keys, because workloads delete
         the oldest records first.
         """
-        deleted = await self._calls.run(self._pool, WRITES, _delete, self.statements.delete(table, len(keys)), keys)
+        deleted = await self._calls.run(
+            self._pool, LOST_WRITE_OUTCOME, _delete, self.statements.delete(table, len(keys)), keys
+        )
         if isinstance(deleted, Result):
             return [deleted] * len(keys)
         return [_NOT_FOUND_RESULT] * (len(keys) - deleted) + [_OK_RESULT] * deleted
@@ -354,7 +356,7 @@ class SqlDriver(Driver):
     async def change(
         self, table: str, keys: Sequence[bytes], change: Callable[[Sequence[Row]], Sequence[Row]]
     ) -> Result:
-        result = await self._calls.run(self._pool, WRITES, self._transaction, table, keys, change)
+        result = await self._calls.run(self._pool, LOST_WRITE_OUTCOME, self._transaction, table, keys, change)
         if isinstance(result, ValueError):
             raise result
         return result

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.dialect import NOT_ALLOWED
-from ycsbpy.databases.sql.settings import KEY_COLUMN, schema_and_table, value_length
+from ycsbpy.databases.sql.settings import KEY_COLUMN, max_value_length, schema_and_table
 from ycsbpy.errors import NotSupportedError, RunError, UsageError
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ class SqlJobChecks:
     catalog: SqlCatalog
     statements: RecordStatements
     intent: JobIntent
-    is_open: bool
+    is_connected: bool
     """Whether the driver has connected and fetched the server's limits."""
 
     def check_records(self) -> None:
@@ -53,11 +53,11 @@ class SqlJobChecks:
             return
         operations, config = self._operations(), self.intent.config
         if "INSERT" in operations or (operations & _UPDATE_OPERATIONS and config.boolean("writeallfields")):
-            self._check_size()
-        if self.intent.loads and not self.is_open and self.intent.database not in _DATABASES_WITHOUT_WIDTH_LIMIT:
-            self._check_width()
+            self._check_record_size()
+        if self.intent.loads and not self.is_connected and self.intent.database not in _DATABASES_WITHOUT_WIDTH_LIMIT:
+            self._check_table_width()
             if self.intent.is_dry_run:
-                self._warn_of_width()
+                self._warn_if_table_too_wide()
 
     def _operations(self) -> set[str]:
         operations = set() if self.intent.operations >= _ALL_OPERATIONS else set(self.intent.operations)
@@ -66,11 +66,11 @@ class SqlJobChecks:
     async def check_server(self) -> None:
         if self.intent.is_scenario:
             return
-        await self._check()
+        await self._check_table_and_privileges()
         for topic, reason in self.catalog.optional_queries.failed_topics.items():
             self.intent.warn(f"going on without a check of {topic}: {reason}")
 
-    async def _check(self) -> None:
+    async def _check_table_and_privileges(self) -> None:
         operations = self._operations()
         if self.dialect.is_read_only and operations - {"READ", "SCAN"}:
             raise UsageError(
@@ -79,7 +79,7 @@ class SqlJobChecks:
         layout = await self.catalog.refresh_layout(self.intent.table)
         is_replaced = self.intent.drops and not self.catalog.plan_reload(self.intent.table, self.intent.max_key_bytes)
         is_new = is_replaced or not layout.exists
-        if unmet := self.dialect.design_mismatch_warning(None if is_new else layout.design):
+        if unmet := self.dialect.table_mismatch_warning(None if is_new else layout.features):
             self.intent.warn(unmet)
         if is_new:
             await self._check_new_table(layout, operations)
@@ -90,18 +90,18 @@ class SqlJobChecks:
         if "INSERT" in operations:
             await self._check_inserts(layout)
 
-    def _check_size(self) -> None:
-        if reason := self.dialect.too_large_reason(self.statements.insert_bytes(self.intent.max_record_bytes)):
+    def _check_record_size(self) -> None:
+        if reason := self.dialect.write_too_large_reason(self.statements.insert_bytes(self.intent.max_record_bytes)):
             raise NotSupportedError(f"records have up to {self.intent.max_record_bytes:,} bytes, and {reason}")
 
-    def _check_width(self) -> None:
-        count, length = len(self.statements.fields), value_length(self.intent.config)
-        if reason := self.dialect.too_wide_reason(count, length):
+    def _check_table_width(self) -> None:
+        count, length = len(self.statements.fields), max_value_length(self.intent.config)
+        if reason := self.dialect.table_too_wide_reason(count, length):
             raise NotSupportedError(f"{count:,} fields of {length:,} bytes are too many: {reason}; lower fieldcount")
 
-    def _warn_of_width(self) -> None:
-        count, length = len(self.statements.fields), value_length(self.intent.config)
-        if reason := self.dialect.default_too_wide_reason(count, length):
+    def _warn_if_table_too_wide(self) -> None:
+        count, length = len(self.statements.fields), max_value_length(self.intent.config)
+        if reason := self.dialect.too_wide_for_defaults_reason(count, length):
             self.intent.warn(
                 f"a server with the usual settings rejects {count:,} fields of {length:,} bytes: {reason}; lower "
                 "fieldcount"
@@ -118,13 +118,13 @@ class SqlJobChecks:
             raise RunError(f"no such table: {table}; {advice}")
         if not self.intent.writes:
             return
-        self._check_width()
+        self._check_table_width()
         if not await self.catalog.may_create(self.intent.table):
             user = printable(self.dialect.login.user)
             raise UsageError(
                 f"the user {user} may not create the table {table}; grant CREATE, or let another user load it"
             )
-        if cost := self.dialect.wide_row_warning(len(self.statements.fields), value_length(self.intent.config)):
+        if cost := self.dialect.wide_row_warning(len(self.statements.fields), max_value_length(self.intent.config)):
             self.intent.warn(cost)
         if no_schema:
             self.intent.warn(f"{no_schema}, so the new table has the name {table}, with the dot")
@@ -173,6 +173,6 @@ class SqlJobChecks:
                 raise UsageError(f"{problem}; add the key, or load it again with -p dropdata=true")
             self.intent.warn(problem)
             return
-        await catalog.choose_insert(self.intent.table)
+        await catalog.choose_insert_or_upsert(self.intent.table)
         if not self.statements.layout(self.intent.table).can_upsert:
             self.intent.warn(f"the user may not update {table}, so an insert fails if its record exists")

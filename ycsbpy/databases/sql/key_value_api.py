@@ -90,7 +90,7 @@ class SqlKeyValueApi(AutoCommit):
             if expected is None:
                 has_written = await self._table.insert(self._session, {key: value})
             else:
-                has_written = await self._table.replace(self._session, key, expected, value)
+                has_written = await self._table.replace_if_equal(self._session, key, expected, value)
             before = expected if has_written else await self.get(key)
             if before == expected and not has_written:
                 raise write_conflict()

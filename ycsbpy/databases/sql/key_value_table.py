@@ -71,11 +71,11 @@ class KeyValueTable:
         layout = await self._catalog.refresh_layout(self._name)
         if not layout.exists:
             definition = _TABLE_DEFINITIONS[self._dialect.syntax]
-            await self._catalog.create_if_missing(f"{self._dialect.qualified(layout.name)} {definition}")
+            await self._catalog.create_table_if_missing(f"{self._dialect.qualified(layout.name)} {definition}")
             layout = await self._catalog.refresh_layout(self._name)
-        self._accept_layout(layout)
+        self._validate_table(layout)
 
-    def _accept_layout(self, layout: TableLayout) -> None:
+    def _validate_table(self, layout: TableLayout) -> None:
         if not layout.is_key_value_table:
             raise UsageError(
                 f"the table {printable(self._name)} is not a scenario's key-value table, because it has other "
@@ -87,7 +87,7 @@ class KeyValueTable:
         """Create the table if it is missing and the session may write, and return whether it exists. Concurrent callers
         share one attempt."""
         if not self._quoted_name and (layout := self._catalog.cached_layout(self._name)).exists:
-            self._accept_layout(layout)
+            self._validate_table(layout)
         if self._quoted_name or session.sessions.only_reads:
             return bool(self._quoted_name)
         if self._create_task is None or self._create_task.done():
@@ -151,14 +151,14 @@ class KeyValueTable:
         return True
 
     async def put(self, session: SqlSession, values: Mapping[bytes, bytes | None]) -> None:
-        await self._insert(session, values, self._dialect.on_conflict(["k"], ["v", VERSION_COLUMN]))
+        await self._insert(session, values, self._dialect.upsert_clause(["k"], ["v", VERSION_COLUMN]))
 
     async def lock_absent_keys(self, session: SqlSession, keys: Sequence[bytes]) -> None:
         """Lock apparently absent keys by inserting rows with a NULL value. A key that exists by now is locked, but not
         changed."""
-        await self._insert(session, dict.fromkeys(keys), self._dialect.on_conflict(["k"], ["k"]))
+        await self._insert(session, dict.fromkeys(keys), self._dialect.upsert_clause(["k"], ["k"]))
 
-    async def replace(self, session: SqlSession, key: bytes, expected: bytes, value: bytes) -> bool:
+    async def replace_if_equal(self, session: SqlSession, key: bytes, expected: bytes, value: bytes) -> bool:
         """Write ``value`` if the key has the ``expected`` value, and return whether it was written."""
         text = f"UPDATE {{table}} SET v = $1, {VERSION_COLUMN} = $2 WHERE k = $3 AND v = $4"
         return bool((await self._send(session, text, [value, _new_version(), key, expected])).changed)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-__all__ = ["VERSION_COLUMN", "Column", "KeyIndex", "TableDesign", "TableLayout", "TableName"]
+__all__ = ["VERSION_COLUMN", "Column", "KeyIndex", "TableFeatures", "TableLayout", "TableName"]
 
 VERSION_COLUMN = "ycsbpy_version"
 """The name of the row version column in a scenario's key-value table (``key_value_table.py``)."""
@@ -40,7 +40,7 @@ class KeyIndex(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class TableDesign:
+class TableFeatures:
     """A table's customisations, such as partitions, indexes and grants. The defaults describe a table created by
     ycsbpy."""
 
@@ -53,7 +53,7 @@ class TableDesign:
     """MySQL's storage engine; empty if it is not known."""
     recreate_reason: str = ""
     """The reason why ``dropdata`` must recreate the table rather than truncate it, regardless of its columns."""
-    counts_inserts: bool = True
+    has_reliable_insert_count: bool = True
     """Whether an INSERT's affected row count is reliable. It is not if triggers may route rows to child tables."""
     default_features: tuple[str, ...] = ()
     """The table's features that reports list although they are not customisations, such as TiDB's default kind of
@@ -72,7 +72,7 @@ class TableLayout:
     key: KeyIndex = field(default_factory=KeyIndex)
     can_upsert: bool = True
     """Whether inserts can be upserts, which requires a unique key and the UPDATE privilege."""
-    design: TableDesign = field(default_factory=TableDesign)
+    features: TableFeatures = field(default_factory=TableFeatures)
 
     @property
     def is_key_value_table(self) -> bool:
@@ -84,8 +84,8 @@ class TableLayout:
         """The differences from a table created by ycsbpy that can affect performance."""
         types = {column.type.partition("(")[0] for column in self.columns.values()} - _DEFAULT_COLUMN_TYPES
         if self.is_key_value_table:
-            return self.design.custom_features
-        features = list(self.design.custom_features)
+            return self.features.custom_features
+        features = list(self.features.custom_features)
         if not self.key.is_primary:
             features.append("another primary key, or none")
         if types:

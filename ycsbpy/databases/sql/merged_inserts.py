@@ -37,7 +37,7 @@ __all__ = ["LoadBatchTransaction"]
 
 _MAX_BUFFERED_BYTES = 4 << 20
 """The maximum size of the buffered rows. This limits the memory use of the client and of the server's parser."""
-_NUMBER_BYTES = 8
+_ESTIMATED_NUMBER_BYTES = 8
 
 
 class LoadBatchTransaction(SqlTransaction):
@@ -105,7 +105,7 @@ class LoadBatchTransaction(SqlTransaction):
         """Estimate a parameter's size in bytes. Raises ``TypeError`` for an unsupported type."""
         plain = None if value is None else self.sessions.dialect.syntax.plain_value(value)
         data = plain.text if isinstance(plain, TextEncodedValue) else plain
-        return len(data) if isinstance(data, str | bytes) else _NUMBER_BYTES
+        return len(data) if isinstance(data, str | bytes) else _ESTIMATED_NUMBER_BYTES
 
     async def _finish_buffering(self, result: Rows, insert: MergeableInsert, values: Sequence[object]) -> Rows:
         if not insert.has_table_info:
@@ -129,7 +129,7 @@ class LoadBatchTransaction(SqlTransaction):
             lookup = shapes.fetch_column_types()  # the literal of a time with a zone depends on its column
             with suppress(StopIteration):
                 lookup.send(await self._query(next(lookup).text.decode()))
-        insert.set_target(targets[table])
+        insert.set_target_table(targets[table])
 
     def _query(self, text: str, *values: object) -> Awaitable[Rows]:
         """Run an internal query, which the report does not count."""

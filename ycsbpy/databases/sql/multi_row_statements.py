@@ -36,27 +36,27 @@ if TYPE_CHECKING:
 
 __all__ = ["MergeableInsert", "parse_mergeable_insert"]
 
-_INSERT = re.compile(
+_INSERT_PATTERN = re.compile(
     r"""(?P<head> \s* insert \s+ into \s+ (?P<table> [\w."`]+ ) \s* (?: \( (?P<columns> [\w\s,"`]* ) \) )?
             \s* values \s* )
         (?P<row> \( (?: [\w\s,.:$+*%|()] | -(?!-) | /(?!\*) | '[^'\\$]*' )* \) ) \s* ;? \s*""",
     re.IGNORECASE | re.VERBOSE,
 )
-_ROW_TOKEN = re.compile(r"'[^']*'|(?P<word>\w+)(?P<call>\s*\()?|[()]")
-_MERGEABLE_FUNCTIONS = re.compile(
+_ROW_TOKEN_PATTERN = re.compile(r"'[^']*'|(?P<word>\w+)(?P<call>\s*\()?|[()]")
+_MERGEABLE_FUNCTION_PATTERN = re.compile(
     "now|(current|clock|utc|unix|to)_(timestamp|date|time)|localtimestamp|sysdate|curdate|from_unixtime|make_interval"
     "|date(_add|_sub|_trunc)?|gen_random_uuid|uuid(v4|v7|_to_bin|_generate_v4)?|rand(om)?|nextval|md5|unhex|lower|upper"
     "|concat|repeat|[lr]pad|round|floor|abs|coalesce|nullif|cast|(var)?char|decimal|numeric|point|to_tsvector"
     "|json_object|jsonb?_build_object"
 )
-_PLACEHOLDER = re.compile(r"\$([0-9]+)")
-_COPYABLE_VALUE = re.compile(
+_PLACEHOLDER_PATTERN = re.compile(r"\$([0-9]+)")
+_COPYABLE_VALUE_PATTERN = re.compile(
     r"""\s* (?: \$(?P<mark>[0-9]+) | (?P<integer>-?[0-9]+) | '(?P<text>[^']*)' | (?P<null>null)
               | (?P<boolean>true|false) | (?P<fraction>-?[0-9]+\.[0-9]+)
               | (?P<now>now\(\)|current_timestamp) ) \s* [,)]""",
     re.IGNORECASE | re.VERBOSE,
 )
-_PACKET_OVERHEAD = 16
+_PACKET_OVERHEAD_BYTES = 16
 """The part of ``max_allowed_packet`` that is left for the header and the command."""
 _MIN_ROWS_FOR_COPY = 8
 
@@ -74,23 +74,25 @@ class _CopyField(NamedTuple):
 
     parameter_index: int
     constant: object
-    writers: CopyEncoders
+    encoders: CopyEncoders
 
 
 @lru_cache(maxsize=2000)
 def parse_mergeable_insert(text: str) -> _InsertParts | None:
     """Parse a mergeable single-row INSERT. Return ``None`` for any other statement."""
-    found = _INSERT.fullmatch(text)
-    if found is None or not _is_one_plain_row(found["row"]):
+    found = _INSERT_PATTERN.fullmatch(text)
+    if found is None or not _is_mergeable_row(found["row"]):
         return None
     return _InsertParts(*found.group(*_InsertParts._fields))
 
 
-def _is_one_plain_row(row: str) -> bool:
+def _is_mergeable_row(row: str) -> bool:
     depth = 0
-    for piece in _ROW_TOKEN.finditer(row):
+    for piece in _ROW_TOKEN_PATTERN.finditer(row):
         word = (piece["word"] or "").lower()
-        if word in ("select", "table", "previous") or (piece["call"] and not _MERGEABLE_FUNCTIONS.fullmatch(word)):
+        if word in ("select", "table", "previous") or (
+            piece["call"] and not _MERGEABLE_FUNCTION_PATTERN.fullmatch(word)
+        ):
             return False
         depth += (piece[0] == "(" or bool(piece["call"])) - (piece[0] == ")")
         if depth == 0:
@@ -106,7 +108,7 @@ class MergeableInsert(BufferedInsert):
     ) -> None:
         """Set up merging for a parsed INSERT. ``caller`` is the file and line that first used the statement."""
         self.parts, self.caller = parts, caller
-        self.placeholder_count, self.row_bytes = len(set(_PLACEHOLDER.findall(parts.row))), len(parts.row)
+        self.placeholder_count, self.row_bytes = len(set(_PLACEHOLDER_PATTERN.findall(parts.row))), len(parts.row)
         self._dialect, self._counts = dialect, counts
         self.single_row_statement = StatementBuilder(dialect.syntax, counts, is_insert_only=True).statement(
             parts.head + parts.row
@@ -114,19 +116,19 @@ class MergeableInsert(BufferedInsert):
         """The prepared statement for one row."""
         self._copy: tuple[SqlStatement, list[tuple[int, object, CopyEncoders]]] | None = None
 
-    def set_target(self, target: InsertTarget | None) -> None:
+    def set_target_table(self, target: InsertTarget | None) -> None:
         """Allow this insert's rows to be reordered and sent with ``COPY``, as far as the table's definition permits.
         ``target`` is ``None`` if inserts into the table may have side effects, which rules out both."""
         self.has_table_info = True
         if target is None:
             return
-        self.table, self.follows = target.table, target.parents | {target.table}
+        self.table, self.follows = target.table, target.referenced_tables | {target.table}
         columns = _named_columns(self.parts.columns, target.columns)
         fields = _fields_to_copy(self.parts.row, columns)
         if fields and (self.parts.columns is None or len(fields) == len(columns)):
             names = ", ".join('"' + column.name.replace('"', '""') + '"' for column in columns[: len(fields)])
             statement = self._statement(f"COPY {self.parts.table} ({names}) FROM STDIN".encode(), id=0, order=[0])
-            self._copy = statement, [(field.parameter_index, field.constant, field.writers) for field in fields]
+            self._copy = statement, [(field.parameter_index, field.constant, field.encoders) for field in fields]
 
     def statements_for(self, batch: InsertBatch) -> Iterator[StatementWithValues]:
         """Yield the statements and parameters that insert the buffered rows. Rows are split only to stay within the
@@ -147,7 +149,7 @@ class MergeableInsert(BufferedInsert):
     def _merge_with_literals(self, batch: InsertBatch, first: int) -> tuple[StatementWithValues, int] | None:
         """Build a MySQL multi-row INSERT from row ``first`` on, and return it with its row count. Return ``None`` if
         that row must be sent alone."""
-        max_bytes = self._dialect.max_statement_bytes - _PACKET_OVERHEAD
+        max_bytes = self._dialect.max_statement_bytes - _PACKET_OVERHEAD_BYTES
         text, rows = build_multirow_insert(batch, first, self.single_row_statement, self.parts.head.encode(), max_bytes)
         return ((self._statement(text, id=0, order=()), ()), rows) if rows else None
 
@@ -157,7 +159,7 @@ class MergeableInsert(BufferedInsert):
         placeholder_count = self.placeholder_count
         rows = max(1, min(batch.rows - first, self._dialect.max_parameters // max(1, placeholder_count)))
         statement = self._statement(
-            self.parts.head.encode() + _numbered_rows(self.parts.row, placeholder_count, rows),
+            self.parts.head.encode() + _repeat_values_row(self.parts.row, placeholder_count, rows),
             id=1,
             is_uncached=True,
             order=range(rows * placeholder_count),
@@ -175,9 +177,9 @@ class MergeableInsert(BufferedInsert):
 
 
 @lru_cache(maxsize=16)
-def _numbered_rows(row: str, placeholder_count: int, count: int) -> bytes:
+def _repeat_values_row(row: str, placeholder_count: int, count: int) -> bytes:
     """Repeat a row with new placeholders: ``($1, $2),($3, $4)``."""
-    template = _PLACEHOLDER.sub(r"${\1}", row.replace("{", "{{").replace("}", "}}"))
+    template = _PLACEHOLDER_PATTERN.sub(r"${\1}", row.replace("{", "{{").replace("}", "}}"))
     return ",".join(
         template.format(*range(each * placeholder_count, (each + 1) * placeholder_count + 1)) for each in range(count)
     ).encode()
@@ -200,14 +202,14 @@ def _fields_to_copy(row: str, columns: Sequence[TargetColumn]) -> list[_CopyFiel
     for column in columns:
         if start == len(row):
             break
-        found = _COPYABLE_VALUE.match(row, start)
+        found = _COPYABLE_VALUE_PATTERN.match(row, start)
         if found is None or column.is_always_generated or (found["now"] and not column.type.startswith("timestamp")):
             return []
-        writers = _copy_encoders(column.type)
+        encoders = _copy_encoders(column.type)
         fields.append(
-            _CopyField(int(found["mark"]) - 1, None, writers)
+            _CopyField(int(found["mark"]) - 1, None, encoders)
             if found["mark"]
-            else _CopyField(-1, _parse_constant(found), writers)
+            else _CopyField(-1, _parse_constant(found), encoders)
         )
         start = found.end()
     return fields if start == len(row) else []
@@ -239,8 +241,8 @@ def _copy_encoders(column_type: str) -> CopyEncoders:
             return {dict: json_text, list: json_text}
         case "timestamp with time zone" | "timestamp without time zone":
             return {dt.datetime: _format_timestamp}
-    writers: dict[str, CopyEncoders] = {"boolean": {bool: str}, "date": {dt.date: str}, "uuid": {UUID: str}}
-    return writers.get(column_type, {})
+    encoders: dict[str, CopyEncoders] = {"boolean": {bool: str}, "date": {dt.date: str}, "uuid": {UUID: str}}
+    return encoders.get(column_type, {})
 
 
 def _format_timestamp(moment: dt.datetime) -> str:

@@ -31,8 +31,8 @@ class SqlAdapter(ServerAdapter):
     def __init__(self, driver: SqlDriver) -> None:
         self._driver, self._dialect = driver, driver.dialect
         self.server_label, self.call_timeout_s = self._dialect.server_label, self._dialect.login.timeout_s
-        self.connect_timeout_s = self._dialect.seconds
-        self.renewals = self._dialect.reconnects
+        self.connect_timeout_s = self._dialect.connect_timeout_s
+        self.reconnects = self._dialect.reconnects
         # With several servers, clients must share their connections to spread the load evenly.
         if "," not in self._dialect.address and is_on_this_machine(self._dialect.address):
             self.dedicated_threads_per_core = _DEDICATED_THREADS_PER_CORE[self.codec]
@@ -41,7 +41,7 @@ class SqlAdapter(ServerAdapter):
         return RecordConstraints(fields=self._driver.statements.fields, text_values=True)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
-        return {0: self._dialect.connections_for(clients)}
+        return {0: self._dialect.connection_count_for(clients)}
 
     async def prepare(self) -> None:
         await self._driver.release_connections()
@@ -68,7 +68,7 @@ class SqlAdapter(ServerAdapter):
         if topic == "settings":
             prepared = STATEMENT_CACHE_SIZE if dialect.prepares_statements else 0
             inserts = self._driver.rows_per_insert
-            return self.is_load, self.batch > 1, dialect.max_parameters, inserts, prepared, self.max_message_bytes
+            return self.is_load, self.batch_size > 1, dialect.max_parameters, inserts, prepared, self.max_message_bytes
         rows, fields = int(args[0]), tuple(word.decode() for word in args[1:])
         match topic:
             case "read":

@@ -48,7 +48,7 @@ class StatementAdapter(ServerAdapter):
         self._operation, self._record_adapter, self._channels, self._syntax = work, records, channels, syntax
         self.codec = f"{records.codec} statements"
         self.server_label, self.call_timeout_s = records.server_label, records.call_timeout_s
-        self.connect_timeout_s, self.renewals = records.connect_timeout_s, records.renewals
+        self.connect_timeout_s, self.reconnects = records.connect_timeout_s, records.reconnects
         self.dedicated_threads_per_core = records.dedicated_threads_per_core
         self._names = {text: statement_name(text) for text in _find_statements(work)}
         self._effect = parse(next(iter(self._names)), syntax).effect
@@ -64,7 +64,7 @@ class StatementAdapter(ServerAdapter):
         return self._record_adapter.pool_sizes(clients, threads)
 
     async def prepare(self) -> None:
-        self._channels.check_cache_size(len(self._names))
+        self._channels.warn_if_statement_cache_too_small(len(self._names))
         await self._record_adapter.prepare()
 
     async def log_in(self, wire: Wire, pool: int, number: int) -> CodecArgs:

@@ -89,7 +89,7 @@ class RecordStatements:
         dialect, insert = self._dialect, self.plain_insert(table, fields, count)
         if not self.layout(table).can_upsert:
             return insert
-        return f"{insert} {dialect.on_conflict([KEY_COLUMN], [dialect.quoted(name) for name in fields])}"
+        return f"{insert} {dialect.upsert_clause([KEY_COLUMN], [dialect.quoted(name) for name in fields])}"
 
     def _update(self, table: str, fields: FieldNames) -> str:
         """Build the UPDATE for one record. Its parameters are the fields, then the key."""
@@ -117,7 +117,7 @@ class RecordStatements:
 
     def _column_expression(self, layout: TableLayout, name: str, in_sql: str) -> str:
         column = layout.columns.get(self._dialect.column_name(name))
-        return self._dialect.unpadded(in_sql) if column and column.is_padded else in_sql
+        return self._dialect.strip_padding_sql(in_sql) if column and column.is_padded else in_sql
 
     def _qualified_name(self, table: str) -> str:
         return self._dialect.qualified(self.layout(table).name)

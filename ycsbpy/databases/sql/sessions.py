@@ -48,7 +48,7 @@ __all__ = ["OnConnectHook", "SqlSession", "SqlSessionFactory", "SqlTransaction"]
 
 _MIXED_APIS_MESSAGE = "a transaction can use either the key-value API or db.sql; write two transactions"
 _SHOW_WARNINGS = "SHOW WARNINGS /* of ROLLBACK */"
-_INCOMPLETE_ROLLBACK = 1196
+_INCOMPLETE_ROLLBACK_CODE = 1196
 """MySQL's warning code for a rollback that could not undo all changes."""
 _EARLY_COMMIT_MESSAGE = "a statement has committed it early; leave that to ycsbpy, and change no schema in it"
 _NONTRANSACTIONAL_MESSAGE = "the server cannot undo one of its changes, such as a write to MyISAM; use InnoDB"
@@ -132,7 +132,7 @@ class SqlSessionFactory(SessionFactory):
             plain.on_connect = None
             other.pool = _SingleUsePool(plain)
         else:
-            self._channels.may_have_settings = True
+            self._channels.may_have_dirty_sessions = True
         return other
 
     @property
@@ -149,18 +149,18 @@ class SqlSessionFactory(SessionFactory):
     async def connect(self, clients: int) -> None:
         if self.dialect.has_pooler and self._channels.on_connect is not None:
             connection_log().pooler_with_settings = self.dialect.server_label
-        if self._channels.may_have_settings:  # only some of the clients would get them
-            self._channels.may_have_settings = False
+        if self._channels.may_have_dirty_sessions:  # only some of the clients would get them
+            self._channels.may_have_dirty_sessions = False
             self.pool.close()
-        await self.pool.fill(self.dialect.connections_for(clients))
+        await self.pool.fill(self.dialect.connection_count_for(clients))
         self.pool.size = max(self.pool.size, 2 * clients)  # an operation may use a transaction beside its own calls
-        if self._sends_literals:
+        if self._inlines_parameters:
             with self.for_operation_kind(0)._idle_sessions() as sessions, suppress(StatementError):
                 for session in sessions[:1]:
                     check_character_sets(*(await session.sql(CHARACTER_SETS_QUERY))[0])
 
     @property
-    def _sends_literals(self) -> bool:
+    def _inlines_parameters(self) -> bool:
         return self.dialect.syntax.is_mysql and not self.dialect.prepares_statements
 
     async def prepare(self, find_examples: Callable[[], Awaitable[list[ExampleStatement]]]) -> None:
@@ -171,7 +171,7 @@ class SqlSessionFactory(SessionFactory):
             preparation = StatementBuilder(self.dialect.syntax, StatementCounter(), self.parameter_types)
             found = await find_examples()
             shapes = {(text, *(len(each) for each in values if isinstance(each, list))) for text, values in found}
-            self._channels.check_cache_size(len(shapes))
+            self._channels.warn_if_statement_cache_too_small(len(shapes))
             examples = [(preparation.statement(text), values) for text, values in found]
 
             async def prepare_on(channel: SqlChannel) -> None:
@@ -182,7 +182,7 @@ class SqlSessionFactory(SessionFactory):
 
             await asyncio.gather(*map(prepare_on, channels))
 
-    async def send_on_idle(self, text: str) -> None:
+    async def send_on_idle_connections(self, text: str) -> None:
         with self._idle_sessions() as sessions:
             await asyncio.gather(*(session.sql(text) for session in sessions), return_exceptions=True)
 
@@ -210,7 +210,7 @@ class SqlSessionFactory(SessionFactory):
         parsed = parse(text, syntax)
         if self.only_reads and parsed.effect in (StatementEffect.WRITES, StatementEffect.UNKNOWN):
             raise UsageError(READ_ONLY_HOOK_MESSAGE)
-        if self._sends_literals and parsed.order:
+        if self._inlines_parameters and parsed.order:
             check_quotes(text)
         if len(self.known) >= cache_size_for(text):
             self.known.clear()
@@ -377,7 +377,7 @@ class SqlTransaction(TransactionSender, SqlSession):
             sessions.known[_SHOW_WARNINGS] = SqlStatement(
                 **parsed._asdict(), plain_value=syntax.plain_value, counts=counts
             )
-        if any(int(number) == _INCOMPLETE_ROLLBACK for _, number, _ in await self._send_control(_SHOW_WARNINGS)):
+        if any(int(number) == _INCOMPLETE_ROLLBACK_CODE for _, number, _ in await self._send_control(_SHOW_WARNINGS)):
             self._incomplete_rollback_reason = _NONTRANSACTIONAL_MESSAGE
 
     def begin(self, **_: Any) -> Transaction:

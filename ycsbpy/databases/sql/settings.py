@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from ycsbpy.config.length_histogram import read_length_histogram
 from ycsbpy.config.property_class import Property, Section, Tool
 from ycsbpy.config.values import Kind
-from ycsbpy.databases.common.settings import host_and_port, timeout_property
+from ycsbpy.databases.common.settings import parse_host_and_port, timeout_property
 from ycsbpy.databases.common.tls import tls_context
 from ycsbpy.drivers.catalog import NOTES
 
@@ -26,11 +26,11 @@ __all__ = [
     "check_names",
     "database_name",
     "login_properties",
+    "max_value_length",
     "parse_single_address",
     "schema_and_table",
     "split_options",
     "sslmode_verification_level",
-    "value_length",
 ]
 
 VerificationLevel = Literal["nothing", "issuer", "name"]
@@ -143,7 +143,7 @@ def parse_single_address(config: Config, prefix: str, name: str) -> tuple[str, i
         raise config.error(name, "takes only one host; for several, set tidb.instances")
     if text.count(":") > 1 and not text.startswith("["):  # IPv6
         return text, default_port
-    host, port = host_and_port(config, name, text, default_port)
+    host, port = parse_host_and_port(config, name, text, default_port)
     if port != default_port and config.was_set(f"{prefix}.port"):
         raise config.error(name, f"has the port {port}, but {prefix}.port is {default_port}; set only one")
     return host, port
@@ -180,7 +180,7 @@ def check_names(config: Config) -> None:
         raise config.error("table", "is reserved for ycsbpy's metadata; choose another name")
 
 
-def value_length(config: Config) -> int:
+def max_value_length(config: Config) -> int:
     """Return the maximum length of a field value, which determines the column size."""
     if config.text("fieldlengthdistribution") == "histogram":
         return read_length_histogram(Path(config.text("fieldlengthhistogram")).expanduser()).max_length

@@ -35,11 +35,11 @@ _NODE_PROCESSLIST, _CLUSTER_PROCESSLIST = "processlist", "cluster_processlist"
 _NODE_ID_SHIFT = 21
 """The bit offset of the node id within a connection id, with ``enable-global-kill``. Without that setting, each node
 counts from 1, and ``KILL`` acts on the node that receives it."""
-_TIMEOUT_MS = 1500
+_PROCESSLIST_TIMEOUT_MS = 1500
 _PROCESSLIST_TIMEOUT_CODES = (1105, 3024, 9001)
 """The error codes for a process list query that timed out waiting for a node or PD. A retry on another node may
 succeed."""
-_HIDDEN_HOST = " localhost"
+_MASKED_HOSTNAME_SUFFIX = " localhost"
 
 
 class TidbAbandonedCall(MysqlAbandonedCall):
@@ -59,15 +59,15 @@ class TidbAbandonedCall(MysqlAbandonedCall):
         self, connection: SqlConnection, session: SessionIdentity, current_session: SessionIdentity
     ) -> bool:
         is_same_address = current_session.port_and_host == session.port_and_host
-        if is_same_address and current_session.process == session.process:
+        if is_same_address and current_session.server_uuid_suffix == session.server_uuid_suffix:
             return await _kill(connection, session, _NODE_PROCESSLIST)
-        has_restarted = is_same_address and not session.port_and_host.endswith(_HIDDEN_HOST)
-        if ":" not in session.client:  # the clients of a Unix socket all have the same address
+        has_restarted = is_same_address and not session.port_and_host.endswith(_MASKED_HOSTNAME_SUFFIX)
+        if ":" not in session.client_address:  # the clients of a Unix socket all have the same address
             return has_restarted
         clients_here = await _local_clients_with_id(connection, session)
-        if session.client in clients_here:
+        if session.client_address in clients_here:
             return await _kill(connection, session, _NODE_PROCESSLIST)
-        if await _is_listed(connection, session, _CLUSTER_PROCESSLIST):
+        if await _is_in_processlist(connection, session, _CLUSTER_PROCESSLIST):
             is_passed_on = session.connection_id >> _NODE_ID_SHIFT not in (
                 0,
                 current_session.connection_id >> _NODE_ID_SHIFT,
@@ -83,7 +83,7 @@ async def _kill(connection: SqlConnection, session: SessionIdentity, table: str)
     await connection.command(f"KILL TIDB CONNECTION {session.connection_id}")
     for seconds in KILL_POLL_DELAYS_S:
         await asyncio.sleep(seconds)
-        if not await _is_listed(connection, session, table):
+        if not await _is_in_processlist(connection, session, table):
             return await _have_all_nodes_responded(connection)
     return False
 
@@ -94,15 +94,15 @@ async def _local_clients_with_id(connection: SqlConnection, session: SessionIden
     return [host for (host,) in await query_text_rows(connection, sql)]
 
 
-async def _is_listed(connection: SqlConnection, session: SessionIdentity, table: str) -> bool:
+async def _is_in_processlist(connection: SqlConnection, session: SessionIdentity, table: str) -> bool:
     """Return whether the process list ``table`` contains the session.
 
     The query has a timeout, because a node that has just died delays it by 40 s unless another node has the session.
     """
     is_ours = f"id = {session.connection_id}"
     if table == _CLUSTER_PROCESSLIST:
-        is_ours += f" AND host = x'{session.client.encode().hex()}'"
-    sql = f"SELECT /*+ MAX_EXECUTION_TIME({_TIMEOUT_MS}) */ 1 FROM information_schema.{table} WHERE {is_ours} LIMIT 1"
+        is_ours += f" AND host = x'{session.client_address.encode().hex()}'"
+    sql = f"SELECT /*+ MAX_EXECUTION_TIME({_PROCESSLIST_TIMEOUT_MS}) */ 1 FROM information_schema.{table} WHERE {is_ours} LIMIT 1"
     return bool(await query_text_rows(connection, sql))
 
 
@@ -113,4 +113,4 @@ async def _have_all_nodes_responded(connection: SqlConnection) -> bool:
 
 async def _is_same_cluster(connection: SqlConnection, session: SessionIdentity) -> bool:
     ((nodes,),) = await query_text_rows(connection, _NODE_IDS_QUERY)
-    return not session.nodes.isdisjoint(str(nodes).split(","))
+    return not session.cluster_node_ids.isdisjoint(str(nodes).split(","))

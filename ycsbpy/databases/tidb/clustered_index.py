@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from ycsbpy.databases.mysql.table_design import NONCLUSTERED
 
 if TYPE_CHECKING:
-    from ycsbpy.databases.sql.layout import TableDesign
+    from ycsbpy.databases.sql.layout import TableFeatures
 
 __all__ = ["KeyClustering"]
 
@@ -24,7 +24,7 @@ class KeyClustering:
     """Whether the user wants a clustered primary key, and the server's default."""
 
     wants_clustered: bool
-    was_set: bool
+    is_set_by_user: bool
     is_clustered_by_default: bool = False
     """Whether the server creates clustered primary keys by default."""
 
@@ -33,20 +33,20 @@ class KeyClustering:
         """The clause to append to ``PRIMARY KEY``. Servers other than TiDB treat it as a comment."""
         return _CLUSTERED_CLAUSE if self.wants_clustered else ""
 
-    def applied_to(self, design: TableDesign, definition: str) -> TableDesign:
+    def add_to_table_features(self, design: TableFeatures, definition: str) -> TableFeatures:
         """Return ``design`` with the primary key's clustering added, as read from the ``CREATE TABLE`` text
         ``definition``. If the key may contradict ``tidb.cluster_index``, also mark the table for recreation."""
         if _CLUSTERED_CLAUSE in definition:
             design = replace(design, default_features=(_CLUSTERED,))
         may_differ = NONCLUSTERED in design.custom_features if self.wants_clustered else not design.custom_features
-        if self.was_set and may_differ:
+        if self.is_set_by_user and may_differ:
             return replace(design, recreate_reason="tidb.cluster_index asks for another primary key")
         return design
 
-    def mismatch_warning(self, design: TableDesign | None) -> str:
+    def mismatch_warning(self, design: TableFeatures | None) -> str:
         """Return a warning if the primary key does not match ``tidb.cluster_index``. ``design`` is ``None`` for a new
         table."""
-        if not self.was_set:
+        if not self.is_set_by_user:
             return ""
         if self.wants_clustered:
             is_met = design is None or NONCLUSTERED not in design.custom_features

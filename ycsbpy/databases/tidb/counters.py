@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 __all__ = ["read_tidb_stats"]
 
-_SETTINGS = (
+_REPORTED_SETTINGS = (
     *("tidb_txn_mode", "tidb_enable_async_commit", "tidb_enable_1pc", "tidb_enable_prepared_plan_cache"),
     *("tidb_session_plan_cache_size", "tidb_replica_read", "transaction_isolation"),
 )
@@ -36,8 +36,8 @@ _SUMMARY_COLUMNS_QUERY = (
     "AND table_name = 'STATEMENTS_SUMMARY'"
 )
 _MIN_SUMMARY_COVERAGE = 0.9
-_LOOKBACK_MARGIN_S = 5.0
-_MAX_PLANS = 20
+_SUMMARY_LOOKBACK_MARGIN_S = 5.0
+_MAX_PLANS_TO_FETCH = 20
 _SAMPLE_INTERVAL_S, _MAX_SAMPLE_INTERVAL_S = 0.5, 2.0
 """The minimum and maximum interval for sampling lock waits. The query goes to all stores and is expensive, so the
 interval grows while there are no waits."""
@@ -54,7 +54,7 @@ async def read_tidb_stats(
     ``ClusterError`` if the server rejects a query.
     """
     status = await fetch_variables(query, "GLOBAL STATUS", ["Uptime"])
-    settings = select_settings(_SETTINGS, await fetch_variables(query, "VARIABLES", _SETTINGS))
+    settings = select_settings(_REPORTED_SETTINGS, await fetch_variables(query, "VARIABLES", _REPORTED_SETTINGS))
     for (about,) in await query("SELECT TIDB_VERSION()"):
         if found := re.search(r"^Store: (\w+)", about, re.MULTILINE):
             settings[TIDB_STORE_SETTING] = found[1]
@@ -82,28 +82,30 @@ class _StatementSummaryCollector:
     async def begin(self) -> None:
         self._columns = {name for (name,) in await self._query(_SUMMARY_COLUMNS_QUERY)}
         self._began_s = monotonic()
-        self._first = await self._rows(10 * _LOOKBACK_MARGIN_S)  # covers every window of the final reading
+        self._first = await self._rows(10 * _SUMMARY_LOOKBACK_MARGIN_S)  # covers every window of the final reading
 
     async def end(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
-        seconds = monotonic() - self._began_s + _LOOKBACK_MARGIN_S
+        seconds = monotonic() - self._began_s + _SUMMARY_LOOKBACK_MARGIN_S
         rows = statement_summary.row_deltas(self._first, await self._rows(seconds))
-        scans = sorted(filter(statement_summary.reads_many_rows, rows), key=lambda row: -row.sums["ns"])[:_MAX_PLANS]
+        scans = sorted(filter(statement_summary.reads_many_rows, rows), key=lambda row: -row.metric_totals["ns"])[
+            :_MAX_PLANS_TO_FETCH
+        ]
         digests = ", ".join(f"'{row.digest}'" for row in scans if row.digest.isalnum())
         response = await self._query(statement_summary.plans_query(seconds, digests)) if digests else ()
         plans = {(digest, plan_digest or ""): plan or "" for digest, plan_digest, plan in response}
         statements = {text for counts in phase.calls.values() for text in counts.statements}
-        growth = statement_summary.counters_of(rows, statements, self._table, plans)
+        growth = statement_summary.compute_workload_counters(rows, statements, self._table, plans)
         if not growth:
             return counters, "TiDB's summary has none of them; see tidb_enable_stmt_summary"
         reasons = statement_summary.why_uncacheable(rows, statements, self._table)
         counters = replace(counters, growth={**counters.growth, **growth}, why_uncacheable=reasons)
-        return counters, _missing_executions(phase, counters)
+        return counters, _incomplete_summary_warning(phase, counters)
 
     async def _rows(self, seconds: float) -> dict[str, statement_summary.SummaryRow]:
         return statement_summary.parse_rows(await self._query(statement_summary.summary_query(seconds, self._columns)))
 
 
-def _missing_executions(phase: Summary, counters: ServerCounters) -> str:
+def _incomplete_summary_warning(phase: Summary, counters: ServerCounters) -> str:
     """Return a warning if the statement summary lacks many of the workload's executions, as after an eviction or
     restart; otherwise an empty string."""
     sent = phase.accounting.ok
@@ -150,7 +152,7 @@ def _lock_sampler(connection: SamplerConnection) -> ActivitySampler:
             [(number, command, b"", text) for number, command, _, text in sessions], locks, ours
         )
         holder = Activity.STORE_WRITE if found.blocker_activity is Activity.LOG else found.blocker_activity
-        waiting = [seen for seen in found.groups if seen.activity is Activity.ROW_LOCK]
-        return ActivitySample(waiting, holder, found.foreign_session)
+        waiting = [seen for seen in found.session_groups if seen.activity is Activity.ROW_LOCK]
+        return ActivitySample(waiting, holder, found.external_blocker)
 
     return ActivitySampler(poll, _SAMPLE_INTERVAL_S, close=connection.close)

@@ -24,8 +24,8 @@ TIMESTAMPDIFF(MICROSECOND, create_time, NOW(6)), TIMESTAMPDIFF(MICROSECOND, end_
 FROM information_schema.ddl_jobs LIMIT 100"""
 """The query for DDL jobs: running jobs first, then the newest. A WHERE clause would make TiDB read its whole
 history."""
-_DDL = re.compile(r"(alter|create|drop|rename|truncate) ")
-_MIN_PHASE_FRACTION = 0.1
+_DDL_PATTERN = re.compile(r"(alter|create|drop|rename|truncate) ")
+_MIN_PHASE_OVERLAP_TO_REPORT = 0.1
 """The minimum fraction of the phase that a DDL job on an unrelated table must run to be reported."""
 
 
@@ -44,7 +44,7 @@ class DdlJobCollector:
     async def end(self, phase: Summary, counters: ServerCounters) -> tuple[ServerCounters, str]:
         statements = [normalize_statement(text) for counts in phase.calls.values() for text in counts.statements]
         ours = {self._table, *" ".join(statements).split()}
-        changed_by_us = {NOTES, *" ".join(filter(_DDL.match, statements)).split()}
+        changed_by_us = {NOTES, *" ".join(filter(_DDL_PATTERN.match, statements)).split()}
         now_ns, end_ns = time.time_ns(), phase.started_wall_ns + phase.elapsed_ns
         jobs: dict[int, DdlJob] = {}  # the parts of a job have further rows
         for number, kind, state, table, is_our_database, began_us, ended_us in await self._query(_DDL_JOBS_QUERY):
@@ -55,7 +55,7 @@ class DdlJobCollector:
             began_ns = max(phase.started_wall_ns, now_ns - 1000 * began_us)
             ended_ns = min(end_ns, now_ns - 1000 * (ended_us or 0))
             is_ours = is_our_database and table in ours
-            if ended_ns - began_ns > (0 if is_ours else _MIN_PHASE_FRACTION * phase.elapsed_ns):
+            if ended_ns - began_ns > (0 if is_ours else _MIN_PHASE_OVERLAP_TO_REPORT * phase.elapsed_ns):
                 name = printable(f"DDL job {number} ({kind} on {table if is_ours else 'another table'})")
                 jobs.setdefault(number, DdlJob(name, began_ns, ended_ns, has_ended=ended_ns < end_ns))
         return replace(counters, ddl_jobs=tuple(jobs.values())), ""

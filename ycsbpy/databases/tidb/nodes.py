@@ -30,7 +30,7 @@ __all__ = [
 ]
 
 _NODE_REGISTRY_PREFIX = "/tidb/server/info/"
-_TIMEOUT_S = 3.0
+_METRICS_TIMEOUT_S = 3.0
 _TIKV_REQUEST_NAMES = {
     "Get": "kv_get",
     "BatchGet": "kv_batch_get",
@@ -48,8 +48,8 @@ _METRIC_SHORT_NAMES = {
     "process_start_time_seconds": "started",
     "tidb_server_maxprocs": "cores",
 }
-_METRIC_LINE = re.compile(rf"\n({'|'.join(_METRIC_SHORT_NAMES)})(\{{.*\}})? ([0-9.e+-]+)")
-_LABEL = re.compile(r'(\w+)="([^"]*)"')
+_METRIC_LINE_PATTERN = re.compile(rf"\n({'|'.join(_METRIC_SHORT_NAMES)})(\{{.*\}})? ([0-9.e+-]+)")
+_METRIC_LABEL_PATTERN = re.compile(r'(\w+)="([^"]*)"')
 
 NodeMetrics = Mapping[str, float]
 
@@ -82,7 +82,7 @@ def read_node_metrics(addresses: Sequence[str], pd: PdHttp) -> dict[str, NodeMet
 
     def read(address: str) -> NodeMetrics:
         is_ours = host_of(address) not in ("localhost", "0.0.0.0") or host_of(pd.address) == "localhost"  # noqa: S104
-        return parse_node_metrics(status_page(address, "/metrics", pd.tls, _TIMEOUT_S)) if is_ours else {}
+        return parse_node_metrics(status_page(address, "/metrics", pd.tls, _METRICS_TIMEOUT_S)) if is_ours else {}
 
     with ThreadPoolExecutor(8) as threads:
         return dict(zip(addresses, threads.map(read, addresses), strict=True))
@@ -91,8 +91,8 @@ def read_node_metrics(addresses: Sequence[str], pd: PdHttp) -> dict[str, NodeMet
 def parse_node_metrics(metrics: str) -> NodeMetrics:
     """Parse the required metrics from a node's ``/metrics`` page, excluding TiDB's internal requests."""
     values: Counter[str] = Counter()
-    for metric, listed, number in _METRIC_LINE.findall(f"\n{metrics}"):
-        name, labels = _METRIC_SHORT_NAMES[metric], dict(_LABEL.findall(listed))
+    for metric, listed, number in _METRIC_LINE_PATTERN.findall(f"\n{metrics}"):
+        name, labels = _METRIC_SHORT_NAMES[metric], dict(_METRIC_LABEL_PATTERN.findall(listed))
         if name in ("sum", "count"):
             if labels.get("type") not in _TIKV_REQUEST_NAMES or labels.get("scope") == "true":
                 continue

@@ -42,12 +42,12 @@ _QUERY_TIMEOUT_S = 15.0
 """The query timeout, in addition to the time that TiDB waits for PD to scatter Regions."""
 _ROW_ID_RANGE = 2**63
 """The range over which ``SHARD_ROW_ID_BITS`` spreads the hidden row ids."""
-_ROW_BYTES = 300
+_ESTIMATED_ROW_BYTES = 300
 """A rough size of a scenario's row, for ``--pre-split auto``."""
 
 
 class _Region(NamedTuple):
-    store: int
+    leader_store_id: int
     """The id of the store that has the Region's leader."""
     is_moving: bool
 
@@ -94,15 +94,15 @@ async def _split_scenario(job: Job, driver: MysqlDriver, key_ranges: Mapping[str
     splits, planned, stores = {}, 0, await _count_stores(driver)
     for table, limits in key_ranges.items():
         keys = math.prod(limits)
-        suggested = min(regions_for_size(keys * _ROW_BYTES, stores), MAX_PRE_SPLIT_REGIONS // len(key_ranges))
+        suggested = min(regions_for_size(keys * _ESTIMATED_ROW_BYTES, stores), MAX_PRE_SPLIT_REGIONS // len(key_ranges))
         parts = min(job.settings.pre_split or suggested, keys)
-        points = ", ".join(_key_at(part * keys // parts, limits) for part in range(1, parts))
+        points = ", ".join(_nth_primary_key_sql(part * keys // parts, limits) for part in range(1, parts))
         splits[table] = [f"BY {points}"] if points else []
         planned += parts
     return await _split(driver, splits, planned)
 
 
-def _key_at(index: int, limits: Sequence[int]) -> str:
+def _nth_primary_key_sql(index: int, limits: Sequence[int]) -> str:
     """Return the ``index``-th composite primary key in key order, as an SQL tuple. Each key column ranges from 1 to its
     value in ``limits``."""
     values: list[str] = []
@@ -148,7 +148,7 @@ async def _count_stores(driver: MysqlDriver) -> int:
 
 
 def _has_sharded_row_ids(layout: TableLayout) -> bool:
-    return any("SHARD_ROW_ID_BITS" in trait for trait in layout.design.custom_features)
+    return any("SHARD_ROW_ID_BITS" in trait for trait in layout.features.custom_features)
 
 
 def _split_clauses(layout: TableLayout, keys: Sequence[bytes], records: int) -> list[str]:
@@ -156,7 +156,7 @@ def _split_clauses(layout: TableLayout, keys: Sequence[bytes], records: int) -> 
     if not keys:
         return []
     by_keys = "BY " + ", ".join(f"(x'{key.hex()}')" for key in keys)
-    if NONCLUSTERED not in layout.design.custom_features:
+    if NONCLUSTERED not in layout.features.custom_features:
         return [by_keys]
     row_ids, parts = _ROW_ID_RANGE if _has_sharded_row_ids(layout) else records, len(keys) + 1
     return [f"INDEX `PRIMARY` {by_keys}", "BY " + ", ".join(f"({part * row_ids // parts})" for part in range(1, parts))]
@@ -167,4 +167,4 @@ def _describe_split(regions: Sequence[_Region], planned: int, what: str = "the t
     made = format_count(len(regions), "Region") + (f" instead of {planned:,}" if len(regions) < planned else "")
     if moving := sum(region.is_moving for region in regions):
         return f"split {what} into {made}; PD is still distributing {moving:,} of them"
-    return f"split {what} into {made}, with leaders on {format_count(len({each.store for each in regions}), 'store')}"
+    return f"split {what} into {made}, with leaders on {format_count(len({each.leader_store_id for each in regions}), 'store')}"

@@ -25,10 +25,10 @@ __all__ = ["RegionWatcher", "count_regions"]
 
 _POLL_INTERVAL_S, _MAX_TABLE_POLLS_PER_SECOND = 2.0, 5
 _STOP_TIMEOUT_S = 1.0
-_MAX_POINTS = 240
+_MAX_REGION_SAMPLES = 240
 
 
-def _first_key(table_id: int) -> str:
+def _table_start_key(table_id: int) -> str:
     """Return the URL-encoded start key of a table."""
     return quote(memcomparable(b"t" + (table_id + 2**63).to_bytes(8, "big")), safe="")
 
@@ -37,7 +37,9 @@ def count_regions(pd: PdHttp, table_ids: Collection[int]) -> RegionCounts:
     """Fetch the tables' replica and leader counts per store, with the current Unix time. Raises ``ClusterError``."""
     replicas, leaders = Counter[int](), Counter[int]()
     for table_id in table_ids:
-        response = pd.get(f"/stats/region?start_key={_first_key(table_id)}&end_key={_first_key(table_id + 1)}")
+        response = pd.get(
+            f"/stats/region?start_key={_table_start_key(table_id)}&end_key={_table_start_key(table_id + 1)}"
+        )
         try:
             for counts, name in ((replicas, "store_peer_count"), (leaders, "store_leader_count")):
                 counts.update({int(store): int(count) for store, count in (response[name] or {}).items()})
@@ -50,7 +52,7 @@ class RegionWatcher:
     """Polls PD for Region counts in a background thread until ``end``, and records each change."""
 
     def __init__(self, pd: PdHttp, table_ids: Collection[int]) -> None:
-        self._counts: DownsampledList[RegionCounts] = DownsampledList(_MAX_POINTS)
+        self._counts: DownsampledList[RegionCounts] = DownsampledList(_MAX_REGION_SAMPLES)
         self._ended = threading.Event()
         self._thread = threading.Thread(target=self._poll_loop, args=(pd, table_ids), name="regions", daemon=True)
         self._thread.start()

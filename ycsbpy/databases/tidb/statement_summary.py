@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "SummaryRow",
-    "counters_of",
+    "compute_workload_counters",
     "parse_rows",
     "plans_query",
     "reads_many_rows",
@@ -64,23 +64,23 @@ _RECENT_WINDOWS_SQL = (
 )
 """The FROM and WHERE clauses for recent summary windows. Without the upper bound, a persistent summary returns only one
 hour."""
-_TRUNCATION_SUFFIX = re.compile(r"\(len:\d+\)$")
+_TRUNCATION_SUFFIX_PATTERN = re.compile(r"\(len:\d+\)$")
 _PLANS_PER_DIGEST = {r" in [( ]+\.\.\.": 16, r" limit [?.]": 100, "": 1}
 """The estimated number of cached plans per statement, by text pattern. Each ``IN`` list length and ``LIMIT`` value has
 its own plan."""
 
 _LARGE_READ_ROWS = 200
-_FULL_SCAN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
-_INTERNAL_TABLES = re.compile(f"^$|information_schema|{NOTES}")
+_FULL_SCAN_PATTERN = re.compile(r"(?:Table|Index)FullScan.*?\btable:([^,\s]+)")
+_INTERNAL_TABLE_PATTERN = re.compile(f"^$|information_schema|{NOTES}")
 _WRITE_VERBS = ("insert", "replace", "update", "delete")
 _BEGIN_VERBS = ("begin", "start")
 _ACTIVITY_BY_FUNCTION = {"sleep (": Activity.SLEEP, "get_lock (": Activity.ADVISORY_LOCK}
-_MIN_COMMITS = 3
+_MIN_COMMITS_FOR_MEAN = 3
 _MIN_LOCK_WAIT_TO_COMMIT_RATIO, _MIN_LOCK_WAIT_NS = 2, 20_000_000
 
 
 class SummaryRow(NamedTuple):
-    """The summary statistics of one statement and plan. ``sums`` has the keys of ``_SUM_COLUMNS``, ``_MEAN_COLUMNS``
+    """The summary statistics of one statement and plan. ``metric_totals`` has the keys of ``_SUM_COLUMNS``, ``_MEAN_COLUMNS``
     and ``_PLAN_CACHE_COLUMNS``."""
 
     digest: str
@@ -88,9 +88,9 @@ class SummaryRow(NamedTuple):
     text: str
     tables: str
     is_in_our_database: bool
-    backoffs: str
+    backoff_types: str
     why_uncacheable: str
-    sums: Counter[str]
+    metric_totals: Counter[str]
 
     @property
     def verb(self) -> str:
@@ -98,7 +98,7 @@ class SummaryRow(NamedTuple):
 
     @property
     def accesses_user_tables(self) -> bool:
-        return self.verb in ("select", "with", *_WRITE_VERBS) and not _INTERNAL_TABLES.search(self.tables)
+        return self.verb in ("select", "with", *_WRITE_VERBS) and not _INTERNAL_TABLE_PATTERN.search(self.tables)
 
 
 def summary_query(seconds: float, columns: Collection[str]) -> str:
@@ -135,30 +135,35 @@ def parse_rows(response: Iterable[Sequence[Any]]) -> dict[str, SummaryRow]:
         empty = SummaryRow(
             digest, plan or "", text, tables or "", bool(is_ours), backoffs or "", reason or "", Counter()
         )
-        rows.setdefault(key, empty).sums.update(sums)  # a commit has a row for each statement that came before it
+        rows.setdefault(key, empty).metric_totals.update(
+            sums
+        )  # a commit has a row for each statement that came before it
     return rows
 
 
 def row_deltas(first: Mapping[str, SummaryRow], last: Mapping[str, SummaryRow]) -> list[SummaryRow]:
     """Return the per-row deltas between two readings, omitting rows without new executions."""
-    rows = (row._replace(sums=row.sums - first[key].sums) if key in first else row for key, row in last.items())
-    return [row for row in rows if row.sums["executions"]]
+    rows = (
+        row._replace(metric_totals=row.metric_totals - first[key].metric_totals) if key in first else row
+        for key, row in last.items()
+    )
+    return [row for row in rows if row.metric_totals["executions"]]
 
 
 def reads_many_rows(row: SummaryRow) -> bool:
     """Return whether a statement reads enough rows per execution to check its plan for a full scan."""
-    return row.sums["read_rows"] >= _LARGE_READ_ROWS * row.sums["executions"]
+    return row.metric_totals["read_rows"] >= _LARGE_READ_ROWS * row.metric_totals["executions"]
 
 
 def scanned_table(plan: str, tables: str) -> str:
     """Return the table that a plan scans in full, or an empty string. A plan may name the table by an alias."""
     names = [name.partition(".")[2] for name in tables.split(",")]
-    if (found := _FULL_SCAN.search(plan)) is None:
+    if (found := _FULL_SCAN_PATTERN.search(plan)) is None:
         return ""
     return names[0] if len(names) == 1 else found[1]
 
 
-def counters_of(
+def compute_workload_counters(
     rows: Sequence[SummaryRow], statements: Collection[str], table: str, plans: Mapping[tuple[str, str], str]
 ) -> dict[str, float]:
     """Compute counters for the scenario's ``statements``, or, if there are none, for the YCSB statements on ``table``.
@@ -168,8 +173,8 @@ def counters_of(
     counters: defaultdict[str, float] = defaultdict(float)
     for row in rows:
         if row.accesses_user_tables:
-            counters["requests"] += row.sums["executions"]
-            counters["writes"] += row.sums["executions"] * (row.verb in _WRITE_VERBS)
+            counters["requests"] += row.metric_totals["executions"]
+            counters["writes"] += row.metric_totals["executions"] * (row.verb in _WRITE_VERBS)
     ours = _select_workload_rows(rows, statements, table)
     if not ours:
         return {}
@@ -181,15 +186,17 @@ def counters_of(
         counters[f"plans:{statement_key}"] += max(
             count for form, count in _PLANS_PER_DIGEST.items() if re.search(form, text)
         )
-    commit_ns = sum(row.sums["writing_ns"] + row.sums["timestamp_ns"] for _, row in ours) / (counters["commits"] or 1)
+    commit_ns = sum(row.metric_totals["writing_ns"] + row.metric_totals["timestamp_ns"] for _, row in ours) / (
+        counters["commits"] or 1
+    )
     for statement_key, row in ours:
         for activity, ns in _latency_by_activity(
-            row, commit_ns if counters["commits"] >= _MIN_COMMITS else None
+            row, commit_ns if counters["commits"] >= _MIN_COMMITS_FOR_MEAN else None
         ).items():
             counters[f"{activity}_s:{statement_key}"] += ns / NS_PER_SECOND
     # In transactions, a statement fails by a deadlock and a commit by a write conflict.
     has_transactions = any(row.verb in _BEGIN_VERBS for _, row in ours)
-    lost = sum(row.sums["errors"] for _, row in ours if row.verb == "commit" or not has_transactions)
+    lost = sum(row.metric_totals["errors"] for _, row in ours if row.verb == "commit" or not has_transactions)
     return {name: round(value, 6) for name, value in counters.items() if value} | {"serialization_failures": lost}
 
 
@@ -198,7 +205,7 @@ def why_uncacheable(rows: Sequence[SummaryRow], statements: Collection[str], tab
     ours = [
         (statement_key, row)
         for statement_key, row in _select_workload_rows(rows, statements, table)
-        if row.sums["uncacheable"]
+        if row.metric_totals["uncacheable"]
     ]
     return {statement_key: printable(re.sub(r"^'.*'", "a value", row.why_uncacheable)) for statement_key, row in ours}
 
@@ -232,9 +239,9 @@ def _match_workload_statement(text: str, known: Collection[str], truncated: Coll
     Either text may be truncated, even within a word. They then match by prefix, if exactly one workload statement has
     that prefix.
     """
-    words = normalize_statement(_TRUNCATION_SUFFIX.sub("", text))
+    words = normalize_statement(_TRUNCATION_SUFFIX_PATTERN.sub("", text))
     fitting = {ours for ours in truncated if " " in ours and words.startswith(ours.rpartition(" ")[0])}
-    if _TRUNCATION_SUFFIX.search(text):
+    if _TRUNCATION_SUFFIX_PATTERN.search(text):
         fitting |= {ours for ours in known if ours.startswith(words.rpartition(" ")[0])}
     return fitting.pop() if len(fitting) == 1 and words not in known else words
 
@@ -244,7 +251,7 @@ def _is_ycsb_statement(row: SummaryRow, table: str) -> bool:
 
 
 def _add_counts(counters: defaultdict[str, float], statement_key: str, row: SummaryRow, scanned: str) -> None:
-    sums = row.sums
+    sums = row.metric_totals
     counters[f"executions:{statement_key}"] += sums["executions"]
     counters["changed_rows"] += sums["changed_rows"]
     counters["conflicts"] += sums["conflicts"]
@@ -267,8 +274,8 @@ def _add_counts(counters: defaultdict[str, float], statement_key: str, row: Summ
 def _latency_by_activity(row: SummaryRow, commit_ns: float | None) -> Mapping[Activity, float]:
     """Break a summary row's latency down by activity. ``commit_ns`` is the workload's mean commit time, if there were
     enough commits."""
-    sums = row.sums
-    met_locks = "txnLock" in row.backoffs
+    sums = row.metric_totals
+    met_locks = "txnLock" in row.backoff_types
     repeated = sums["conflicts"] / (sums["conflicts"] + sums["executions"])
     claims = [
         (Activity.QUOTA, sums["quota_ns"]),

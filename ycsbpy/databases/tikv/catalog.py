@@ -41,8 +41,8 @@ The key ``TABLE`` holds the manifest, ``TABLE/load-…`` a load's checkpoint, an
 names contain no colon.
 """
 
-_CHECKPOINT_NAME = re.compile(r"load-[0-9a-f]{16}")
-_PAGE_KEYS = 64
+_CHECKPOINT_NAME_PATTERN = re.compile(r"load-[0-9a-f]{16}")
+_KEYS_PER_PAGE = 64
 _SIZE_SAMPLE_KEYS = 4
 _ROW_CODEC = RowCodec(["first"], any_names=True)
 
@@ -59,39 +59,45 @@ class TikvCatalog(Catalog):
     ) -> None:
         self._driver = driver
         self._config = config
-        self._known_names = known_names
+        self._known_metadata_names = known_names
 
     async def notes(self, table: str) -> dict[str, str]:
         manifest, progress, others = await asyncio.gather(
-            self._read(table, ""), self._scan(table, f"{table}/load-"), self._scan(table, f"{table}:")
+            self._read_metadata(table, ""),
+            self._scan_metadata(table, f"{table}/load-"),
+            self._scan_metadata(table, f"{table}:"),
         )
         return {name: text for name, text in {"": manifest, **progress, **others}.items() if text}
 
-    async def _read(self, table: str, name: str) -> str:
-        return _entry_text(
+    async def _read_metadata(self, table: str, name: str) -> str:
+        return _metadata_text(
             self._raise_on_failure(
-                await self._call(self._driver.read, METADATA_TABLE, _entry_key(table, name), None)
+                await self._call(self._driver.read, METADATA_TABLE, _metadata_key(table, name), None)
             ).row
         )
 
-    async def _scan(self, table: str, prefix: str) -> dict[str, str]:
+    async def _scan_metadata(self, table: str, prefix: str) -> dict[str, str]:
         start, texts = _encode(prefix), {}
         while True:
-            found = await self._call(self._driver.scan, METADATA_TABLE, start, _PAGE_KEYS, None)
+            found = await self._call(self._driver.scan, METADATA_TABLE, start, _KEYS_PER_PAGE, None)
             if self._raise_on_failure(found).keys is None:
-                return {name: await self._read(table, name) for name in self._known_names()}
+                return {name: await self._read_metadata(table, name) for name in self._known_metadata_names()}
             keys = found.keys or ()
             for key, row in zip(keys, found.rows or (), strict=True):
-                if name := _entry_name(table, key):
-                    texts[name] = _entry_text(row)
-            if len(keys) < _PAGE_KEYS or not _entry_name(table, keys[-1]) or not keys[-1].startswith(_encode(prefix)):
+                if name := _metadata_name(table, key):
+                    texts[name] = _metadata_text(row)
+            if (
+                len(keys) < _KEYS_PER_PAGE
+                or not _metadata_name(table, keys[-1])
+                or not keys[-1].startswith(_encode(prefix))
+            ):
                 return texts
             start = keys[-1] + b"\0"
 
     async def write_note(self, table: str, name: str, text: str) -> None:
         self._raise_on_failure(
             await self._call(
-                self._driver.insert, METADATA_TABLE, _entry_key(table, name), {self._first_field(): text.encode()}
+                self._driver.insert, METADATA_TABLE, _metadata_key(table, name), {self._first_field(): text.encode()}
             )
         )
 
@@ -99,7 +105,7 @@ class TikvCatalog(Catalog):
         return f"{self._config.text('fieldnameprefix')}0"
 
     async def delete_note(self, table: str, name: str) -> None:
-        self._raise_on_failure(await self._call(self._driver.delete, METADATA_TABLE, _entry_key(table, name)))
+        self._raise_on_failure(await self._call(self._driver.delete, METADATA_TABLE, _metadata_key(table, name)))
 
     async def forget(self, table: str) -> None:
         """Delete all metadata of a table. Uses range deletes, because transactional deletes leave old versions
@@ -107,7 +113,7 @@ class TikvCatalog(Catalog):
         skip, manifest = len(METADATA_TABLE) + 1, _full_metadata_key(table)
 
         async def select_entries(found: list[bytes]) -> list[bytes]:
-            return [key for key in found if key == manifest or _entry_name(table, key[skip:])]
+            return [key for key in found if key == manifest or _metadata_name(table, key[skip:])]
 
         with _as_cluster_error():
             async with open_key_deleter(self._settings()) as keys:
@@ -141,7 +147,7 @@ class TikvCatalog(Catalog):
                     return chosen
 
                 deleted = await keys.delete(*_prefix_range(prefix + selection.start), choose, selection.say)
-        if not deleted.keys and not await self._read(table, ""):
+        if not deleted.keys and not await self._read_metadata(table, ""):
             await _check_data_mode(table, settings, prefix + selection.start)
         return await reclaim_space(deleted, max(sizes, default=0), settings, selection.say)
 
@@ -192,19 +198,19 @@ def _as_cluster_error() -> Iterator[None]:
         raise ClusterError(": ".join(filter(None, (failure.name, printable(failure.detail))))) from None
 
 
-def _entry_key(table: str, name: str) -> bytes:
+def _metadata_key(table: str, name: str) -> bytes:
     if not name:
         return _encode(table)
-    return _encode(f"{table}/{name}" if _CHECKPOINT_NAME.fullmatch(name) else f"{table}:{name}")
+    return _encode(f"{table}/{name}" if _CHECKPOINT_NAME_PATTERN.fullmatch(name) else f"{table}:{name}")
 
 
-def _entry_name(table: str, key: bytes) -> str:
+def _metadata_name(table: str, key: bytes) -> str:
     """Return the name of the metadata entry with this key. The name is empty for the manifest and for other tables."""
     name = key[len(_encode(table)) + 1 :].decode(errors="replace")
-    return name if _entry_key(table, name) == key else ""
+    return name if _metadata_key(table, name) == key else ""
 
 
-def _entry_text(row: Row | None) -> str:
+def _metadata_text(row: Row | None) -> str:
     return next(iter((row or {}).values()), b"").decode(errors="replace")
 
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from ycsbpy.databases.tikv.errors import failure_by_status
+from ycsbpy.databases.tikv.errors import classify_grpc_status
 from ycsbpy.databases.tikv.pd_client import credentials
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.region_client import connect
@@ -139,7 +139,7 @@ async def _compact(deleted: DeletionStats, settings: TikvSettings) -> dict[int, 
         try:
             await stub(request.SerializeToString(), timeout=settings.timeout_seconds)
         except grpc.aio.AioRpcError as error:
-            return failure_by_status(error.code().name, error.details() or "").name
+            return classify_grpc_status(error.code().name, error.details() or "").name
         return ""
 
     return dict(zip(deleted.stores, await asyncio.gather(*map(compact_store, deleted.stores.values())), strict=True))

@@ -122,7 +122,7 @@ class TikvDatabase(Database):
     def _cluster(self) -> Cluster:
         return Cluster(self.cluster_info, self.config, self.tikv, self.is_fresh)
 
-    def _guard(self, notify: Notify) -> ClusterGuard:
+    def _safety_checks(self, notify: Notify) -> ClusterGuard:
         return ClusterGuard(self._cluster(), lambda problem: notify(f"warning: {problem}"), notify=notify)
 
     @asynccontextmanager
@@ -132,7 +132,7 @@ class TikvDatabase(Database):
         job, guard = running.job, ClusterGuard(self._cluster(), running.report_problem, driver, running.notify)
         if job.may_write:
             guard.check_writes(intent.table)
-        await guard.check_raw_keys(intent.table, splits=job.pre_splits)
+        await guard.check_raw_access_is_safe(intent.table, splits=job.pre_splits)
         if intent.writes:
             sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
             await guard.check_ttl(intent.table, by_workload=sets_ttl)
@@ -145,20 +145,22 @@ class TikvDatabase(Database):
         yield
 
     async def check_access(self, notify: Notify) -> None:
-        await self._guard(notify).check_raw_keys(self.config.text("table"))
+        await self._safety_checks(notify).check_raw_access_is_safe(self.config.text("table"))
 
     def check_writes(self, notify: Notify, table: str = "") -> None:
-        self._guard(notify).check_writes(table or self.config.text("table"))
+        self._safety_checks(notify).check_writes(table or self.config.text("table"))
 
     def check_compatible_with(self, others: Iterable[Database]) -> None:
-        guard, tikv = self._guard(lambda _: None), self.tikv
+        guard, tikv = self._safety_checks(lambda _: None), self.tikv
         same = (other for other in others if isinstance(other, TikvDatabase) and other.identity == self.identity)
         if (
             any(other.tikv.type != tikv.type for other in same)
             and tikv.apiversion != "V2"
             and not guard.is_users_playground()
         ):
-            guard.refuse("raw and transactional variants harm each other's data", "use two clusters, or API V2")
+            guard.reject_unless_forced(
+                "raw and transactional variants harm each other's data", "use two clusters, or API V2"
+            )
 
     @property
     def identity(self) -> str:
@@ -167,7 +169,9 @@ class TikvDatabase(Database):
 
     async def check_drop(self, notify: Notify) -> None:
         self.check_writes(notify)
-        await check_free_space(self._guard(notify), replace(self.tikv, type="raw"))  # deletions count as raw writes
+        await check_free_space(
+            self._safety_checks(notify), replace(self.tikv, type="raw")
+        )  # deletions count as raw writes
 
     def drop_prompt(self, *, all_keys: bool) -> str:
         table, cluster = printable(self.config.text("table")), f"the cluster at {self.cluster_info['pd']}"

@@ -17,12 +17,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ycsbpy.databases.tikv.data_kind import is_mvcc_key
-from ycsbpy.databases.tikv.errors import key_failure
+from ycsbpy.databases.tikv.errors import classify_key_error
 from ycsbpy.databases.tikv.keyspace import KeyCodec, is_tidb_key
 from ycsbpy.databases.tikv.pd_client import PdClient, credentials
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
 from ycsbpy.databases.tikv.python_driver import new_calls
-from ycsbpy.databases.tikv.region_client import CallFailed, KeysSplitError, StoreRpc
+from ycsbpy.databases.tikv.region_client import CallFailed, KeysSpanRegionsError, StoreRpc
 from ycsbpy.databases.tikv.txn.client import TxnClient
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 from ycsbpy.proto.memcomparable import memcomparable
@@ -44,7 +44,7 @@ PAGE_KEYS = 10_000
 CONCURRENT_REGIONS = 16
 _KEYS_PER_REQUEST = 256
 _LOCK_POLL_INTERVAL_S = 0.1
-_NOTIFY_THRESHOLD_MS = 2000
+_LOCK_WAIT_NOTICE_MS = 2000
 _UNENCODED_PREFIX_BYTES = 8
 """The number of leading bytes that memcomparable encoding leaves unchanged."""
 
@@ -98,16 +98,18 @@ class KeyDeleter(ABC):
         """Delete the keys that ``choose`` selects from each page of a range. Long waits are reported to ``notify``."""
         start, end = self._codec.key(start), self._codec.key(end)
         stats = DeletionStats(self._codec.to_pd(start), self._codec.to_pd(end))
-        parts = deque([part async for part in self._regions.split_range(start, end)])
-        await self._resolve_locks(parts.copy(), notify)
-        delete_part = partial(self._delete_part, choose, stats)
+        key_ranges = deque([part async for part in self._regions.split_range(start, end)])
+        await self._resolve_locks(key_ranges.copy(), notify)
+        delete_part = partial(self._delete_selected_in_range, choose, stats)
         # Delete the first selected keys first: after a failure, the table counts as intact if they still exist.
-        while parts and not stats.keys:
-            await delete_part(*parts.popleft())
-        await _run_concurrently(delete_part, parts)
+        while key_ranges and not stats.keys:
+            await delete_part(*key_ranges.popleft())
+        await _run_concurrently(delete_part, key_ranges)
         return stats
 
-    async def _delete_part(self, choose: _SelectKeys, stats: DeletionStats, start: bytes, end: bytes) -> None:
+    async def _delete_selected_in_range(
+        self, choose: _SelectKeys, stats: DeletionStats, start: bytes, end: bytes
+    ) -> None:
         deleted_to = start
         async for first, page_end, keys, region in self._pages(start, end):
             chosen = await choose(keys)
@@ -139,7 +141,7 @@ class KeyDeleter(ABC):
     async def _scan(self, start: bytes, end: bytes) -> tuple[list[bytes], RegionRoute]:
         """Read one page of keys from a single Region. Return the keys and the Region."""
 
-    async def _resolve_locks(self, parts: _Ranges, notify: Callable[[str], None]) -> None:  # noqa: B027
+    async def _resolve_locks(self, key_ranges: _Ranges, notify: Callable[[str], None]) -> None:  # noqa: B027
         """Remove the locks that transactions have left in these key ranges."""
 
     @abstractmethod
@@ -149,14 +151,14 @@ class KeyDeleter(ABC):
     async def _delete_keys(self, keys: Sequence[bytes]) -> None: ...
 
     @abstractmethod
-    def _range_call(self, start: bytes, end: bytes) -> StoreRpc[Any]: ...
+    def _delete_range_rpc(self, start: bytes, end: bytes) -> StoreRpc[Any]: ...
 
     async def _delete_range(self, start: bytes, end: bytes) -> None:
-        call = self._range_call(start, end)
+        call = self._delete_range_rpc(start, end)
         call.last_key = end[:-1] + (bytes([end[-1] - 1]) + b"\xff" * 64 if end[-1] else b"")  # just before the end
         try:
             await self._regions.run(call, start, self._deadline())
-        except KeysSplitError as split:  # a store deletes only within one Region
+        except KeysSpanRegionsError as split:  # a store deletes only within one Region
             await self._delete_range(start, split.end)
             await self._delete_range(split.end, end)
 
@@ -190,7 +192,7 @@ class _RawKeyDeleter(KeyDeleter):
     async def _delete_keys(self, keys: Sequence[bytes]) -> None:
         await self._calls.delete_many(keys, self._deadline())
 
-    def _range_call(self, start: bytes, end: bytes) -> StoreRpc[Any]:
+    def _delete_range_rpc(self, start: bytes, end: bytes) -> StoreRpc[Any]:
         def request() -> kvrpcpb.RawDeleteRangeRequest:
             return kvrpcpb.RawDeleteRangeRequest(start_key=start, end_key=end, cf=self._family)
 
@@ -236,7 +238,7 @@ class _TxnKeyDeleter(KeyDeleter):
         response, _ = await self._scan_locks(start, end, await self._client.timestamps.next(self._deadline()))
         return not response.HasField("error") and not response.locks
 
-    async def _resolve_locks(self, parts: _Ranges, notify: Callable[[str], None]) -> None:
+    async def _resolve_locks(self, key_ranges: _Ranges, notify: Callable[[str], None]) -> None:
         """Resolve the locks in these key ranges, including locks on keys without a value.
 
         This must precede any deletion, because resolving reads the primary keys and may write a rollback there. Locks
@@ -251,9 +253,9 @@ class _TxnKeyDeleter(KeyDeleter):
                 response, region = await self._scan_locks(start, end, now)
                 for lock in response.locks:
                     while (
-                        pause_ms := await self._resolve(lock, now)
+                        pause_ms := await self._resolve_lock(lock, now)
                     ) and loop.time() + _LOCK_POLL_INTERVAL_S <= deadline:
-                        if pause_ms > _NOTIFY_THRESHOLD_MS and not has_notified:
+                        if pause_ms > _LOCK_WAIT_NOTICE_MS and not has_notified:
                             has_notified = True
                             notify(f"waiting for a transaction's lock, which expires in {pause_ms / 1000:.0f} s …")
                         await asyncio.sleep(_LOCK_POLL_INTERVAL_S)
@@ -261,7 +263,7 @@ class _TxnKeyDeleter(KeyDeleter):
                     response.locks[-1].key + b"\0" if len(response.locks) >= _KEYS_PER_REQUEST else region.end or end
                 )
 
-        await _run_concurrently(resolve_part, parts)
+        await _run_concurrently(resolve_part, key_ranges)
 
     async def _scan_locks(self, start: bytes, end: bytes, now: int) -> tuple[kvrpcpb.ScanLockResponse, RegionRoute]:
         def request() -> kvrpcpb.ScanLockRequest:
@@ -273,11 +275,11 @@ class _TxnKeyDeleter(KeyDeleter):
     async def _wait_for_lock(self, error: kvrpcpb.KeyError, now: int, deadline: float) -> None:
         """Resolve the lock in a key error, or sleep briefly if its transaction is still running."""
         if not error.HasField("locked") or asyncio.get_running_loop().time() + _LOCK_POLL_INTERVAL_S > deadline:
-            raise CallFailed([key_failure(error)])
-        if await self._resolve(error.locked, now):
+            raise CallFailed([classify_key_error(error)])
+        if await self._resolve_lock(error.locked, now):
             await asyncio.sleep(_LOCK_POLL_INTERVAL_S)
 
-    async def _resolve(self, lock: kvrpcpb.LockInfo, now: int) -> int:
+    async def _resolve_lock(self, lock: kvrpcpb.LockInfo, now: int) -> int:
         """Resolve a lock and return 0. If its transaction is still running, return the milliseconds until it
         expires."""
         return (await self._client.locks.resolve(lock, now, self._deadline(), is_write=True)).pause_ms
@@ -288,7 +290,7 @@ class _TxnKeyDeleter(KeyDeleter):
             transaction.delete(key)
         await transaction.commit()
 
-    def _range_call(self, start: bytes, end: bytes) -> StoreRpc[Any]:
+    def _delete_range_rpc(self, start: bytes, end: bytes) -> StoreRpc[Any]:
         return StoreRpc(
             "KvDeleteRange",
             kvrpcpb.DeleteRangeResponse,
@@ -296,7 +298,7 @@ class _TxnKeyDeleter(KeyDeleter):
         )
 
 
-async def _run_concurrently(work: Callable[[bytes, bytes], Awaitable[None]], parts: _Ranges) -> None:
+async def _run_concurrently(work: Callable[[bytes, bytes], Awaitable[None]], key_ranges: _Ranges) -> None:
     """Run ``work`` on the queued key ranges, several at a time.
 
     After an error, no new range is started. Running ones are awaited, because a cancelled transaction would leave
@@ -305,10 +307,10 @@ async def _run_concurrently(work: Callable[[bytes, bytes], Awaitable[None]], par
 
     async def consume() -> None:
         try:
-            while parts:
-                await work(*parts.popleft())
+            while key_ranges:
+                await work(*key_ranges.popleft())
         finally:
-            parts.clear()
+            key_ranges.clear()
 
     for error in await asyncio.gather(*(consume() for _ in range(CONCURRENT_REGIONS)), return_exceptions=True):
         if error is not None:
@@ -318,7 +320,7 @@ async def _run_concurrently(work: Callable[[bytes, bytes], Awaitable[None]], par
 def _locked_key(pair: kvrpcpb.KvPair) -> bytes:
     if key := pair.error.locked.key:
         return key
-    raise CallFailed([key_failure(pair.error)])
+    raise CallFailed([classify_key_error(pair.error)])
 
 
 @asynccontextmanager
@@ -335,7 +337,7 @@ async def open_key_deleter(settings: TikvSettings) -> AsyncIterator[KeyDeleter]:
         if settings.type == "txn":
             codec = KeyCodec(codec.api_version, codec.keyspace_id, is_txn=True)
             client = TxnClient(PdDirectory(settings, codec, pd), codec, credentials(settings), pd)
-            client.regions.may_use_reserve = True  # deleting is how a full store gets space
+            client.regions.may_use_disk_reserve = True  # deleting is how a full store gets space
             stack.push_async_callback(client.close)
             keys = _TxnKeyDeleter(client, keys, settings)
         yield keys

@@ -42,7 +42,7 @@ _DISK_MEASURE_INTERVAL_S = 60
 """The interval at which some TiKV versions measure disk usage. In between, they report the old value."""
 _WRITE_AMPLIFICATION = 2
 """The number of times that a store writes each record: to the Raft log, and to the data files."""
-_STORES_PER_POLL = 20
+_STORES_PER_POLL_INTERVAL = 20
 _DEFAULT_REPLICAS = 3
 _DISK_FULL_ADVICE = "add space, or restart the stores with a smaller storage.reserve-space"
 
@@ -68,16 +68,16 @@ class DiskWatch(NullObserver):
         self._is_forced = is_forced
         self._min_free_by_store: dict[int, float] = {}
         self._last_available: dict[int, int] = {}
-        self._changed_s: dict[int, float] = {}
+        self._free_space_changed_at_s: dict[int, float] = {}
         self._now_s = 0.0
         self._bytes_per_second = 0.0
-        self.has_rate = asyncio.Event()
+        self.write_rate_known = asyncio.Event()
 
     def progress(self, progress: Progress) -> None:
         if progress.planned and progress.elapsed_ns:
             self._now_s = progress.elapsed_ns / 1e9
             self._bytes_per_second = self.size * progress.ended / progress.planned / self._now_s
-            self.has_rate.set()
+            self.write_rate_known.set()
 
     def low_space_message(self, disks: Sequence[Disk]) -> str:
         """Return a message if a store could run too low on disk space before its next report, else an empty string."""
@@ -85,8 +85,8 @@ class DiskWatch(NullObserver):
             fall = self._last_available.get(disk.store, 0) - disk.available  # also by other programs
             self._last_available[disk.store] = disk.available
             if fall:
-                self._changed_s[disk.store] = self._now_s
-            age_s = min(self._now_s - self._changed_s.get(disk.store, 0.0), _DISK_MEASURE_INTERVAL_S)
+                self._free_space_changed_at_s[disk.store] = self._now_s
+            age_s = min(self._now_s - self._free_space_changed_at_s.get(disk.store, 0.0), _DISK_MEASURE_INTERVAL_S)
             copies = _WRITE_AMPLIFICATION * disk.sharers
             ahead = max(self._bytes_per_second * (age_s + _LOOKAHEAD_S) * copies, 2 * fall)
             ahead = min(ahead, self.size * copies or ahead)
@@ -142,7 +142,7 @@ async def check_free_space(guard: ClusterGuard, tikv: TikvSettings) -> None:
     if len(low) > len(disks) / 2:
         full = _describe_full_stores(low, await asyncio.to_thread(fetch_reserves, low, tikv.tls_files), tikv)
         if len(full) > len(disks) / 2:
-            guard.refuse(full[0], _DISK_FULL_ADVICE)
+            guard.reject_unless_forced(full[0], _DISK_FULL_ADVICE)
 
 
 @asynccontextmanager
@@ -159,11 +159,11 @@ async def watch_disks(running: RunningJob, guard: ClusterGuard, tikv: TikvSettin
         reserves = {} if guard.cluster.is_embedded else await asyncio.to_thread(fetch_reserves, disks, tikv.tls_files)
         watch = DiskWatch(size, reserves, is_txn=tikv.type == "txn", is_forced=guard.is_forced)
         if full := _describe_full_stores(disks, reserves, tikv):
-            guard.refuse(full[0], _DISK_FULL_ADVICE)
+            guard.reject_unless_forced(full[0], _DISK_FULL_ADVICE)
         elif danger := await asyncio.to_thread(_too_large_message, watch, disks, tikv) or watch.low_space_message(
             disks
         ):
-            guard.refuse(danger, "load fewer records, or add space")
+            guard.reject_unless_forced(danger, "load fewer records, or add space")
         running.observer = ObserverGroup(running.observer, watch)
         watching = asyncio.create_task(_poll_disks(running, directory, watch))
         try:
@@ -204,14 +204,14 @@ def _too_large_message(watch: DiskWatch, disks: Sequence[Disk], tikv: TikvSettin
 
 async def _poll_disks(running: RunningJob, directory: PdDirectory, watch: DiskWatch) -> None:
     with suppress(TimeoutError):  # a small disk is full within seconds, so poll as soon as the rate is known
-        await asyncio.wait_for(watch.has_rate.wait(), 5 * POLL_S)
+        await asyncio.wait_for(watch.write_rate_known.wait(), 5 * POLL_S)
     disks: list[Disk] = []
     while True:
         with suppress(ClusterError):  # the load itself reports what is wrong with PD
             disks = await asyncio.to_thread(directory.disks)
         if danger := watch.low_space_message(disks):
             break
-        await asyncio.sleep(POLL_S * max(1, len(disks) / _STORES_PER_POLL))
+        await asyncio.sleep(POLL_S * max(1, len(disks) / _STORES_PER_POLL_INTERVAL))
     if not running.stop.reason and not running.has_measured:
         running.report_problem(make_problem(ProblemKind.DISK_ALMOST_FULL, danger, ClusterError.exit_code))
         running.stop.request(LOW_DISK)

@@ -58,10 +58,10 @@ longer."""
 RETRY_SECONDS = 5.0
 """How long ``open`` retries after a transient failure."""
 
-_PAUSE_SECONDS = 0.1
-_MISSING = Result(Outcome.NOT_FOUND)
+_CONNECT_RETRY_PAUSE_S = 0.1
+_NOT_FOUND_RESULT = Result(Outcome.NOT_FOUND)
 _OK = Outcome.OK
-_DONE = Result(_OK)
+_OK_RESULT = Result(_OK)
 _READ, _UPDATE, _INSERT = OpKind.READ, OpKind.UPDATE, OpKind.INSERT  # enum lookups are slow
 _OPERATION_ERRORS = (AccessError, DriverError, TypeError)
 """The exceptions that become a failed ``Result``.
@@ -94,7 +94,7 @@ _OPEN_ERROR_MESSAGES = {
 OperationBody = Callable[[KeyValueCalls], Awaitable[list[Result]]]
 
 
-def _expiring_insert(driver: TikvDriver) -> Callable[..., Awaitable[Result]] | None:
+def _insert_method_with_ttl(driver: TikvDriver) -> Callable[..., Awaitable[Result]] | None:
     return None if "tikv.ttl" in driver.refusals(replace(driver.settings, ttl=1)) else driver.insert
 
 
@@ -105,7 +105,7 @@ class TikvDriver(Driver):
         needs_tikv=True,
         address=lambda driver: ",".join(driver.settings.pd),
         set_wait_notifier=lambda driver, say: driver.reports_waits_to(say),
-        expiring_insert=_expiring_insert,
+        expiring_insert=_insert_method_with_ttl,
     )
     reads_from_followers: ClassVar[bool] = False
     package: ClassVar[str]
@@ -118,7 +118,9 @@ class TikvDriver(Driver):
         self.field_names = fields
         self._table = table
         self._codec = RowCodec(fields, any_names=True)
-        self._decode_read = ReadResultDecoder(fields, found=_DONE, missing=_MISSING, bad_row=_bad_row).to_result
+        self._decode_read = ReadResultDecoder(
+            fields, found=_OK_RESULT, missing=_NOT_FOUND_RESULT, bad_row=_bad_row_result
+        ).to_result
         self._is_txn = settings.type == "txn"
         self._access = lru_cache(maxsize=256)(lambda table, kind: self.access(table).for_operation_kind(kind))
         self._clock = SystemClock() if clock is None else clock
@@ -195,7 +197,7 @@ class TikvDriver(Driver):
                     late = not awaits_election and self._clock.now_ns() - started > RETRY_SECONDS * NS_PER_SECOND
                     if late or failure.name in _PERMANENT_FAILURES:
                         raise self._cluster_error(failure)
-                    await asyncio.sleep(_PAUSE_SECONDS)
+                    await asyncio.sleep(_CONNECT_RETRY_PAUSE_S)
         except TimeoutError:
             await self._disconnect()
             raise self._cluster_error(failure or Failure("timeout", ApplyGuarantee.NOTHING)) from None
@@ -279,7 +281,7 @@ class TikvDriver(Driver):
         except _OPERATION_ERRORS as error:
             return _result_of_error(error)
         except ValueError as error:
-            return _bad_row(error)
+            return _bad_row_result(error)
         return Result(_OK, rows=rows, keys=[key for key, _ in pairs])
 
     async def insert(self, table: str, key: bytes, values: Mapping[str, bytes], ttl: int | None = None) -> Result:
@@ -291,12 +293,12 @@ class TikvDriver(Driver):
             await self._access(table, _INSERT).put(key, value, ttl=ttl)
         except _OPERATION_ERRORS as error:
             return _result_of_error(error)
-        return _DONE
+        return _OK_RESULT
 
     async def update(self, table: str, key: bytes, values: Mapping[str, bytes]) -> Result:
         async def update(calls: KeyValueCalls) -> Result:
             old = await calls.get(key, to_write=True)
-            return _MISSING if old is None else await self._merge(calls, key, old, values)
+            return _NOT_FOUND_RESULT if old is None else await self._merge_and_put(calls, key, old, values)
 
         return await self._run_single(table, _UPDATE, update)
 
@@ -314,7 +316,7 @@ class TikvDriver(Driver):
             read = self._decode_read(old, fields)
             if old is None or read.outcome is not _OK:
                 return read
-            return (await self._merge(calls, key, old, values))._replace(row=read.row)
+            return (await self._merge_and_put(calls, key, old, values))._replace(row=read.row)
 
         return await self._run_single(table, OpKind.READ_MODIFY_WRITE, modify)
 
@@ -324,14 +326,14 @@ class TikvDriver(Driver):
         async def work(calls: KeyValueCalls) -> Result:
             stored = await calls.get_many(keys, to_write=True)
             if any(key not in stored for key in keys):
-                return _MISSING
+                return _NOT_FOUND_RESULT
             try:
                 rows = change([self._codec.decode(stored[key], None) for key in keys])
                 new = {key: self._codec.merge(stored[key], row) for key, row in zip(keys, rows, strict=True)}
             except ValueError as error:
-                return _bad_row(error)
+                return _bad_row_result(error)
             await calls.put_many(new)
-            return _DONE
+            return _OK_RESULT
 
         return await self._run_single(table, OpKind.READ_MODIFY_WRITE, work)
 
@@ -345,7 +347,7 @@ class TikvDriver(Driver):
     async def batch_insert(self, table: str, rows: Sequence[Operation]) -> list[Result]:
         async def insert(calls: KeyValueCalls) -> Result:
             await calls.put_many({row.key: self._codec.encode(row.values or {}) for row in rows})
-            return _DONE
+            return _OK_RESULT
 
         return [await self._run_single(table, OpKind.BATCH_INSERT, insert)] * len(rows)
 
@@ -375,13 +377,13 @@ class TikvDriver(Driver):
 
         return await self._run_operation(table, OpKind.BATCH_READ_MODIFY_WRITE, modify, len(rows))
 
-    async def _merge(self, calls: KeyValueCalls, key: bytes, old: bytes, values: Mapping[str, bytes]) -> Result:
+    async def _merge_and_put(self, calls: KeyValueCalls, key: bytes, old: bytes, values: Mapping[str, bytes]) -> Result:
         try:
             new = self._codec.merge(old, values)
         except ValueError as error:
-            return _bad_row(error)
+            return _bad_row_result(error)
         await calls.put(key, new)
-        return _DONE
+        return _OK_RESULT
 
     async def _update_all(
         self, calls: KeyValueCalls, rows: Sequence[Operation], stored: dict[bytes, bytes]
@@ -390,13 +392,13 @@ class TikvDriver(Driver):
         results: list[Result] = []
         for row in rows:
             if row.key not in stored:
-                results.append(_MISSING)
+                results.append(_NOT_FOUND_RESULT)
                 continue
             try:
                 changed[row.key] = stored[row.key] = self._codec.merge(stored[row.key], row.values or {})
-                results.append(_DONE)
+                results.append(_OK_RESULT)
             except ValueError as error:
-                results.append(_bad_row(error))
+                results.append(_bad_row_result(error))
         if changed:
             try:
                 await calls.put_many(changed)
@@ -433,7 +435,7 @@ class TikvDriver(Driver):
         deadline, retries = time.monotonic() + settings.timeout_seconds, settings.txn_retries
         while True:
             transaction = access.begin(pessimistic=settings.pessimistic)
-            results = [_DONE] * count
+            results = [_OK_RESULT] * count
             try:
                 results = await work(transaction)
                 await transaction.commit()
@@ -447,7 +449,7 @@ class TikvDriver(Driver):
                 await transaction.rollback()
 
 
-def _bad_row(error: ValueError) -> Result:
+def _bad_row_result(error: ValueError) -> Result:
     return Result(Outcome.FAILED, error="bad_row", detail=str(error))
 
 
@@ -463,7 +465,7 @@ def _put(key: bytes, value: bytes, ttl: int | None, calls: KeyValueCalls) -> Awa
 
 async def _result_of_write(call: Awaitable[None]) -> Result:
     await call
-    return _DONE
+    return _OK_RESULT
 
 
 def _results_of_failed_write(results: Sequence[Result], error: AccessError) -> list[Result]:

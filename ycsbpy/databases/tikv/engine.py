@@ -32,7 +32,7 @@ class TikvEngine(NativeEngine):
         self._lookups = PdLookupThread(engine, driver.directory(), needs_timestamps=is_txn)
 
     def connect(self, seconds: float) -> None:
-        self._lookups.load(self._start, self._end)
+        self._lookups.preload_regions(self._start, self._end)
         self.engine.connect(time.monotonic_ns() + round(seconds * NS_PER_SECOND))
 
     def start(self) -> None:

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
 __all__ = [
-    "CONNECT_FAILED",
+    "CONNECT_FAILED_PATTERN",
     "GRPC_STATUSES",
     "LOCK_LOST",
     "LOST_ATTEMPT",
@@ -38,12 +38,12 @@ __all__ = [
     "WRITE_CONFLICT",
     "ApplyGuarantee",
     "Failure",
-    "failure_by_status",
-    "key_failure",
-    "region_failure",
+    "classify_grpc_status",
+    "classify_key_error",
+    "classify_region_error",
+    "classify_store_error",
     "result_from_failures",
     "snake_case",
-    "store_failure",
 ]
 
 
@@ -116,7 +116,7 @@ def _compile_patterns(*known: tuple[str, str]) -> Sequence[tuple[re.Pattern[str]
     return tuple((re.compile(pattern, re.IGNORECASE | re.ASCII), name) for pattern, name in known)
 
 
-_REGION_MESSAGES = _compile_patterns(
+_NOT_PROPOSED_PATTERNS = _compile_patterns(
     (r"raft: proposal dropped", "proposal_dropped"),  # usually because leadership is being transferred
     (r"discard due to", "request_discarded"),  # the Region's queue was closed
     (r"deadline is exceeded", "deadline_exceeded"),  # newer versions return `server_is_busy`
@@ -132,7 +132,7 @@ TiKV sends it for requests that were still queued when the peer was removed, usu
 "region N not found".
 """
 
-_STORE_ERRORS = _compile_patterns(
+_INVALID_REQUEST_PATTERNS = _compile_patterns(
     (r"max key size exceeded|KeyTooLarge", "key_too_large"),
     (r"invalid cf name|InvalidCf", "invalid_cf"),
     (r"cf is deprecated", "invalid_cf"),
@@ -150,20 +150,20 @@ GRPC_STATUSES: Mapping[str, ApplyGuarantee] = {
     "permission_denied": ApplyGuarantee.NOT_APPLIED,
 }
 
-CONNECT_FAILED = re.compile(
+CONNECT_FAILED_PATTERN = re.compile(
     r"failed to connect|error trying to connect|tcp connect error|dns (error|resolution failed)",
     re.IGNORECASE,
 )
 """Matches the errors of grpcio and the Rust client for a request that was not sent for lack of a connection."""
 
-_TIMED_OUT = re.compile(r"timeout expired|deadline exceeded", re.IGNORECASE)
-_TOO_LARGE = re.compile(r"message length too large|larger than max", re.IGNORECASE)
+_TIMEOUT_PATTERN = re.compile(r"timeout expired|deadline exceeded", re.IGNORECASE)
+_MESSAGE_TOO_LARGE_PATTERN = re.compile(r"message length too large|larger than max", re.IGNORECASE)
 
 
-def region_failure(kind: str, detail: str = "") -> Failure:
+def classify_region_error(kind: str, detail: str = "") -> Failure:
     """Classify a Region error. ``kind`` is its field in ``errorpb.Error``, or empty if there is only a message."""
     if not kind:
-        for pattern, name in _REGION_MESSAGES:
+        for pattern, name in _NOT_PROPOSED_PATTERNS:
             if pattern.search(detail):
                 return Failure(name, ApplyGuarantee.NOT_APPLIED, detail)
     if kind == "region_not_found" and detail == _NEVER_PROPOSED_MESSAGE:
@@ -171,18 +171,18 @@ def region_failure(kind: str, detail: str = "") -> Failure:
     return Failure(kind or "region_error", REGION_ERRORS.get(kind, ApplyGuarantee.NOTHING), detail)
 
 
-def store_failure(text: str) -> Failure:
+def classify_store_error(text: str) -> Failure:
     """Classify the text in a response's ``error`` field."""
-    for pattern, name in _STORE_ERRORS:
+    for pattern, name in _INVALID_REQUEST_PATTERNS:
         if pattern.search(text):
             return Failure(name, ApplyGuarantee.REQUEST_REFUSED, text)
     return Failure("store_error", ApplyGuarantee.NOTHING, text)
 
 
-def key_failure(error: kvrpcpb.KeyError) -> Failure:
+def classify_key_error(error: kvrpcpb.KeyError) -> Failure:
     """Classify a transaction's ``KeyError``. A request that received one had no effect."""
     text = error.retryable or error.abort
-    rejection = store_failure(error.abort)
+    rejection = classify_store_error(error.abort)
     if rejection.guarantee is ApplyGuarantee.REQUEST_REFUSED:
         return rejection
     if error.HasField("conflict"):
@@ -197,16 +197,16 @@ def key_failure(error: kvrpcpb.KeyError) -> Failure:
     return Failure(kind, ApplyGuarantee.NOT_APPLIED, " ".join(str(error).split()))
 
 
-def failure_by_status(status: str, message: str) -> Failure:
+def classify_grpc_status(status: str, message: str) -> Failure:
     """Classify a gRPC status. ``status`` is the code's name in any spelling (``Unavailable``, ``UNAVAILABLE``)."""
     code = snake_case(status)
-    if code == "unavailable" and CONNECT_FAILED.search(message):
+    if code == "unavailable" and CONNECT_FAILED_PATTERN.search(message):
         return Failure("store_unreachable", ApplyGuarantee.NOT_APPLIED, message)
-    if code == "deadline_exceeded" or (code == "cancelled" and _TIMED_OUT.search(message)):
+    if code == "deadline_exceeded" or (code == "cancelled" and _TIMEOUT_PATTERN.search(message)):
         return Failure("timeout", ApplyGuarantee.NOTHING, message)
     if code == "unavailable":
         return Failure("connection_lost", ApplyGuarantee.NOTHING, message)
-    if _TOO_LARGE.search(message):
+    if _MESSAGE_TOO_LARGE_PATTERN.search(message):
         return Failure("message_too_large", ApplyGuarantee.NOTHING, message)
     return Failure(f"grpc_{code}", GRPC_STATUSES.get(code, ApplyGuarantee.NOTHING), message)
 

@@ -58,7 +58,9 @@ class ClusterGuard:
         config = self.cluster.config
         return config.boolean("force") and config.rank("force") >= Rank.OPTION
 
-    def refuse(self, danger: str, advice: str, kind: type[UsageError | ClusterError] = UsageError) -> None:
+    def reject_unless_forced(
+        self, danger: str, advice: str, kind: type[UsageError | ClusterError] = UsageError
+    ) -> None:
         """Raise an error for a failed check, or only warn if the user gave ``--force``."""
         if not self.is_forced:
             raise kind(f"{danger}; {advice} (--force overrides this check)")
@@ -71,12 +73,14 @@ class ClusterGuard:
         """
         tikv = self.cluster.tikv
         if (name := table.partition(":")[0]) in TIDB_RESERVED_TABLES:
-            self.refuse(f'TiDB keeps its schema in the keys that begin with "{name}:"', "choose another table")
+            self.reject_unless_forced(
+                f'TiDB keeps its schema in the keys that begin with "{name}:"', "choose another table"
+            )
         if tikv.cf != "default" and not (self.cluster.is_embedded and self.is_users_playground()):
             danger = f"tikv.cf={tikv.cf}: raw writes to this column family crash TiKV's stores"
-            self.refuse(danger, "write tikv.cf=default")
+            self.reject_unless_forced(danger, "write tikv.cf=default")
 
-    async def check_raw_keys(self, table: str, *, splits: bool = False) -> None:
+    async def check_raw_access_is_safe(self, table: str, *, splits: bool = False) -> None:
         """Reject raw access to a cluster that has transactional data.
 
         With API V1, both kinds of data share Regions. TiKV splits a large or hot Region at a raw key, after which
@@ -96,7 +100,7 @@ class ClusterGuard:
         timer = asyncio.get_running_loop().call_later(_NOTIFY_AFTER_S, self.notify, waiting)
         try:
             signs = await detect_txn_data(
-                tikv, near, seconds, by_safe_point=trusts_safe_point, directory=self.directory()
+                tikv, near, seconds, check_gc_safe_point=trusts_safe_point, directory=self.directory()
             )
         finally:
             timer.cancel()
@@ -108,10 +112,10 @@ class ClusterGuard:
                     make_problem(ProblemKind.MIXED_DATA, f"{danger}; this is allowed only on your own playground")
                 )
             else:
-                self.refuse(danger, "write -p tikv.type=txn, or use a cluster with API V2")
+                self.reject_unless_forced(danger, "write -p tikv.type=txn, or use a cluster with API V2")
         elif signs.unknown and not may_mix:
             danger = f"cannot tell whether this cluster has transactional data, which raw calls harm: {signs.unknown}"
-            self.refuse(danger, "try again when it is healthy", ClusterError)
+            self.reject_unless_forced(danger, "try again when it is healthy", ClusterError)
 
     async def check_ttl(self, table: str, *, by_workload: bool) -> None:
         """Raise ``UsageError`` if ``tikv.ttl`` or the workload sets a TTL, but the cluster does not support TTLs."""

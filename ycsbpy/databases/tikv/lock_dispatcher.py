@@ -53,7 +53,7 @@ class LockRequestDispatcher:
 
     def _dispatch(
         self,
-        ticket: LockRequestId,
+        request_id: LockRequestId,
         start_ts: int,
         lock: bytes,
         is_write: bool,
@@ -62,27 +62,27 @@ class LockRequestDispatcher:
         deadline_ns: int,
     ) -> None:
         seconds = (deadline_ns - time.monotonic_ns()) / NS_PER_SECOND
-        with self._reporting_failures(ticket):
+        with self._reporting_failures(request_id):
             if not lock:
                 settled = self._resolver.resolve_commit(start_ts, primary, keys, seconds=self._seconds)
-                settled.add_done_callback(partial(self._report_commit_ts, ticket))
+                settled.add_done_callback(partial(self._report_commit_ts, request_id))
             elif seconds > 0:  # otherwise the operation has ended
                 resolved = self._resolver.resolve(lock, start_ts, is_write=is_write, seconds=seconds)
-                resolved.add_done_callback(partial(self._report_lock_state, ticket))
+                resolved.add_done_callback(partial(self._report_lock_state, request_id))
 
-    def _report_lock_state(self, ticket: LockRequestId, found: Future[LockResolution]) -> None:
-        with self._reporting_failures(ticket):
-            resolution = found.result()
-            self._engine.complete_lock_query(ticket, resolution.state, pause_ns=resolution.pause_ms * 1_000_000)
+    def _report_lock_state(self, request_id: LockRequestId, future: Future[LockResolution]) -> None:
+        with self._reporting_failures(request_id):
+            resolution = future.result()
+            self._engine.complete_lock_query(request_id, resolution.state, pause_ns=resolution.pause_ms * 1_000_000)
 
-    def _report_commit_ts(self, ticket: LockRequestId, found: Future[int]) -> None:
-        with self._reporting_failures(ticket):
-            self._engine.complete_lock_query(ticket, 0, commit_ts=found.result())
+    def _report_commit_ts(self, request_id: LockRequestId, future: Future[int]) -> None:
+        with self._reporting_failures(request_id):
+            self._engine.complete_lock_query(request_id, 0, commit_ts=future.result())
 
     @contextmanager
-    def _reporting_failures(self, ticket: LockRequestId) -> Iterator[None]:
+    def _reporting_failures(self, request_id: LockRequestId) -> Iterator[None]:
         """Report any exception in the block to the engine, so that the operation does not wait for its timeout."""
         try:
             yield
         except Exception as error:  # noqa: BLE001
-            self._engine.complete_lock_query(ticket, None, problem=str(error) or repr(error))
+            self._engine.complete_lock_query(request_id, None, problem=str(error) or repr(error))

@@ -31,7 +31,7 @@ class PdLookupThread:
         self._directory = directory
         self._thread = threading.Thread(target=self._serve_lookups, name="ycsbpy-lookups", daemon=True)
 
-    def load(self, start: bytes, end: bytes) -> None:
+    def preload_regions(self, start: bytes, end: bytes) -> None:
         """Preload the Regions of a key range and their leaders' addresses. If PD fails, the engine retries later."""
         self._update_routes([(start, end)], [], needs_pd_leader=self._needs_timestamps)
 

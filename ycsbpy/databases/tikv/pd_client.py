@@ -92,7 +92,7 @@ class PdCallGroup:
         for call in running:
             call.cancel()
 
-    def result(self, begin: Callable[[], Any]) -> Any:
+    def call_and_wait(self, begin: Callable[[], Any]) -> Any:
         """Start a call with ``begin``, which returns a ``grpc.Future``, and wait for the result."""
         with self._lock:
             if self._is_cancelled:
@@ -205,7 +205,7 @@ class PdClient:
         seconds: float | None = None,
     ) -> ResponseT:
         stub: Any = self._channel(address).unary_unary(path)
-        data = calls.result(lambda: stub.future(request.SerializeToString(), timeout=seconds or _CALL_TIMEOUT_S))
+        data = calls.call_and_wait(lambda: stub.future(request.SerializeToString(), timeout=seconds or _CALL_TIMEOUT_S))
         try:
             parsed: Any = response_class.FromString(data)
         except DecodeError as error:

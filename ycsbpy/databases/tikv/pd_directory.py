@@ -35,7 +35,7 @@ _STORE_TTL_S = 1.0
 lookups of Regions."""
 _PROBE_TIMEOUT_S = 1.0
 _CONCURRENT_CALLS = 32
-_PAGE_REGIONS = 1024
+_REGIONS_PER_PAGE = 1024
 """The maximum number of Regions in one response from PD."""
 _MAX_SEPARATE_SCANS = 16
 """The maximum number of ranges to query one by one if PD lacks ``BatchScanRegions``. With more, a single query spans
@@ -137,7 +137,7 @@ class PdDirectory:
     def regions(self, start: bytes, end: bytes) -> list[RegionRoute]:
         """Return the first page of Regions in a key range, skipping those whose leader is unknown."""
         to_pd = self._codec.to_pd
-        request = pdpb.ScanRegionsRequest(start_key=to_pd(start), end_key=to_pd(end), limit=_PAGE_REGIONS)
+        request = pdpb.ScanRegionsRequest(start_key=to_pd(start), end_key=to_pd(end), limit=_REGIONS_PER_PAGE)
         page = self._call("ScanRegions", request, pdpb.ScanRegionsResponse).regions
         addresses = {store.id: store.address for store in self.stores()}
         routes = (self._route_to(each.region, each.leader, addresses.get) for each in page if each.leader.id)
@@ -163,17 +163,17 @@ class PdDirectory:
     def _scan_batches(
         self, bounds: Sequence[tuple[bytes, bytes]], learn: Callable[[bytes, int], tuple[int, bytes]]
     ) -> None:
-        for at in range(0, len(bounds), _PAGE_REGIONS):
+        for at in range(0, len(bounds), _REGIONS_PER_PAGE):
             request = pdpb.BatchScanRegionsRequest()
             request.ranges.extend(
-                pdpb.KeyRange(start_key=start, end_key=end) for start, end in bounds[at : at + _PAGE_REGIONS]
+                pdpb.KeyRange(start_key=start, end_key=end) for start, end in bounds[at : at + _REGIONS_PER_PAGE]
             )
             learn(self._call("BatchScanRegions", request, UnparsedResponse).data, 2)
 
     def _scan_pages(self, start: bytes, end: bytes, learn: Callable[[bytes, int], tuple[int, bytes]]) -> None:
-        count = _PAGE_REGIONS
-        while count >= _PAGE_REGIONS:
-            request = pdpb.ScanRegionsRequest(start_key=start, end_key=end, limit=_PAGE_REGIONS)
+        count = _REGIONS_PER_PAGE
+        while count >= _REGIONS_PER_PAGE:
+            request = pdpb.ScanRegionsRequest(start_key=start, end_key=end, limit=_REGIONS_PER_PAGE)
             count, start = learn(self._call("ScanRegions", request, UnparsedResponse).data, 4)
             if not start or (end and start >= end):
                 return

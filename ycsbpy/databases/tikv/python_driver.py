@@ -112,7 +112,7 @@ class TikvPythonDriver(TikvDriver):
     def use_reserve(self) -> None:
         """Allow transactions to write to almost full disks, as ``drop`` requires. The driver must be open."""
         if self._txn_client is not None:
-            self._txn_client.regions.may_use_reserve = True
+            self._txn_client.regions.may_use_disk_reserve = True
 
     def lock_resolver(self) -> LockResolver:
         """Create a lock resolver for the native engine. The caller must close it."""

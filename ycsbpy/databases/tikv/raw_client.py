@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ycsbpy.databases.tikv.errors import store_failure
+from ycsbpy.databases.tikv.errors import classify_store_error
 from ycsbpy.databases.tikv.region_client import MAX_SCAN_ROWS, CallFailed, RegionClient, StoreRpc
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
 
@@ -191,5 +191,5 @@ class RawKvClient(RegionClient):
         example from a damaged file."""
         for pair in pairs:
             if pair.HasField("error"):
-                raise CallFailed([store_failure(pair.error.abort or str(pair.error))])
+                raise CallFailed([classify_store_error(pair.error.abort or str(pair.error))])
             yield pair.key.removeprefix(self.codec.prefix), pair.value

@@ -25,9 +25,9 @@ from ycsbpy.databases.tikv.errors import (
     UNREACHABLE_PD,
     ApplyGuarantee,
     Failure,
-    failure_by_status,
-    region_failure,
-    store_failure,
+    classify_grpc_status,
+    classify_region_error,
+    classify_store_error,
 )
 from ycsbpy.databases.tikv.pd_client import CHANNEL_OPTIONS, PdResponseError
 from ycsbpy.errors import ClusterError
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ycsbpy.databases.tikv.keyspace import KeyCodec
     from ycsbpy.databases.tikv.pd_directory import PdDirectory, RegionRoute
 
-__all__ = ["MAX_SCAN_ROWS", "CallFailed", "KeysSplitError", "RegionClient", "StoreRpc", "connect"]
+__all__ = ["MAX_SCAN_ROWS", "CallFailed", "KeysSpanRegionsError", "RegionClient", "StoreRpc", "connect"]
 
 ResponseT = TypeVar("ResponseT", bound=Message)
 
@@ -59,9 +59,9 @@ _MIN_WRITE_WAIT_S = 4.0
 _STALLED_STORE_FAILURE = Failure(
     "store_silent", ApplyGuarantee.NOTHING, "the store did not respond, and another one is now the leader"
 )
-_MAX_GROUP_KEYS = 512
+_MAX_KEYS_PER_REQUEST = 512
 """The maximum number of keys in one request."""
-_MAX_GROUP_BYTES = 2**20
+_MAX_REQUEST_BYTES = 2**20
 """The maximum size of a multi-key request. A write is one Raft log entry, for which TiKV allows 8 MiB, and a
 transaction's entry contains each key several times."""
 
@@ -74,7 +74,7 @@ class CallFailed(Exception):  # noqa: N818  it describes the outcome and need no
         self.failures = failures
 
 
-class KeysSplitError(Exception):
+class KeysSpanRegionsError(Exception):
     """The keys of a call are no longer in one Region. ``end`` is the end of the Region that holds the first key."""
 
     def __init__(self, end: bytes) -> None:
@@ -117,11 +117,11 @@ class StoreRpc(Generic[ResponseT]):
 class _Attempt:
     """A request that was sent to the leader of a key's Region."""
 
-    def __init__(self, rpc: Any, key: bytes, store_id: int, waits_until: float) -> None:
+    def __init__(self, rpc: Any, key: bytes, store_id: int, earliest_abandon_time: float) -> None:
         self.rpc = rpc
         self.key = key
         self.store_id = store_id
-        self.waits_until = waits_until
+        self.earliest_abandon_time = earliest_abandon_time
         self.is_abandoned = False
 
 
@@ -138,11 +138,11 @@ class RegionClient:
         self.codec = codec
         self.response_count = 0
         """The number of calls that got a response."""
-        self.may_use_reserve = False
+        self.may_use_disk_reserve = False
         """Whether transactions may write to a store whose disk is almost full."""
         self._directory = directory
         self._credentials = credentials
-        self._starts: list[bytes] = []
+        self._region_start_keys: list[bytes] = []
         self._regions: dict[bytes, RegionRoute] = {}
         self._lookup: asyncio.Task[RegionRoute | None] | None = None
         self._overdue_attempts: set[_Attempt] = set()
@@ -172,7 +172,7 @@ class RegionClient:
         call: Callable[[Sequence[bytes]], Awaitable[None]],
         *,
         size: Callable[[bytes], int] = len,
-        target_bytes: int = _MAX_GROUP_BYTES,
+        target_bytes: int = _MAX_REQUEST_BYTES,
     ) -> None:
         """Sort keys into groups that each lie in one Region, and run ``call`` on all groups concurrently.
 
@@ -183,7 +183,7 @@ class RegionClient:
         async def call_group(group: Sequence[bytes]) -> None:
             try:
                 await call(group)
-            except KeysSplitError as error:
+            except KeysSpanRegionsError as error:
                 cut = bisect.bisect_left(group, error.end)
                 await run_groups(group[:cut], group[cut:])
 
@@ -200,9 +200,9 @@ class RegionClient:
             more = size(key)
             if (
                 not groups
-                or len(groups[-1]) == _MAX_GROUP_KEYS
+                or len(groups[-1]) == _MAX_KEYS_PER_REQUEST
                 or filled >= target_bytes
-                or filled + more > _MAX_GROUP_BYTES
+                or filled + more > _MAX_REQUEST_BYTES
             ):
                 groups.append([])
                 filled = 0
@@ -246,7 +246,7 @@ class RegionClient:
                     key = region.end
                     continue
                 elif call.last_key >= region.end > b"":
-                    raise KeysSplitError(region.end)
+                    raise KeysSpanRegionsError(region.end)
                 else:
                     outcome = await self._attempt(call, key, region, deadline - loop.time())
             except PdResponseError as error:
@@ -285,29 +285,29 @@ class RegionClient:
                 keyspace_id=self.codec.keyspace_id,
             )
         )
-        if self.may_use_reserve:
+        if self.may_use_disk_reserve:
             message.context.disk_full_opt = kvrpcpb.AllowedOnAlmostFull
         stub: Any = self._channel(region.addresses[store_id]).unary_unary(
             f"/tikvpb.Tikv/{call.method}",
             request_serializer=lambda message: message.SerializeToString(),
             response_deserializer=call.response_class.FromString,
         )
-        waits_until = asyncio.get_running_loop().time() + (_MIN_WRITE_WAIT_S if call.write else 0.0)
+        earliest_abandon_time = asyncio.get_running_loop().time() + (_MIN_WRITE_WAIT_S if call.write else 0.0)
         try:
             response = await self._await_response(
-                _Attempt(stub(message, timeout=max(0.001, seconds)), key, store_id, waits_until)
+                _Attempt(stub(message, timeout=max(0.001, seconds)), key, store_id, earliest_abandon_time)
             )
         except grpc.aio.AioRpcError as error:
             self._evict_region(key)
             self._directory.forget_stores()
-            return failure_by_status(error.code().name, error.details() or "")
+            return classify_grpc_status(error.code().name, error.details() or "")
         if response is None:
             return _STALLED_STORE_FAILURE
         if response.HasField("region_error"):
             return self._handle_region_error(key, region, response.region_error)
         text = getattr(response, "error", "")
         if text and isinstance(text, str):  # transactional responses have a KeyError here, for the caller
-            return store_failure(text)
+            return classify_store_error(text)
         parsed: ResponseT = response
         return parsed
 
@@ -344,7 +344,7 @@ class RegionClient:
                 if region is None:
                     continue
                 queried.add(region.id)
-                if region.leader.store != attempt.store_id and loop.time() >= attempt.waits_until:
+                if region.leader.store != attempt.store_id and loop.time() >= attempt.earliest_abandon_time:
                     attempt.is_abandoned = True
                     attempt.rpc.cancel()
             await asyncio.sleep(_OVERDUE_AFTER_S)
@@ -357,7 +357,7 @@ class RegionClient:
         ):
             self._cache_region(region._replace(leader_id=error.not_leader.leader.id))
         kinds = [field.name for field, _ in error.ListFields() if field.name != "message"]
-        return region_failure(kinds[0] if len(kinds) == 1 else "", error.message)
+        return classify_region_error(kinds[0] if len(kinds) == 1 else "", error.message)
 
     # ---- Regions
 
@@ -399,9 +399,9 @@ class RegionClient:
         return self._lookup
 
     def _cached_region(self, key: bytes) -> RegionRoute | None:
-        index = bisect.bisect_right(self._starts, key) - 1
+        index = bisect.bisect_right(self._region_start_keys, key) - 1
         if index >= 0:
-            known = self._regions[self._starts[index]]
+            known = self._regions[self._region_start_keys[index]]
             if not known.end or key < known.end:
                 return known
         return None
@@ -415,13 +415,13 @@ class RegionClient:
 
     def _cache_region(self, region: RegionRoute) -> None:
         if region.start not in self._regions:
-            bisect.insort(self._starts, region.start)
+            bisect.insort(self._region_start_keys, region.start)
         self._regions[region.start] = region
 
     def _evict_region(self, key: bytes) -> None:
         known = self._cached_region(key)
         if known is not None:
-            del self._starts[bisect.bisect_left(self._starts, known.start)]
+            del self._region_start_keys[bisect.bisect_left(self._region_start_keys, known.start)]
             del self._regions[known.start]
 
     def _channel(self, address: str) -> grpc.aio.Channel:

@@ -52,11 +52,11 @@ from ycsbpy.databases.tikv.errors import (
     WRITE_CONFLICT,
     ApplyGuarantee,
     Failure,
-    failure_by_status,
-    region_failure,
+    classify_grpc_status,
+    classify_region_error,
+    classify_store_error,
     result_from_failures,
     snake_case,
-    store_failure,
 )
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.library_access import RawAccess, TxnAccess
@@ -81,8 +81,8 @@ _MAX_CONCURRENT_CONNECTS = 8
 
 _ROLLBACK_TIMEOUT_S = 1.0
 
-_QUOTED = re.compile(r'"(?:[^"\\]|\\.)*"')
-_REGION_ERROR = re.compile(r"\b(\w+): Some\(")
+_QUOTED_STRING_PATTERN = re.compile(r'"(?:[^"\\]|\\.)*"')
+_REGION_ERROR_KIND_PATTERN = re.compile(r"\b(\w+): Some\(")
 _ERROR_PATTERNS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failure]]] = tuple(
     (re.compile(pattern, re.DOTALL), make)
     for pattern, make in (
@@ -98,11 +98,11 @@ _ERROR_PATTERNS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failu
         ),
         (r"is undetermined$", lambda match: Failure("undetermined_result", ApplyGuarantee.NOTHING, match.string)),
         (r"^Region error: (?P<error>.*)", lambda match: _region_error(match["error"])),
-        (r'KvError \{ message: "(?P<text>.*)" \}', lambda match: store_failure(match["text"])),
-        (r"^Kv error\. (?P<text>.*)", lambda match: store_failure(match["text"])),
+        (r'KvError \{ message: "(?P<text>.*)" \}', lambda match: classify_store_error(match["text"])),
+        (r"^Kv error\. (?P<text>.*)", lambda match: classify_store_error(match["text"])),
         (
             r'^gRPC api error: status: (?P<status>\w+), message: "(?P<text>(?:[^"\\]|\\.)*)"',
-            lambda match: failure_by_status(match["status"], match["text"]),
+            lambda match: classify_grpc_status(match["status"], match["text"]),
         ),
         (r"^gRPC error: ", lambda _: Failure("store_unreachable", ApplyGuarantee.NOT_APPLIED)),  # only when connecting
         (r"PD cluster failed to respond|failed to connect to \[", lambda _: UNREACHABLE_PD),
@@ -115,7 +115,7 @@ _ERROR_PATTERNS: Sequence[tuple[re.Pattern[str], Callable[[re.Match[str]], Failu
 )  # fmt: skip
 """Patterns for classifying tikv-client's error messages. After an unlisted error, a write may have been applied."""
 
-_NOT_COMMITTED = frozenset({WRITE_CONFLICT, LOCK_LOST.name, "locked", "txn_aborted"})
+_NOT_COMMITTED_ERRORS = frozenset({WRITE_CONFLICT, LOCK_LOST.name, "locked", "txn_aborted"})
 """Errors which prove that a transaction was not committed, even if earlier responses were lost."""
 
 
@@ -222,11 +222,11 @@ class TikvClientDriver(TikvDriver):
             self._scanner = new_calls(self.settings, KeyCodec())
         repeated, _ = await asyncio.gather(
             self._scanner.scan(start, end, count, deadline, keys_only=keys_only),
-            self._correct_route(client, start, deadline),
+            self._refresh_region_route(client, start, deadline),
         )
         return repeated
 
-    async def _correct_route(self, client: Any, key: bytes, deadline: float) -> None:
+    async def _refresh_region_route(self, client: Any, key: bytes, deadline: float) -> None:
         with contextlib.suppress(Exception):  # the call only updates the client's route
             async with asyncio.timeout_at(deadline):
                 await client.get(key, cf=self.settings.cf)
@@ -315,7 +315,7 @@ class _Transaction:
     def __init__(
         self, driver: TikvClientDriver, client: Any, transaction: Any, deadline: float, *, is_pessimistic: bool
     ) -> None:
-        self._await_call = partial(driver.answer, deadline=deadline, proofs=_NOT_COMMITTED)
+        self._await_call = partial(driver.answer, deadline=deadline, proofs=_NOT_COMMITTED_ERRORS)
         self._client = client
         self._transaction = transaction
         self._is_pessimistic = is_pessimistic
@@ -409,6 +409,6 @@ def text_failure(text: str) -> Failure:
 def _region_error(text: str) -> Failure:
     """Parse Rust's debug output of an ``errorpb.Error`` into a ``Failure``. If tikv-client does not know the kind of
     error, the output contains only the message."""
-    message = _QUOTED.search(text)
-    kind = _REGION_ERROR.search(_QUOTED.sub("", text))
-    return region_failure(kind[1] if kind else "", message[0][1:-1] if message else "")
+    message = _QUOTED_STRING_PATTERN.search(text)
+    kind = _REGION_ERROR_KIND_PATTERN.search(_QUOTED_STRING_PATTERN.sub("", text))
+    return classify_region_error(kind[1] if kind else "", message[0][1:-1] if message else "")

@@ -17,7 +17,7 @@ from os.path import commonprefix
 from typing import TYPE_CHECKING, NamedTuple
 
 from ycsbpy.databases.tikv.catalog import METADATA_TABLE
-from ycsbpy.databases.tikv.errors import store_failure
+from ycsbpy.databases.tikv.errors import classify_store_error
 from ycsbpy.databases.tikv.keyspace import KeyCodec
 from ycsbpy.databases.tikv.pd_client import UnimplementedError
 from ycsbpy.databases.tikv.pd_directory import PdDirectory
@@ -34,12 +34,12 @@ if TYPE_CHECKING:
 __all__ = ["TxnDataEvidence", "detect_txn_data"]
 
 _SEARCH_BUDGET_S = 0.7
-_FIRST_PAGE_REGIONS, _PAGE_REGIONS, _MAX_PREFIX_JUMPS = 1024, 8, 24
+_FIRST_PAGE_REGIONS, _REGIONS_PER_PAGE, _MAX_PREFIX_JUMPS = 1024, 8, 24
 _PREFIX_LENGTHS = (1, 8)
 """The key prefix lengths for sampling a large cluster's Regions, one pass per length. A pass jumps from each distinct
 prefix to the next, skipping the Regions in between."""
 _MAX_OPTIONAL_SCANS, _MAX_CONCURRENT_SCANS = 128, 16
-_MIN_SCANS = 8
+_MIN_REGIONS_SCANNED = 8
 """The number of Regions that are scanned even after the time budget is spent, because this machine may be busy."""
 _KEYSPACE_BYTES = 4
 _TIMESTAMP_BYTES = 8
@@ -63,13 +63,13 @@ class TxnDataEvidence(NamedTuple):
 
 async def detect_txn_data(
     settings: TikvSettings,
-    near: bytes,
+    table_key: bytes,
     seconds: float,
     *,
-    by_safe_point: bool = True,
+    check_gc_safe_point: bool = True,
     directory: PdDirectory | None = None,
 ) -> TxnDataEvidence:
-    """Search a cluster for transactional data, always including the Region of the key ``near``. Only reads.
+    """Search a cluster for transactional data, always including the Region of the key ``table_key``. Only reads.
 
     Waits up to ``seconds`` for unresponsive Regions that transactions could use. Closes ``directory`` at the end.
     """
@@ -77,8 +77,8 @@ async def detect_txn_data(
     directory = directory or PdDirectory(settings)
     calls = new_calls(settings, KeyCodec(), directory=directory)
     try:
-        regions = await asyncio.to_thread(_sample_regions, directory, near)
-        if bound := next((bound for region in regions for bound in region if _proves_txn_data(bound)), None):
+        regions = await asyncio.to_thread(_sample_regions, directory, table_key)
+        if bound := next((bound for region in regions for bound in region if _boundary_implies_txn_data(bound)), None):
             return TxnDataEvidence(f"a Region begins at the encoded key {_key_for_message(bound)}")
         regions.sort(key=_scan_priority)
         to_scan = [
@@ -87,7 +87,7 @@ async def detect_txn_data(
         evidence = await _scan_all(calls, to_scan, began + _SEARCH_BUDGET_S, began + seconds)
         with suppress(UnimplementedError):
             if (
-                by_safe_point
+                check_gc_safe_point
                 and not evidence.found
                 and (safe_point := await asyncio.to_thread(directory.gc_safe_point))
             ):
@@ -99,18 +99,18 @@ async def detect_txn_data(
     return evidence
 
 
-def _sample_regions(directory: PdDirectory, near: bytes) -> list[Bounds]:
+def _sample_regions(directory: PdDirectory, table_key: bytes) -> list[Bounds]:
     """Return the bounds of the Regions to search: all Regions of a small cluster, or a sample of a large one."""
     first = directory.bounds(b"", _FIRST_PAGE_REGIONS)
     if not (first_end := _next_page_start(first)):
         return first
     regions = dict(first)
-    for key in (near, b"m", b"t", b"x", b"\xff" * 16):  # TiDB has its keys below m and t
-        regions.update(directory.bounds(key, _PAGE_REGIONS))
+    for key in (table_key, b"m", b"t", b"x", b"\xff" * 16):  # TiDB has its keys below m and t
+        regions.update(directory.bounds(key, _REGIONS_PER_PAGE))
     for length in _PREFIX_LENGTHS:
         end = first_end
         for _ in range(_MAX_PREFIX_JUMPS):
-            page = directory.bounds(end[:length] + b"\xff" * 16, _PAGE_REGIONS)
+            page = directory.bounds(end[:length] + b"\xff" * 16, _REGIONS_PER_PAGE)
             regions.update(page)
             if not (end := _next_page_start(page)):
                 break
@@ -138,7 +138,7 @@ async def _scan_all(
     async def scan(index: int, region: Bounds) -> TxnDataEvidence:
         async with slots:
             deadline = hard_deadline if _may_hold_txn_data(region) else soft_deadline
-            if index < _MIN_SCANS:
+            if index < _MIN_REGIONS_SCANNED:
                 deadline = max(deadline, loop.time() + 3 * _SEARCH_BUDGET_S)
             try:
                 if loop.time() < deadline:
@@ -183,7 +183,7 @@ async def _first_write_cf_key(calls: RegionClient, start: bytes, deadline: float
 
     for pair in (await calls.run(StoreRpc("RawScan", kvrpcpb.RawScanResponse, request), start, deadline)).kvs:
         if pair.HasField("error"):
-            raise CallFailed([store_failure(pair.error.abort)])
+            raise CallFailed([classify_store_error(pair.error.abort)])
         return pair.key
     return None
 
@@ -198,21 +198,21 @@ def _decode_key(key: bytes) -> bytes | None:
 def _may_hold_txn_data(region: Bounds) -> bool:
     """Return whether transactions may use a Region: both bounds are decodable, or one is a transactional key."""
     is_usable = all(not bound or _decode_key(bound) is not None for bound in region)
-    return is_usable or any(map(_is_split_by_transactions, region))
+    return is_usable or any(map(_is_txn_key_boundary, region))
 
 
-def _proves_txn_data(bound: bytes) -> bool:
+def _boundary_implies_txn_data(bound: bytes) -> bool:
     """Return whether a Region boundary by itself proves that the cluster has transactional data.
 
     A boundary of the form ``TABLE:…`` does not, because it may be left over from a dropped benchmark table.
     """
     key = _decode_key(bound) or b""
-    return _is_split_by_transactions(bound) and (
+    return _is_txn_key_boundary(bound) and (
         _TIDB_KEY_PATTERN.match(key) is not None or _TABLE_KEY_PATTERN.match(key) is None
     )
 
 
-def _is_split_by_transactions(bound: bytes) -> bool:
+def _is_txn_key_boundary(bound: bytes) -> bool:
     """Return whether a Region boundary is an encoded transactional key.
 
     Keyspace boundaries (``x`` or ``r``, and an ID) do not count, because PD splits there in a new cluster.

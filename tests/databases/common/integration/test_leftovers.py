@@ -158,7 +158,7 @@ def test_a_statement_ends_as_soon_as_the_scenario_gives_it_up(server, table):
 @pytest.mark.parametrize("returns", [True, False])
 def test_another_server_behind_the_address_loses_no_statement(server, table, returns, monkeypatch):
     """The first connections for cancelling, or all of them, reach a second server."""
-    monkeypatch.setattr(cancellations, "_MAX_ATTEMPTS", 20 if returns else 3)
+    monkeypatch.setattr(cancellations, "_MAX_CANCEL_ATTEMPTS", 20 if returns else 3)
     with type(server)() as other, balancer(server.port) as front, slow_updates(server, table):
 
         async def switch_and_wait(db):

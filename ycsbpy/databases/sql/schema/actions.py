@@ -61,8 +61,8 @@ _DDL_MODIFIERS = frozenset(
     trusted procedural default online offline ignore sql security invoker definer algorithm""".split()  # noqa: SIM905  shorter
 )
 _DML_MODIFIERS = frozenset({"low_priority", "high_priority", "delayed", "quick", "ignore", "into", "from", "history"})
-_FAMILIES_WITHOUT_IDENTIFIER = frozenset({"operator", "cast", "text", "owned"})
-_TABLE_CHILD_FAMILIES = frozenset({"index", "trigger", "rule", "policy"})
+_UNNAMED_OBJECT_TYPES = frozenset({"operator", "cast", "text", "owned"})
+_TABLE_CHILD_OBJECT_TYPES = frozenset({"index", "trigger", "rule", "policy"})
 _DESTRUCTIVE_ALTER_KEYWORDS = frozenset(
     "drop rename truncate exchange discard convert modify change type owned schema as do disable detach".split()  # noqa: SIM905  shorter
 )
@@ -220,10 +220,10 @@ class _ActionParser:
 
     def _parse_target(self, verb: ActionKind, family: str) -> ObjectAction:
         """Parse an object's name, and its parent table if any, into an action."""
-        if family in _FAMILIES_WITHOUT_IDENTIFIER:
+        if family in _UNNAMED_OBJECT_TYPES:
             return ObjectAction(verb, family, "", cascades=self._cascades)
         schema, name, table = *self._qualified_name(), ""
-        if family in _TABLE_CHILD_FAMILIES:
+        if family in _TABLE_CHILD_OBJECT_TYPES:
             self._position -= name == "on"  # an index without a name
             name = "" if name == "on" else name
             if self._skip_past(

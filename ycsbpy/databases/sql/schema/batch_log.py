@@ -32,12 +32,12 @@ _REPEATABLE_READ_SQL = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"
 
 
 class BatchLog(NamedTuple):
-    """One load's log of committed batches: the rows of ``metadata_table`` whose ``about`` column equals ``key``."""
+    """One load's log of committed batches: the rows of ``metadata_table`` whose ``about`` column equals ``metadata_key``."""
 
     dialect: Dialect
     catalog: SqlCatalog
     metadata_table: str
-    key: str
+    metadata_key: str
 
     @classmethod
     async def for_table(cls, dialect: Dialect, catalog: SqlCatalog, table: str) -> BatchLog:
@@ -53,8 +53,8 @@ class BatchLog(NamedTuple):
         return LoadLog(
             _merge_ranges(entries),
             has_partial_batch=not all(entries),
-            begin_entry=lambda first: (insert, (self.key, str(first), str(first))),
-            finish_entry=lambda batch: (update, (self.key, str(batch.start), str(batch.stop))),
+            begin_entry=lambda first: (insert, (self.metadata_key, str(first), str(first))),
+            finish_entry=lambda batch: (update, (self.metadata_key, str(batch.start), str(batch.stop))),
             reload=self.read,
             compact=self.compact,
         )
@@ -74,7 +74,9 @@ class BatchLog(NamedTuple):
 
     async def clear(self) -> None:
         if await self._read_page():
-            await self.catalog.run_long_statement(f"DELETE FROM {self.metadata_table} WHERE about = '{self.key}'")
+            await self.catalog.run_long_statement(
+                f"DELETE FROM {self.metadata_table} WHERE about = '{self.metadata_key}'"
+            )
 
     async def _read_page(self, after: str = "") -> list[range]:
         page = await self.catalog.run_admin(partial(self._query_page, after=after), NO_TABLE)
@@ -83,7 +85,7 @@ class BatchLog(NamedTuple):
     async def _query_page(self, connection: SqlConnection, after: str) -> list[range]:
         where = f"about = {self.dialect.placeholder(1)} AND name > {self.dialect.placeholder(2)}"
         sql = f"SELECT name, note FROM {self.metadata_table} WHERE {where} ORDER BY name LIMIT {_PAGE_ROWS}"
-        return [range(int(first), int(end)) for first, end in await connection.rows(sql, [self.key, after])]
+        return [range(int(first), int(end)) for first, end in await connection.rows(sql, [self.metadata_key, after])]
 
     async def _read_all_pages(self, connection: SqlConnection) -> list[range]:
         """Read the whole log page by page, merging the record ranges to limit memory use.
@@ -104,10 +106,12 @@ class BatchLog(NamedTuple):
         names = [str(entry.start) for entry in entries]
         names += names[-1:] * (_PAGE_ROWS - len(names))  # so that the server prepares each statement only once
         chosen = (
-            f"FROM {self.metadata_table} WHERE about = '{self.key}' AND "
+            f"FROM {self.metadata_table} WHERE about = '{self.metadata_key}' AND "
             f"name IN ({self.dialect.placeholders(_PAGE_ROWS)})"
         )
-        rows = ", ".join(f"('{self.key}', '{entry.start}', '{entry.stop}')" for entry in _merge_ranges(entries))
+        rows = ", ".join(
+            f"('{self.metadata_key}', '{entry.start}', '{entry.stop}')" for entry in _merge_ranges(entries)
+        )
         async with self._transaction(connection):
             locked = await connection.rows(f"SELECT name, note {chosen} FOR UPDATE", names)
             if {range(int(first), int(end)) for first, end in locked} == set(entries):

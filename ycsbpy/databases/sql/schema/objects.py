@@ -31,14 +31,14 @@ __all__ = [
     "build_drop_sql",
     "drop_in_passes",
     "group_for_drop",
-    "name_parts",
     "object_key",
+    "split_table_name",
 ]
 
 SHARED_OBJECT_KINDS = ("extension", "schema", "placement policy")
 """The object kinds that other applications may have started to use. A drop skips such an object if it is in use."""
-_IDENTIFIER = r'[^\W0-9][\w$]*|"[^"\0]+"|`[^`\0]+`'
-_QUALIFIED_NAME = re.compile(rf"(?:(?P<schema>{_IDENTIFIER})\.)?(?P<table>{_IDENTIFIER})")
+_IDENTIFIER_PATTERN = r'[^\W0-9][\w$]*|"[^"\0]+"|`[^`\0]+`'
+_QUALIFIED_NAME_PATTERN = re.compile(rf"(?:(?P<schema>{_IDENTIFIER_PATTERN})\.)?(?P<table>{_IDENTIFIER_PATTERN})")
 _DROP_ORDER = ("trigger", "index", "view", "materialized view", "table")
 """The order of object kinds in which most drops succeed at the first attempt. Other kinds come last."""
 
@@ -56,7 +56,7 @@ class SessionState(NamedTuple):
 class DependentObject(NamedTuple):
     """An object that depends on one of the objects to be dropped."""
 
-    text: str
+    description: str
     is_foreign_key: bool
 
 
@@ -64,7 +64,7 @@ class SchemaObjects(ABC):
     """Lists and drops schema objects through the system catalog of one SQL dialect. Object families are defined in
     ``actions.py``."""
 
-    families: frozenset[str]
+    listable_object_families: frozenset[str]
     """The types of object that ``find`` can list, such as ``table`` and ``function``. A type is removed when the server
     rejects its catalog query."""
 
@@ -177,7 +177,7 @@ class SchemaObjects(ABC):
 
     def quoted_name(self, name: str) -> str:
         """Quote a name from ``tables=`` for use in SQL. Parts that are already quoted are unchanged."""
-        return ".".join(part if part[0] in '"`' else self.dialect.quoted(part) for part in name_parts(name))
+        return ".".join(part if part[0] in '"`' else self.dialect.quoted(part) for part in split_table_name(name))
 
 
 def _as_texts(rows: Iterable[Sequence[Any]]) -> list[list[str]]:
@@ -191,9 +191,9 @@ def object_key(found: DatabaseObject) -> tuple[str, str]:
     return found.kind, found.reference
 
 
-def name_parts(name: str) -> list[str]:
+def split_table_name(name: str) -> list[str]:
     """Split a name from ``tables=`` into ``[schema, table]`` or ``[table]``."""
-    if (parts := _QUALIFIED_NAME.fullmatch(name)) is None:
+    if (parts := _QUALIFIED_NAME_PATTERN.fullmatch(name)) is None:
         raise UsageError(f"tables: {printable(name)} is not a table name; write it as in your statements")
     return [part for part in parts.groups() if part]
 

@@ -68,7 +68,7 @@ class OwnershipTracker:
         """Whether an ``ALTER`` has changed a user's table. It may also have renamed the table, in a clause that
         ``actions.py`` does not parse."""
 
-    def assign(self, objects: Iterable[DatabaseObject], owner: Owner) -> None:
+    def assign_owner(self, objects: Iterable[DatabaseObject], owner: Owner) -> None:
         for each in objects:
             self._known_objects[object_key(each)] = each, owner
             self._remember_table_id(each, owner)
@@ -77,7 +77,7 @@ class OwnershipTracker:
         if serial := self._objects.table_id_of(found.identity):
             self._owner_by_table_id[serial] = owner
 
-    async def look_up(self, references: Sequence[ObjectReference]) -> list[DatabaseObject]:
+    async def fetch_referenced_objects(self, references: Sequence[ObjectReference]) -> list[DatabaseObject]:
         """Fetch the referenced objects from the server. Objects of unknown origin are assigned to the user."""
         found = await self._objects.find_by_names(
             [reference.as_stub_object() for reference in references], self._database
@@ -85,7 +85,7 @@ class OwnershipTracker:
         for each in found:
             owner = self.owner_of(each)
             if owner in (None, Owner.USER):
-                self.assign([each], Owner.USER)
+                self.assign_owner([each], Owner.USER)
             else:
                 self._remember_table_id(each, owner)
         return found
@@ -104,7 +104,7 @@ class OwnershipTracker:
             (owner for reference, owner in reversed(self._history) if self.may_refer_to(reference, found)), at_start
         )
 
-    def may_change(self, found: DatabaseObject) -> bool:
+    def scenario_may_change(self, found: DatabaseObject) -> bool:
         """Return whether the scenario may remove an object. Indexes and triggers inherit the permission from their
         table."""
         owners = {self.owner_of(found)}
@@ -113,11 +113,11 @@ class OwnershipTracker:
             owners.add(self.owner_of(DatabaseObject("table", found.schema, found.table, found.parent, "")))
         return bool(owners - {None, Owner.USER})
 
-    def record(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
+    def record_actions(self, references: Sequence[ObjectReference], *, is_certain: bool) -> None:
         """Update the objects' owners after a statement has created, renamed or dropped objects.
 
         If ``is_certain`` is false, any of the statement's actions may have happened, in any order. The caller must have
-        passed the references to ``look_up`` before the statement ran, except for a ``CREATE`` that certainly succeeded.
+        passed the references to ``fetch_referenced_objects`` before the statement ran, except for a ``CREATE`` that certainly succeeded.
         """
         changed = [self._owner_of_name(each) for each in references if each.action.verb is ActionKind.ALTERS]
         for position, reference in enumerate(references):
@@ -161,7 +161,7 @@ class OwnershipTracker:
         owners = {each: self.owner_of(each) for each in await self._objects.find_by_names(names, self._database)}
         return {each: owner for each, owner in owners.items() if owner is not None and owner is not Owner.USER}
 
-    def targets(self, reference: ObjectReference, found: Iterable[DatabaseObject]) -> list[DatabaseObject]:
+    def matching_objects(self, reference: ObjectReference, found: Iterable[DatabaseObject]) -> list[DatabaseObject]:
         return [each for each in found if self.may_refer_to(reference, each)]
 
     def may_refer_to(self, reference: ObjectReference, found: DatabaseObject) -> bool:

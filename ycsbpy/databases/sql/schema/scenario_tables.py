@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 __all__ = ["SqlTables", "query_as_client"]
 
 _MAX_TABLES_PER_QUERY = 50
-_INSERT_IF_ABSENT = re.compile(
+_INSERT_IF_ABSENT_PATTERN = re.compile(
     r"\s*insert\b.*\bon\s+conflict\s*\([^;]*\)\s*do\s+nothing[\s;]*", re.IGNORECASE | re.DOTALL
 )
 """Matches ``INSERT … ON CONFLICT (…) DO NOTHING``, which is idempotent because the server requires the named unique
@@ -140,7 +140,7 @@ class SqlTables(ScenarioTableManager):
             return
         unshared = [each for each in to_drop if each.kind not in SHARED_OBJECT_KINDS]
         if all_or_nothing and (dependents := await self._objects.dependents(unshared)):
-            texts = printable(", ".join(each.text for each in dependents), 400)
+            texts = printable(", ".join(each.description for each in dependents), 400)
             raise UsageError(
                 f"nothing is dropped, because others need what this scenario has created: {texts}; drop or detach "
                 "that first, by hand or in a function with before_drop"
@@ -171,7 +171,7 @@ class SqlTables(ScenarioTableManager):
         return await (await BatchLog.for_table(self._dialect, self._catalog, table)).read()
 
     async def idempotency_predicate(self) -> Callable[[Any], bool]:
-        return lambda text: isinstance(text, str) and _INSERT_IF_ABSENT.fullmatch(text) is not None
+        return lambda text: isinstance(text, str) and _INSERT_IF_ABSENT_PATTERN.fullmatch(text) is not None
 
     async def clear_load_log(self, table: str) -> None:
         await (await BatchLog.for_table(self._dialect, self._catalog, table)).clear()

@@ -28,9 +28,11 @@ DESTRUCTIVE_ACTIONS = frozenset(
 )
 _CODE_BLOCK_KEYWORDS = frozenset({"do", "if", "case", "for", "loop", "repeat", "while", "prepare", "execute", "call"})
 _STATEMENT_BOUNDARY_TOKENS = frozenset({";", "begin", "atomic", "then", "else", "loop", "do", "repeat", "as", ")"})
-_DESTRUCTIVE_KEYWORDS = re.compile(r"\b(drop|truncate|rename|delete\s+from|or\s+replace)\b|^\s*use\b", re.IGNORECASE)
-_ESCAPED_QUOTE = re.compile(r"(?<!\\)(\\\\)*\\['\"]")
-_REPLICATION_SETTING = re.compile(r"\b(gtid_purged|gtid_slave_pos|master_log_file|source_log_file|sql_log_bin) (: ?)?=")
+_DESTRUCTIVE_SQL_PATTERN = re.compile(r"\b(drop|truncate|rename|delete\s+from|or\s+replace)\b|^\s*use\b", re.IGNORECASE)
+_ESCAPED_QUOTE_PATTERN = re.compile(r"(?<!\\)(\\\\)*\\['\"]")
+_REPLICATION_SETTING_PATTERN = re.compile(
+    r"\b(gtid_purged|gtid_slave_pos|master_log_file|source_log_file|sql_log_bin) (: ?)?="
+)
 """Matches the replication settings that mysqldump writes for restoring a whole server."""
 
 
@@ -41,7 +43,7 @@ class AnalyzedStatement(NamedTuple):
     actions: Sequence[ObjectAction]
     search_path: tuple[str, ...] | None
     """The schema search path for unqualified names; ``None`` if unknown."""
-    runs_code: bool
+    runs_procedural_code: bool
     """Whether the statement runs procedural code, such as a ``DO`` block or a ``CALL``, which may create objects that
     the statement does not name."""
     has_destructive_dynamic_sql: bool
@@ -63,7 +65,7 @@ class ScriptAnalyzer:
         self._nonstandard_escape_quotes = state.nonstandard_escape_quotes
         self._has_destructive_sql_variable = False
 
-    def read(self, step: ScriptStatement) -> AnalyzedStatement:
+    def analyze(self, step: ScriptStatement) -> AnalyzedStatement:
         syntax = self._syntax
         tokens = tokens_of(step.text, syntax)
         words = [token.lower() for token in tokens] or [""]
@@ -78,7 +80,7 @@ class ScriptAnalyzer:
             if action.family == "function" and words[0] == "create":
                 self._routines[action.name.lower()] = tokens
         if is_block or words[0] in ("select", "set"):
-            for code in self._code_run_by(tokens, is_block=is_block):
+            for code in self._executed_code_blocks(tokens, is_block=is_block):
                 inner = list(_inner_statements(code))
                 actions += [
                     _as_conditional_create(each)
@@ -93,7 +95,7 @@ class ScriptAnalyzer:
             verb=words[0],
             actions=actions,
             search_path=self._search_path,
-            runs_code=is_block or (words[0] == "select" and ("into" in words or bool(actions))),
+            runs_procedural_code=is_block or (words[0] == "select" and ("into" in words or bool(actions))),
             has_destructive_dynamic_sql=builds_removal,
             rejection_reason=self._rejection_reason(tokens, words),
             targets_metadata_table=targets_metadata_table,
@@ -102,7 +104,7 @@ class ScriptAnalyzer:
         self._track_settings(tokens, words)
         return statement
 
-    def _code_run_by(self, tokens: Sequence[str], *, is_block: bool) -> Iterator[Sequence[str]]:
+    def _executed_code_blocks(self, tokens: Sequence[str], *, is_block: bool) -> Iterator[Sequence[str]]:
         """Yield the tokens of a code block, and of the known routines that the statement calls."""
         pending, called = [self._expand_quoted_body(tokens) if is_block else tokens], set[str]()
         if is_block:
@@ -124,7 +126,9 @@ class ScriptAnalyzer:
         return [token for part in parts for token in part]
 
     def _rejection_reason(self, tokens: Sequence[str], words: Sequence[str]) -> str:
-        if any(token[0] in self._nonstandard_escape_quotes and _ESCAPED_QUOTE.search(token) for token in tokens):
+        if any(
+            token[0] in self._nonstandard_escape_quotes and _ESCAPED_QUOTE_PATTERN.search(token) for token in tokens
+        ):
             return "has a backslash before a quote, and a setting leaves it unclear where that string ends"
         if words[0] == "set" and "," in words and _replication_setting(words):
             return "changes replication together with other settings"
@@ -172,7 +176,7 @@ def _inner_statements(tokens: Sequence[str]) -> Iterator[Sequence[str]]:
 def _replication_setting(words: Sequence[str]) -> str:
     if words[0] not in ("set", "change"):
         return ""
-    found = _REPLICATION_SETTING.search(" ".join(word for word in words if not _is_string_literal(word)))
+    found = _REPLICATION_SETTING_PATTERN.search(" ".join(word for word in words if not _is_string_literal(word)))
     return found[1] if found else ""
 
 
@@ -185,4 +189,4 @@ def _is_string_literal(token: str) -> bool:
 
 
 def _has_destructive_string(tokens: Sequence[str]) -> bool:
-    return any(token != unquoted(token) and _DESTRUCTIVE_KEYWORDS.search(unquoted(token)) for token in tokens)
+    return any(token != unquoted(token) and _DESTRUCTIVE_SQL_PATTERN.search(unquoted(token)) for token in tokens)

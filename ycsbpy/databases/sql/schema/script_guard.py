@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
 from ycsbpy.databases.sql.schema.actions import ActionKind, ObjectAction, parse_actions, unquoted
-from ycsbpy.databases.sql.schema.objects import name_parts, object_key
+from ycsbpy.databases.sql.schema.objects import object_key, split_table_name
 from ycsbpy.databases.sql.schema.ownership_tracker import ObjectReference, Owner, OwnershipTracker, object_references
 from ycsbpy.databases.sql.schema.script_analyzer import CREATING_ACTIONS, DESTRUCTIVE_ACTIONS, ScriptAnalyzer
 from ycsbpy.databases.sql.schema.source_analysis import parse_source_strings
@@ -40,7 +40,7 @@ __all__ = ["ScriptGuard"]
 
 _WIPING_ACTIONS = frozenset({ActionKind.DROPS, ActionKind.REPLACES, ActionKind.EMPTIES})
 """The actions that destroy an object's entire content."""
-_TABLE_CONTAINER_FAMILIES = frozenset({"database", "schema", "owned"})
+_TABLE_CONTAINER_TYPES = frozenset({"database", "schema", "owned"})
 """The object families whose DROP also drops tables."""
 _NOT_OWNED_MESSAGE = "which exists and is not proven to be this scenario's"
 
@@ -71,7 +71,7 @@ class ScriptGuard(SchemaGuard):
         self._failed_creates: list[ObjectReference] = []
         self._skipped_settings: set[str] = set()
         self._has_run_code = False
-        qualified = (parts for parts in map(name_parts, permissions.names) if len(parts) > 1)
+        qualified = (parts for parts in map(split_table_name, permissions.names) if len(parts) > 1)
         self._named_databases = {self._fold_case(parts[0].strip('"`')) for parts in qualified}
 
     # -- before a text is sent
@@ -88,19 +88,19 @@ class ScriptGuard(SchemaGuard):
             await self._load_ownership()
             self._single_statement_parser = ScriptAnalyzer(syntax, self._state, self._routines)
         reader = ScriptAnalyzer(syntax, self._state, self._routines) if is_script else self._single_statement_parser
-        statements = [each for each in map(reader.read, steps) if not (is_script and each.targets_metadata_table)]
+        statements = [each for each in map(reader.analyze, steps) if not (is_script and each.targets_metadata_table)]
         is_strict = is_script and hook is not SchemaHook.BEFORE_DROP
         for statement in statements:
-            if reason := (is_script and statement.rejection_reason) or self._find_database_escape(
+            if reason := (is_script and statement.rejection_reason) or self._find_access_outside_database(
                 statement, is_strict=is_strict
             ):
                 raise _rejection_error(statement, f"{reason}; take that statement out", is_script=is_script)
         object_refs = [reference for each in statements for reference in object_references(each)]
-        found = await self._ownership.look_up(
+        found = await self._ownership.fetch_referenced_objects(
             [each for each in object_refs if self._needs_lookup(each, is_script=is_script)]
         )
         if hook is SchemaHook.BEFORE_DROP:
-            return [each for each in statements if await self._is_needed_before_drop(each, found)]
+            return [each for each in statements if await self._should_send_in_before_drop(each, found)]
         for statement in statements:
             if reason := await self._find_unsafe_partition_move(statement) or await self._find_hidden_rename(statement):
                 raise _rejection_error(statement, reason + self.permissions.advice, is_script=is_script)
@@ -109,10 +109,10 @@ class ScriptGuard(SchemaGuard):
         for statement in statements:
             if reason := "" if may_remove_any else await self._find_data_loss(statement, found, is_strict=is_strict):
                 reason += "; take that statement out, or drop the object yourself if nobody needs it"
-            if reason := reason or await self._describe_colliding_write(self._written_tables(statement)):
+            if reason := reason or await self._find_write_to_user_table(self._written_tables(statement)):
                 raise _rejection_error(statement, reason + self.permissions.advice, is_script=is_script)
         await self._record_planned_objects(object_refs)
-        return [each for each in statements if may_remove_any or not self._skip_replication(each)]
+        return [each for each in statements if may_remove_any or not self._should_skip_replication_setting(each)]
 
     async def find_colliding_write(self, texts: Sequence[str], *, only_removals: bool = False) -> str:
         if self._single_statement_parser is None:
@@ -127,7 +127,7 @@ class ScriptGuard(SchemaGuard):
                 for text in texts
                 if text
             ]
-        return await self._describe_colliding_write(writes)
+        return await self._find_write_to_user_table(writes)
 
     async def _load_ownership(self) -> None:
         permissions, objects = self.permissions, self._objects
@@ -135,8 +135,8 @@ class ScriptGuard(SchemaGuard):
         tables = await objects.tables(permissions.tables)
         self._owned_before = [*await objects.verified_objects(permissions.objects), *tables.values()]
         self._ownership = OwnershipTracker(objects, self._state.database, permissions.unowned_table_ids)
-        self._ownership.assign(await objects.verified_objects(permissions.replaceable), Owner.USER_REPLACEABLE)
-        self._ownership.assign(self._owned_before, Owner.SCENARIO)
+        self._ownership.assign_owner(await objects.verified_objects(permissions.replaceable), Owner.USER_REPLACEABLE)
+        self._ownership.assign_owner(self._owned_before, Owner.SCENARIO)
 
     def _needs_lookup(self, reference: ObjectReference, *, is_script: bool) -> bool:
         """Return whether the referenced object must be looked up before the statement runs.
@@ -153,7 +153,7 @@ class ScriptGuard(SchemaGuard):
             return True
         return action.family == "function" or not action.name or not reference.as_stub_object().schema
 
-    def _skip_replication(self, statement: AnalyzedStatement) -> bool:
+    def _should_skip_replication_setting(self, statement: AnalyzedStatement) -> bool:
         """Return whether to skip a statement because it changes a replication setting, such as ``sql_log_bin``.
 
         Such a setting could keep the new tables from reaching a replica, whose replication would then fail at the first
@@ -173,9 +173,11 @@ class ScriptGuard(SchemaGuard):
         tables = object_references(statement, (ActionKind.WRITES, ActionKind.ALTERS))
         if self.permissions.is_trusted or statement.verb != "alter" or len({each.action for each in tables}) < 2:
             return ""
-        found = await self._ownership.look_up(tables)
+        found = await self._ownership.fetch_referenced_objects(tables)
         owners = {
-            self._ownership.owner_of(table): table for each in tables for table in self._ownership.targets(each, found)
+            self._ownership.owner_of(table): table
+            for each in tables
+            for table in self._ownership.matching_objects(each, found)
         }
         if Owner.USER in owners and Owner.SCENARIO in owners:
             source, target = owners[Owner.USER], owners[Owner.SCENARIO]
@@ -210,14 +212,17 @@ class ScriptGuard(SchemaGuard):
         The scenario may not notice such a collision, because it uses ``IF NOT EXISTS`` or catches the error.
         """
         ownership, refused = self._ownership, self._failed_creates
-        found = [*found, *await ownership.look_up(refused)]
+        found = [*found, *await ownership.fetch_referenced_objects(refused)]
         for reference in (*refused, *(each for each in object_refs if each.action.verb is ActionKind.MAY_CREATE)):
             if reference.action.family != "table":
                 continue
-            for table in ownership.targets(
+            for table in ownership.matching_objects(
                 reference._replace(search_path=reference.search_path and reference.search_path[:1]), found
             ):
-                if not ownership.may_change(table) and table.reference not in self.permissions.colliding_tables:
+                if (
+                    not ownership.scenario_may_change(table)
+                    and table.reference not in self.permissions.colliding_tables
+                ):
                     self.permissions.colliding_tables.add(table.reference)
                     self.permissions.notify(
                         f"warning: {printable(str(table))} exists already, and is not this scenario's"
@@ -236,14 +241,14 @@ class ScriptGuard(SchemaGuard):
                     actions += [ObjectAction(ActionKind.WRITES, "table", unquoted(token)) for token in joined]
         return [ObjectReference(action, statement.search_path) for action in actions if action.name]
 
-    async def _describe_colliding_write(self, writes: Sequence[ObjectReference]) -> str:
+    async def _find_write_to_user_table(self, writes: Sequence[ObjectReference]) -> str:
         """Return a rejection reason if a write targets a user's table that the scenario tried to create; otherwise an
         empty string."""
         if self.permissions.is_trusted:
             return ""
         references = " ".join(self.permissions.colliding_tables).lower()
         writes = [each for each in writes if each.action.name.lower() in references]  # this saves most queries
-        for table in await self._ownership.look_up(writes):
+        for table in await self._ownership.fetch_referenced_objects(writes):
             if table.reference in self.permissions.colliding_tables and any(
                 self._ownership.may_refer_to(each, table) for each in writes
             ):
@@ -264,7 +269,7 @@ class ScriptGuard(SchemaGuard):
         if planned and self.permissions.save_planned_objects is not None:
             await self.permissions.save_planned_objects(planned)
 
-    def _find_database_escape(self, statement: AnalyzedStatement, *, is_strict: bool) -> str:
+    def _find_access_outside_database(self, statement: AnalyzedStatement, *, is_strict: bool) -> str:
         """Return a rejection reason if a statement drops or leaves the URL's database; otherwise an empty string.
 
         A single statement may name another database. A script may do so only if ``tables=`` names that database too.
@@ -300,16 +305,16 @@ class ScriptGuard(SchemaGuard):
         for action in statement.actions:
             if action.verb not in DESTRUCTIVE_ACTIONS or (action.verb is ActionKind.DELETES and not is_strict):
                 continue
-            if action.family not in self._objects.families:
+            if action.family not in self._objects.listable_object_families:
                 if (
-                    (is_strict or action.family in _TABLE_CONTAINER_FAMILIES)
+                    (is_strict or action.family in _TABLE_CONTAINER_TYPES)
                     and not is_trusted
                     and action.verb in _WIPING_ACTIONS
                 ):
                     return f"{action.verb.value} the {action.family} {action.name}, whose origin ycsbpy cannot tell"
                 continue
-            for target in self._ownership.targets(ObjectReference(action, statement.search_path), found):
-                is_allowed = self._ownership.may_change(target) or (is_trusted and target.kind != "schema")
+            for target in self._ownership.matching_objects(ObjectReference(action, statement.search_path), found):
+                is_allowed = self._ownership.scenario_may_change(target) or (is_trusted and target.kind != "schema")
                 if not is_allowed and not await self._is_routine_unchanged(action, statement, target):
                     return f"{action.verb.value} {target}, {_NOT_OWNED_MESSAGE}"
                 if not is_trusted and (victim := await self._find_cascade_victim(action, target)):
@@ -337,10 +342,11 @@ class ScriptGuard(SchemaGuard):
             return ""
         dependents = await self._objects.dependents(list(await self._ownership.fetch_changeable_objects()))
         return next(
-            (each.text for each in dependents if each.is_foreign_key or action.verb is not ActionKind.EMPTIES), ""
+            (each.description for each in dependents if each.is_foreign_key or action.verb is not ActionKind.EMPTIES),
+            "",
         )
 
-    async def _is_needed_before_drop(self, statement: AnalyzedStatement, found: Sequence[DatabaseObject]) -> bool:
+    async def _should_send_in_before_drop(self, statement: AnalyzedStatement, found: Sequence[DatabaseObject]) -> bool:
         """Return whether to send a statement of the scenario's ``before_drop`` hook.
 
         A ``DROP`` or ``TRUNCATE`` of the scenario's objects is skipped, because ycsbpy drops them afterwards, all or
@@ -349,12 +355,12 @@ class ScriptGuard(SchemaGuard):
         """
         permissions = self.permissions
         removals = object_references(statement, DESTRUCTIVE_ACTIONS)
-        targets = [target for each in removals for target in self._ownership.targets(each, found)]
+        targets = [target for each in removals for target in self._ownership.matching_objects(each, found)]
         if permissions.is_trusted:
             return True
         if targets and all(map(self._is_dropped_with_scenario, targets)) and statement.verb in ("drop", "truncate"):
             return False
-        mistaken_write = await self._describe_colliding_write(self._written_tables(statement))
+        mistaken_write = await self._find_write_to_user_table(self._written_tables(statement))
         if permissions.is_schema_done:  # the hook may undo the schema's changes to a user's table
             statement = statement._replace(actions=[each for each in statement.actions if each.verb in _WIPING_ACTIONS])
             statement = statement._replace(has_destructive_dynamic_sql=False)
@@ -377,7 +383,7 @@ class ScriptGuard(SchemaGuard):
 
         This is done before sending, because the server may complete the statement even if ycsbpy is killed.
         """
-        self._has_run_code |= statement.runs_code
+        self._has_run_code |= statement.runs_procedural_code
         if self.permissions.save_ddl_checksums is None or statement.verb not in ("create", "alter"):
             return
         tables = [each for each in object_references(statement, CREATING_ACTIONS) if each.action.family == "table"]
@@ -387,7 +393,7 @@ class ScriptGuard(SchemaGuard):
                 await self.permissions.save_ddl_checksums()
 
     def record_success(self, statement: AnalyzedStatement) -> None:
-        self._ownership.record(object_references(statement), is_certain=not statement.runs_code)
+        self._ownership.record_actions(object_references(statement), is_certain=not statement.runs_procedural_code)
 
     def record_failure(self, statement: AnalyzedStatement, *, is_certain: bool, is_script: bool) -> None:
         """Update the objects' owners after a statement has failed.
@@ -395,12 +401,12 @@ class ScriptGuard(SchemaGuard):
         ``is_certain`` means that the statement had no effect. Otherwise, assume that it created the objects that it
         names and that did not exist before.
         """
-        if is_certain and not statement.runs_code:
+        if is_certain and not statement.runs_procedural_code:
             self.permissions.ddl_checksums.discard(_checksum(statement))
             self._failed_creates += object_references(statement, CREATING_ACTIONS)
         else:
             looked_up = [each for each in object_references(statement) if self._needs_lookup(each, is_script=is_script)]
-            self._ownership.record(looked_up, is_certain=False)
+            self._ownership.record_actions(looked_up, is_certain=False)
             self._has_run_code = True
         self.may_still_be_running |= not is_certain
 
@@ -415,13 +421,13 @@ class ScriptGuard(SchemaGuard):
         """Return whether an "already exists" error refers to the object that this statement created in an earlier
         ``after_load`` call."""
         ownership, creations = self._ownership, object_references(statement, CREATING_ACTIONS)
-        found = await ownership.look_up(creations)
+        found = await ownership.fetch_referenced_objects(creations)
         if (
             self.permissions.earlier_ddl_checksums is None
         ):  # then at least an index must be on the table that the statement names
-            return all(ownership.targets(each, found) for each in creations if each.action.family == "index")
-        if len(targets := [target for each in creations for target in ownership.targets(each, found)]) == 1:
-            ownership.assign(targets, Owner.CURRENT_HOOK)  # that call may have been killed before recording it
+            return all(ownership.matching_objects(each, found) for each in creations if each.action.family == "index")
+        if len(targets := [target for each in creations for target in ownership.matching_objects(each, found)]) == 1:
+            ownership.assign_owner(targets, Owner.CURRENT_HOOK)  # that call may have been killed before recording it
         return True
 
     # -- after the function
@@ -430,14 +436,18 @@ class ScriptGuard(SchemaGuard):
         if self._single_statement_parser is None:
             return await super().owned_objects(has_failed=has_failed)
         named = await self._objects.tables(self.permissions.names)
-        tables = {name: each for name, each in named.items() if self._is_claimable(each, has_failed=has_failed)}
+        tables = {name: each for name, each in named.items() if self._is_scenario_table(each, has_failed=has_failed)}
         present = await self._ownership.fetch_changeable_objects()
         parents = {each.reference for each in (*present, *tables.values())}
         named_keys = set(map(object_key, named.values()))
         by_owner: dict[Owner, list[DatabaseObject]] = {owner: [] for owner in Owner}
         for each, owner in present.items():
             goes_with_parent = each.kind != "table" and each.parent in parents
-            if object_key(each) not in named_keys and not goes_with_parent and not self._may_be_swapped(each):
+            if (
+                object_key(each) not in named_keys
+                and not goes_with_parent
+                and not self._may_be_replaced_by_routine(each)
+            ):
                 by_owner[owner].append(each)
         owned, kept, new = by_owner[Owner.SCENARIO], by_owner[Owner.USER_REPLACEABLE], by_owner[Owner.CURRENT_HOOK]
         if not self.permissions.hook.runs_during_load:
@@ -446,14 +456,14 @@ class ScriptGuard(SchemaGuard):
             new = list((await self._objects.refetch(new)).values())
         return OwnedObjects(list(tables), [*owned, *new], kept)
 
-    def _is_claimable(self, table: DatabaseObject, *, has_failed: bool) -> bool:
+    def _is_scenario_table(self, table: DatabaseObject, *, has_failed: bool) -> bool:
         """Return whether a table in ``tables=`` belongs to the scenario.
 
         Stored code can create a table without naming it, so a table of unknown origin counts unless there is contrary
         evidence.
         """
         ownership = self._ownership
-        if self._may_be_swapped(table):
+        if self._may_be_replaced_by_routine(table):
             return False
         if (owner := ownership.owner_of(table)) is not None:
             return owner in (Owner.CURRENT_HOOK, Owner.SCENARIO)
@@ -463,7 +473,7 @@ class ScriptGuard(SchemaGuard):
             return False
         return self._has_run_code or not has_failed
 
-    def _may_be_swapped(self, found: DatabaseObject) -> bool:
+    def _may_be_replaced_by_routine(self, found: DatabaseObject) -> bool:
         """Return whether a stored routine may have replaced the scenario's table with another of the same name. This
         matters only if the server exposes no internal table ids."""
         if not self._has_run_code or found.kind != "table" or self._objects.table_id_of(found.identity):

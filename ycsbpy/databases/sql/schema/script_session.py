@@ -28,11 +28,11 @@ if TYPE_CHECKING:
 
 __all__ = ["ScriptSession"]
 
-_SET_STATEMENT = re.compile(r"set\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
-_BEGIN_OR_COMMIT = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
-_ATOMIC_DDL = re.compile(r"\s*(create|alter)\b(?!.*\bconcurrently\b)", re.IGNORECASE | re.DOTALL)
+_SET_STATEMENT_PATTERN = re.compile(r"set\b|select\s+(pg_catalog\.)?set_config\b", re.IGNORECASE)
+_BEGIN_OR_COMMIT_PATTERN = re.compile(r"(begin|start\s+transaction|commit|end)\b", re.IGNORECASE)
+_ATOMIC_DDL_PATTERN = re.compile(r"\s*(create|alter)\b(?!.*\bconcurrently\b)", re.IGNORECASE | re.DOTALL)
 """Matches atomic DDL statements. ``CONCURRENTLY`` is excluded, because it can leave an invalid index."""
-_UNNAMED_INDEX_OR_CONSTRAINT = re.compile(
+_UNNAMED_INDEX_PATTERN = re.compile(
     r"\s*(create\s+(unique\s+)?index\s+(concurrently\s+)?on\s"
     r"|alter\s.*\badd\s+(foreign\s+key|unique|(unique\s+)?(index|key)|check)\s*\()",
     re.IGNORECASE | re.DOTALL,
@@ -46,7 +46,7 @@ _ALREADY_EXISTS_MESSAGES = ("multiple primary keys", "Duplicate key on write or 
 """The "already exists" messages that have only a generic error code: a second primary key on PostgreSQL, and a
 duplicate foreign key name on MariaDB."""
 _INDEX_BUILD_RUNNING_MESSAGE = "a background job is trying to add the same index"
-_POLL_S = 2.0
+_INDEX_BUILD_POLL_S = 2.0
 
 
 class _GuardedTransaction(SqlTransaction):
@@ -83,7 +83,7 @@ class ScriptSession(SqlSession):
         try:
             async with guard.send_locks[self.sessions]:
                 for statement in await guard.validate(self._wrap_for_pooler(steps), is_script=True):
-                    rows = await self._send_step(session, statement, guard)
+                    rows = await self._send_script_statement(session, statement, guard)
             if session._channel is not None and session._channel.is_in_transaction:
                 raise UsageError("db.sql: the script has left a transaction open; end it with COMMIT")
         finally:
@@ -93,7 +93,9 @@ class ScriptSession(SqlSession):
             self._has_committed |= session.has_committed
         return rows
 
-    async def _send_step(self, session: SqlSession, statement: AnalyzedStatement, guard: ScriptGuard) -> Rows:
+    async def _send_script_statement(
+        self, session: SqlSession, statement: AnalyzedStatement, guard: ScriptGuard
+    ) -> Rows:
         """Send one script statement as plain text. A ``$1`` in it belongs to a function body, and is not a
         parameter."""
         plain = SqlStatement(
@@ -117,10 +119,10 @@ class ScriptSession(SqlSession):
 
         A pooler reuses server connections, and may give each transaction a different one.
         """
-        if not self.sessions.dialect.has_pooler or not any(_SET_STATEMENT.match(step.text) for step in steps):
+        if not self.sessions.dialect.has_pooler or not any(_SET_STATEMENT_PATTERN.match(step.text) for step in steps):
             return steps
         ending = ("SET CONSTRAINTS ALL IMMEDIATE", "RESET ALL", "RESET SESSION AUTHORIZATION", "RESET ROLE", "COMMIT")
-        work = [step for step in steps if not _BEGIN_OR_COMMIT.match(step.text)]
+        work = [step for step in steps if not _BEGIN_OR_COMMIT_PATTERN.match(step.text)]
         return [ScriptStatement("BEGIN", 1), *work, *(ScriptStatement(text, steps[-1].line) for text in ending)]
 
 
@@ -136,8 +138,8 @@ def _is_idempotent(statement: AnalyzedStatement) -> bool:
     text = statement.source.text
     if statement.verb in ("select", "set"):
         return "(" not in text.lower().replace("version()", "")
-    if _ATOMIC_DDL.match(text):
-        return not _UNNAMED_INDEX_OR_CONSTRAINT.match(text) and all(
+    if _ATOMIC_DDL_PATTERN.match(text):
+        return not _UNNAMED_INDEX_PATTERN.match(text) and all(
             action.verb is not ActionKind.ALTERS for action in statement.actions
         )
     return statement.verb in ("analyze", "vacuum")
@@ -162,13 +164,13 @@ async def _send_after_index_build(send: Callable[[], Awaitable[Rows]], timeout_s
 
     TiDB resumes an index build after a restart, and reports a duplicate even though the build may still fail.
     """
-    for _ in range(round(timeout_s / _POLL_S)):
+    for _ in range(round(timeout_s / _INDEX_BUILD_POLL_S)):
         try:
             return await send()
         except StatementError as error:
             if _INDEX_BUILD_RUNNING_MESSAGE not in error.result.detail:
                 raise
-        await asyncio.sleep(_POLL_S)
+        await asyncio.sleep(_INDEX_BUILD_POLL_S)
     raise UsageError("TiDB has not finished an earlier job for this index; see ADMIN SHOW DDL JOBS")
 
 
@@ -199,7 +201,7 @@ async def _send(
         is_certain = exists or error.is_script_error or (result.outcome is Outcome.FAILED and channel is not None)
         guard.record_failure(statement, is_certain=is_certain, is_script=is_script)
         is_in_transaction = channel is not None and channel.is_in_transaction
-        may_pass = exists and may_be_repeated and not is_in_transaction and _ATOMIC_DDL.match(text)
+        may_pass = exists and may_be_repeated and not is_in_transaction and _ATOMIC_DDL_PATTERN.match(text)
         if not may_pass or not await guard.was_created_by_earlier_attempt(statement):
             raise
         notify(f"skipped a statement: {result.detail}")
@@ -208,7 +210,7 @@ async def _send(
         guard.record_failure(statement, is_certain=False, is_script=is_script)
         raise
     guard.record_success(statement)
-    if may_be_repeated and _UNNAMED_INDEX_OR_CONSTRAINT.match(text):
+    if may_be_repeated and _UNNAMED_INDEX_PATTERN.match(text):
         shown = printable(" ".join(text.split()), 200)
         notify(f"warning: has no name, so it is there twice if after_load ran before: {shown}")
     return rows

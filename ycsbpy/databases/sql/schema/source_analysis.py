@@ -24,16 +24,16 @@ if TYPE_CHECKING:
 
 __all__ = ["find_defined_objects", "parse_source_strings"]
 
-_FORMAT_FIELD = re.compile(r"\{\w*\}|%[sd]")
+_FORMAT_FIELD_PATTERN = re.compile(r"\{\w*\}|%[sd]")
 
 
 def parse_source_strings(texts: Sequence[str], syntax: Syntax, state: SessionState) -> Iterator[AnalyzedStatement]:
     """Parse strings from source code as SQL. A string that is not SQL becomes a statement without actions."""
     for template in texts:
-        text = _FORMAT_FIELD.sub(RUNTIME_PLACEHOLDER, template)
+        text = _FORMAT_FIELD_PATTERN.sub(RUNTIME_PLACEHOLDER, template)
         with suppress(UsageError):  # such as a quote without an end
             yield from map(
-                ScriptAnalyzer(syntax, state, {}).read, split_script(text, syntax) or [ScriptStatement(text, 1)]
+                ScriptAnalyzer(syntax, state, {}).analyze, split_script(text, syntax) or [ScriptStatement(text, 1)]
             )
 
 
@@ -59,7 +59,13 @@ async def find_defined_objects(texts: Sequence[str], objects: SchemaObjects) -> 
             found.schema and not action.schema and found.schema not in schemas
         ):
             return False
-        return all(map(_matches, (action.name, action.table, action.schema), (found.name, found.table, found.schema)))
+        return all(
+            map(
+                _matches_name_template,
+                (action.name, action.table, action.schema),
+                (found.name, found.table, found.schema),
+            )
+        )
 
     all_schemas = schemas | {each.name if each.family == "schema" else each.schema for each in named}
     existing = await objects.find({each.family for each in named}, [""], all_schemas - {""})
@@ -81,7 +87,7 @@ def _rename_targets(actions: Sequence[ObjectAction]) -> list[ObjectAction]:
     return []
 
 
-def _matches(written: str, name: str) -> bool:
+def _matches_name_template(written: str, name: str) -> bool:
     return (
         not written
         or re.fullmatch(re.escape(written).replace(RUNTIME_PLACEHOLDER, ".*"), name, re.IGNORECASE) is not None

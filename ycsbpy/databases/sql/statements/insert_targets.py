@@ -47,7 +47,7 @@ class InsertTarget(NamedTuple):
 
     table: str
     """A canonical table identifier, independent of how the name is spelled."""
-    parents: frozenset[str]
+    referenced_tables: frozenset[str]
     """The tables that this table's foreign keys reference."""
     columns: Sequence[TargetColumn] = ()
     """The table's columns; empty unless the server supports ``COPY``."""

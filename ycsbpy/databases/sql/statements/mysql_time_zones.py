@@ -21,7 +21,7 @@ __all__ = ["find_utc_placeholders"]
 _COLUMNS_QUERY = """SELECT CONCAT(LOWER(table_name)), CONCAT(LOWER(column_name)), CONCAT(data_type)
     FROM information_schema.columns
     WHERE table_schema IN (DATABASE(), {names}) AND table_name IN ({names}) ORDER BY ordinal_position"""
-_IDENTIFIER = re.compile(r"[^\W0-9][\w$]*")
+_IDENTIFIER_PATTERN = re.compile(r"[^\W0-9][\w$]*")
 _ZONE_AWARE_TYPE = "timestamp"
 _TEMPORAL_TYPES = (_ZONE_AWARE_TYPE, "datetime", "date")
 
@@ -39,7 +39,7 @@ def find_utc_placeholders(text: str) -> Generator[LookupRequest, Sequence[tuple[
     """
     pieces = list(iter_tokens(text, MYSQL))
     written = [piece[0].strip('`"') for piece in pieces]
-    names = ", ".join(f"'{word}'" for word in dict.fromkeys(written) if _IDENTIFIER.fullmatch(word))
+    names = ", ".join(f"'{word}'" for word in dict.fromkeys(written) if _IDENTIFIER_PATTERN.fullmatch(word))
     rows = yield LookupRequest(_COLUMNS_QUERY.format(names=names).encode())
     columns = [_Column(*(field.decode() if isinstance(field, bytes) else field for field in row)) for row in rows]
     words = [word.lower() for word in written]

@@ -47,11 +47,11 @@ class StatementEffect(IntEnum):
 
 
 class Syntax(NamedTuple):
-    """The lexical rules and value conversion of an SQL dialect. ``tokens`` matches placeholders, words, quoted strings
+    """The lexical rules and value conversion of an SQL dialect. ``token_pattern`` matches placeholders, words, quoted strings
     and comments."""
 
-    tokens: re.Pattern[str]
-    skipped: tuple[str, ...]
+    token_pattern: re.Pattern[str]
+    quote_and_comment_patterns: tuple[str, ...]
     """The patterns for quoted strings and comments, inside which placeholders and keywords are ignored."""
     is_mysql: bool
     plain_value: Callable[[object], object]
@@ -112,12 +112,12 @@ _TABLE_CHECK_COMMANDS = (
 """The leading keywords of TiDB's and MySQL's table verification statements. They only read, and some cannot be
 prepared."""
 MAX_PARAMETERS = 65_535
-_MAX_SHORT_TEXTS, _MAX_LONG_TEXTS, _SHORT_TEXT_LENGTH = 25_000, 2000, 200
+_SHORT_SQL_CACHE_SIZE, _LONG_SQL_CACHE_SIZE, _MAX_SHORT_SQL_LENGTH = 25_000, 2000, 200
 _MYSQL_PLACEHOLDER = "\0"
 """The internal placeholder character for MySQL. It must match ``kPlaceholder`` in
 ``ext/servers/mysql/literals.hpp``."""
-_PLACEHOLDER_OR_WORD = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
-_OPERATOR_OR_PUNCTUATION = re.compile(r"[<>=!]+|\S")
+_PLACEHOLDER_OR_WORD_PATTERN = r"\$(?P<mark>[0-9]+)|(?P<word>[^\W0-9][\w$]*)|(?P<end>;)"
+_OPERATOR_PATTERN = re.compile(r"[<>=!]+|\S")
 COMPARISONS = ("=", "<", ">", "<=", ">=", "<>", "!=")
 _TOKENS_BEFORE_CONDITION = ("where", "and", "or", "not", "on", "having", "when", "select", "row", "(", ",")
 _FUNCTIONS_WITH_INTERVALS = ("date_add", "date_sub", "adddate", "subdate")
@@ -128,7 +128,7 @@ _statement_ids = itertools.count(1)
 def cache_size_for(text: str) -> int:
     """Return how many parsed statements to cache: many if ``text`` is short, and fewer if it is long. The cache is
     large enough for the ``oltp`` scenario with all its tables."""
-    return _MAX_SHORT_TEXTS if len(text) <= _SHORT_TEXT_LENGTH else _MAX_LONG_TEXTS
+    return _SHORT_SQL_CACHE_SIZE if len(text) <= _MAX_SHORT_SQL_LENGTH else _LONG_SQL_CACHE_SIZE
 
 
 def parse(text: str, syntax: Syntax) -> ParsedStatement:
@@ -138,7 +138,7 @@ def parse(text: str, syntax: Syntax) -> ParsedStatement:
 
 def _parse(text: str, syntax: Syntax) -> ParsedStatement:
     reject_unsupported_sql(text, syntax)
-    tokens = list(syntax.tokens.finditer(text))
+    tokens = list(syntax.token_pattern.finditer(text))
     words = [token["word"].lower() for token in tokens if token["word"]]
     effect = _classify_effect(words)
     placeholders = (
@@ -167,7 +167,7 @@ def _parse(text: str, syntax: Syntax) -> ParsedStatement:
     )
 
 
-_CACHED_PARSERS = {size: lru_cache(size)(_parse) for size in (_MAX_SHORT_TEXTS, _MAX_LONG_TEXTS)}
+_CACHED_PARSERS = {size: lru_cache(size)(_parse) for size in (_SHORT_SQL_CACHE_SIZE, _LONG_SQL_CACHE_SIZE)}
 
 
 def calls_procedure(text: str, syntax: Syntax) -> bool:
@@ -177,7 +177,7 @@ def calls_procedure(text: str, syntax: Syntax) -> bool:
 
 
 def _words(text: str, syntax: Syntax) -> Iterator[str]:
-    return (token["word"].lower() for token in syntax.tokens.finditer(text) if token["word"])
+    return (token["word"].lower() for token in syntax.token_pattern.finditer(text) if token["word"])
 
 
 def find_placeholders(text: str, syntax: Syntax) -> list[Placeholder]:
@@ -202,12 +202,12 @@ def find_placeholders(text: str, syntax: Syntax) -> list[Placeholder]:
 def iter_tokens(text: str, syntax: Syntax) -> Iterator[re.Match[str]]:
     """Yield a statement's tokens, including operators and punctuation, but not comments."""
     end = 0
-    for token in syntax.tokens.finditer(text):
-        yield from _OPERATOR_OR_PUNCTUATION.finditer(text, end, token.start())
+    for token in syntax.token_pattern.finditer(text):
+        yield from _OPERATOR_PATTERN.finditer(text, end, token.start())
         if not token[0].startswith(("--", "/*", "#")):
             yield token
         end = token.end()
-    yield from _OPERATOR_OR_PUNCTUATION.finditer(text, end)
+    yield from _OPERATOR_PATTERN.finditer(text, end)
 
 
 def _placeholder_context(names: Sequence[str], index: int) -> PlaceholderContext:
@@ -289,25 +289,25 @@ def _takes_parameters(words: list[str]) -> bool:
     return "function" not in words[:4] and "procedure" not in words[:4] and words[:1] != ["prepare"]
 
 
-def _syntax(*skipped: str, is_mysql: bool) -> Syntax:
-    tokens = re.compile("|".join((*skipped, _PLACEHOLDER_OR_WORD)), re.DOTALL)
+def _build_syntax(*skipped: str, is_mysql: bool) -> Syntax:
+    tokens = re.compile("|".join((*skipped, _PLACEHOLDER_OR_WORD_PATTERN)), re.DOTALL)
     return Syntax(tokens, skipped, is_mysql, mysql_value if is_mysql else postgres_value)
 
 
-def _nested_comment(depth: int) -> str:
+def _nested_comment_pattern(depth: int) -> str:
     """Build a regular expression for PostgreSQL block comments, nested up to ``depth`` levels."""
-    inner = f"|{_nested_comment(depth - 1)}" if depth > 1 else ""
+    inner = f"|{_nested_comment_pattern(depth - 1)}" if depth > 1 else ""
     return rf"/\*(?>[^/*]++|/(?!\*)|\*(?!/){inner})*+\*/"
 
 
-_ESCAPE_STRING = r"'(?>[^'\\]|\\.|'')*+'"
-POSTGRES = _syntax(
-    rf"[Ee]{_ESCAPE_STRING}(?>[ \t]*+[\r\n]\s*+{_ESCAPE_STRING})*+",  # an escape string can continue on the next line
-    *(r"'[^']*+'", r'"[^"]*+"', r"--[^\r\n]*", _nested_comment(10)),
+_ESCAPE_STRING_PATTERN = r"'(?>[^'\\]|\\.|'')*+'"
+POSTGRES = _build_syntax(
+    rf"[Ee]{_ESCAPE_STRING_PATTERN}(?>[ \t]*+[\r\n]\s*+{_ESCAPE_STRING_PATTERN})*+",  # an escape string can continue on the next line
+    *(r"'[^']*+'", r'"[^"]*+"', r"--[^\r\n]*", _nested_comment_pattern(10)),
     r"(?P<quote>\$(?:(?![0-9])(?>\w|[^\x00-\x7f])++)?\$).*?(?P=quote)",
     is_mysql=False,
 )
-MYSQL = _syntax(
+MYSQL = _build_syntax(
     *(r"'(?>[^'\\]|\\.)*+'", r'"(?>[^"\\]|\\.)*+"', r"`[^`]*+`", r"(?:--(?=\s|\Z)|#)[^\n]*", r"/\*.*?\*/"),
     is_mysql=True,
 )

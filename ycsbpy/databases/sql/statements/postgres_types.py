@@ -14,7 +14,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
-from ycsbpy.databases.sql.statements.values import ValueKind, array_text, json_text
+from ycsbpy.databases.sql.statements.values import ValueKind, array_literal, json_text
 
 if TYPE_CHECKING:
     from asyncio import Future
@@ -33,8 +33,10 @@ _CHAR, _VARCHAR, _NUMERIC, _UUID, _JSONB = 1042, 1043, 1700, 2950, 3802
 _TEXT_ARRAY, _CHAR_ARRAY, _VARCHAR_ARRAY, _INT8_ARRAY, _FLOAT8_ARRAY = 1009, 1014, 1015, 1016, 1022
 _INTEGERS = (_INT2, _INT4, _INT8)
 _NUMBERS = (*_INTEGERS, _FLOAT4, _FLOAT8, _NUMERIC)
-_TYPES_OF_STORED_INTEGERS = {_FLOAT4: _FLOAT8} | {same: same for same in (_INT8, _FLOAT8, _NUMERIC, _TEXT, _VARCHAR)}
-_NOT_CHOSEN = -1
+_INT_PARAMETER_TYPE_BY_COLUMN_TYPE = {_FLOAT4: _FLOAT8} | {
+    same: same for same in (_INT8, _FLOAT8, _NUMERIC, _TEXT, _VARCHAR)
+}
+_TYPE_NOT_CHOSEN = -1
 
 _PREFERRED_TYPES = {
     ValueKind.BOOLEAN: _BOOL,
@@ -60,7 +62,7 @@ _FALLBACK_TYPES = {
     ValueKind.LIST_OF_FLOATS: _FLOAT8_ARRAY,
 }
 """The type OID for each value kind if the server infers no type, or a wrong one."""
-_WRONG_INFERENCES = {
+_UNSUITABLE_INFERRED_TYPES = {
     ValueKind.DATE: (_INTERVAL, *_NUMBERS),
     ValueKind.DATETIME: (_INTERVAL, *_NUMBERS),
     ValueKind.AWARE_DATETIME: (_INTERVAL, *_NUMBERS),
@@ -80,10 +82,10 @@ class LookupRequest(NamedTuple):
 
 
 class _DescribeResult(NamedTuple):
-    """The result of describing a statement: the types that were ``given``, and the resolved parameter and column
+    """The result of describing a statement: the types that were ``requested_types``, and the resolved parameter and column
     types."""
 
-    given: Sequence[int]
+    requested_types: Sequence[int]
     parameters: Sequence[int]
     columns: Sequence[int]
 
@@ -107,7 +109,7 @@ class ParameterTypes:
             compared,
             is_insert_only,
         )
-        self.chosen = [_NOT_CHOSEN] * (parameter_count * len(ValueKind))
+        self.chosen = [_TYPE_NOT_CHOSEN] * (parameter_count * len(ValueKind))
         """The chosen type OID for each parameter and value kind, as a flat matrix."""
         self.lookup: Future[None] | None = None
         """Set by the connection that is running ``choose``, so that other connections can wait for its result."""
@@ -135,7 +137,7 @@ class ParameterTypes:
             if chosen_type in (_JSON, _JSONB):
                 return json_text(items)
             if chosen_type in (_TEXT_ARRAY, _CHAR_ARRAY, _VARCHAR_ARRAY) and bytes in map(type, items):
-                return array_text(items, has_texts=True)
+                return array_literal(items, decodes_bytes=True)
         return None
 
     def _next_kinds_to_resolve(self, values: Iterable[tuple[int, int]]) -> list[ValueKind] | None:
@@ -148,7 +150,7 @@ class ParameterTypes:
         kinds = [ValueKind.NULL] * self.parameter_count
         is_missing = False
         for index, kind in values:
-            has_no_type = self.chosen[index * len(ValueKind) + kind] == _NOT_CHOSEN
+            has_no_type = self.chosen[index * len(ValueKind) + kind] == _TYPE_NOT_CHOSEN
             is_missing |= has_no_type
             if kind != ValueKind.NULL and (has_no_type or kinds[index] == ValueKind.NULL):
                 kinds[index] = ValueKind(kind)
@@ -159,7 +161,7 @@ class ParameterTypes:
         prepared statement."""
         for index, (kind, chosen_type) in enumerate(zip(kinds, types, strict=True)):
             first = index * len(ValueKind)
-            if max(self.chosen[first + 1 : first + len(ValueKind)]) == _NOT_CHOSEN:
+            if max(self.chosen[first + 1 : first + len(ValueKind)]) == _TYPE_NOT_CHOSEN:
                 self.chosen[first + ValueKind.NULL] = chosen_type
             if kind != ValueKind.NULL:
                 self.chosen[first + kind] = chosen_type
@@ -174,18 +176,20 @@ class _TypeResolver:
         self._last_error = ""
 
     def types(self) -> LookupGenerator[Sequence[int] | None]:
-        best = yield from self._first_accepted()
+        best = yield from self._find_accepted_types()
         if best is None:
             return None
         kinds = dict(enumerate(self._kinds))
-        wrong = [index for index, kind in kinds.items() if best.parameters[index] in _WRONG_INFERENCES.get(kind, ())]
+        wrong = [
+            index for index, kind in kinds.items() if best.parameters[index] in _UNSUITABLE_INFERRED_TYPES.get(kind, ())
+        ]
         best = yield from self._try_type_changes(best, {index: _FALLBACK_TYPES[kinds[index]] for index in wrong})
-        better = yield from self._better_types(best)
+        better = yield from self._find_usable_inferred_types(best)
         best = yield from self._try_type_changes(best, better, keeps_columns=True)
         if self._statement.is_insert_only:  # so that a text has the type of the numbers in its column
             return best.parameters
         types = [
-            best.parameters[index] if kind in _KINDS_NEEDING_EXPLICIT_TYPE else best.given[index]
+            best.parameters[index] if kind in _KINDS_NEEDING_EXPLICIT_TYPE else best.requested_types[index]
             for index, kind in kinds.items()
         ]
         for index in self._statement.compared:
@@ -193,7 +197,7 @@ class _TypeResolver:
                 types[index] = _TEXT_ARRAY  # the server then rejects the comparison, instead of finding no row
         return types
 
-    def _first_accepted(self) -> LookupGenerator[_DescribeResult | None]:
+    def _find_accepted_types(self) -> LookupGenerator[_DescribeResult | None]:
         """Find parameter types that the server accepts, keeping as many preferred types as possible."""
         first_choices = [_PREFERRED_TYPES.get(kind, _INFERRED) for kind in self._kinds]
         accepted = yield from self._describe(first_choices)
@@ -212,23 +216,31 @@ class _TypeResolver:
                 yield tuple(map(own_types.get, kinds, others))
         yield (_INFERRED,) * len(kinds)
 
-    def _better_types(self, best: _DescribeResult) -> LookupGenerator[dict[int, int]]:
+    def _find_usable_inferred_types(self, best: _DescribeResult) -> LookupGenerator[dict[int, int]]:
         """Return a new type OID for each parameter whose server-inferred type suits the statement better without
         changing the value, such as ``numeric`` for a ``float``."""
         candidates = [
-            index for index in range(len(self._kinds)) if best.given[index] != _INFERRED and self._may_improve(index)
+            index
+            for index in range(len(self._kinds))
+            if best.requested_types[index] != _INFERRED and self._may_use_inferred_type(index)
         ]
         inferred = yield from self._try_type_changes(best, dict.fromkeys(candidates, _INFERRED))
         better = {
-            index: found for index in candidates if (found := self._better_type(index, inferred.parameters[index]))
+            index: found
+            for index in candidates
+            if (found := self._usable_inferred_type(index, inferred.parameters[index]))
         }
         # Bytes become text only where the server would convert any type to text, and so print them in hex. The type
         # point tests for that: md5($1), which is meaningful for bytes, rejects it.
         of_bytes = [index for index in better if self._kinds[index] == ValueKind.BYTES]
         with_points = yield from self._try_type_changes(best, dict.fromkeys(of_bytes, _POINT))
-        return {index: better[index] for index in better if index not in of_bytes or with_points.given[index] == _POINT}
+        return {
+            index: better[index]
+            for index in better
+            if index not in of_bytes or with_points.requested_types[index] == _POINT
+        }
 
-    def _may_improve(self, index: int) -> bool:
+    def _may_use_inferred_type(self, index: int) -> bool:
         kind = self._kinds[index]
         if kind in (ValueKind.INTEGER, ValueKind.LARGE_INTEGER):
             return self._statement.is_insert_only
@@ -236,12 +248,12 @@ class _TypeResolver:
             return index in self._statement.compared
         return kind in (ValueKind.FLOAT, ValueKind.WHOLE_FLOAT, ValueKind.BYTES)
 
-    def _better_type(self, index: int, inferred: int) -> int | None:
+    def _usable_inferred_type(self, index: int, inferred: int) -> int | None:
         kind = self._kinds[index]
         if kind == ValueKind.BYTES:
             return None if inferred == _BYTEA else inferred
         if kind in (ValueKind.INTEGER, ValueKind.LARGE_INTEGER):  # so that all numbers of a column have one type
-            return _TYPES_OF_STORED_INTEGERS.get(inferred)
+            return _INT_PARAMETER_TYPE_BY_COLUMN_TYPE.get(inferred)
         if kind == ValueKind.INTERVAL:
             return _TIME if inferred == _TIME else None
         if inferred in _INTEGERS and kind != ValueKind.FLOAT and index in self._statement.compared:
@@ -252,11 +264,11 @@ class _TypeResolver:
         self, start: _DescribeResult, changes: dict[int, int], *, keeps_columns: bool = False
     ) -> LookupGenerator[_DescribeResult]:
         """Apply as many parameter type changes as the server accepts, by bisection."""
-        pairs = [(index, new_type) for index, new_type in changes.items() if new_type != start.given[index]]
+        pairs = [(index, new_type) for index, new_type in changes.items() if new_type != start.requested_types[index]]
         if not pairs:
             return start
         changed = yield from self._describe(
-            [changes.get(index, old_type) for index, old_type in enumerate(start.given)]
+            [changes.get(index, old_type) for index, old_type in enumerate(start.requested_types)]
         )
         if changed is not None and (not keeps_columns or changed.columns == start.columns):
             return changed

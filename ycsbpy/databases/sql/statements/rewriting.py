@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ycsbpy.databases.sql.statements.mysql_time_zones import find_utc_placeholders
 from ycsbpy.databases.sql.statements.parsing import MAX_PARAMETERS, PlaceholderContext
-from ycsbpy.databases.sql.statements.values import ADVICE_ON_LISTS, MICROSECOND
+from ycsbpy.databases.sql.statements.values import LIST_PARAMETER_HINT, MICROSECOND
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Sequence
@@ -36,15 +36,15 @@ _PLAIN_TEMPLATE, _CONVERT_TZ_TEMPLATE, _INTERVAL_TEMPLATE = (
     "INTERVAL {} MICROSECOND",
 )
 """The placeholder templates for an ordinary value, an aware datetime and an interval."""
-_NOT_OPERATOR = re.compile(r"\bnot\b(?!\s+(?:null|in|like)\b)", re.IGNORECASE)
-_CONDITION = re.compile(r"\b(where|having|on)\b.*?(\bset\b|\bupdate\b|\Z)", re.IGNORECASE | re.DOTALL)
+_NOT_OPERATOR_PATTERN = re.compile(r"\bnot\b(?!\s+(?:null|in|like)\b)", re.IGNORECASE)
+_CONDITION_CLAUSE_PATTERN = re.compile(r"\b(where|having|on)\b.*?(\bset\b|\bupdate\b|\Z)", re.IGNORECASE | re.DOTALL)
 _MAX_UNPADDED_LIST_LENGTH = 16
 _MAX_CACHED_VARIANTS = 256
 
 
 class _BindMode(Enum):
-    WHOLE = auto()
-    ITEMS = auto()
+    SINGLE_VALUE = auto()
+    LIST_ITEMS = auto()
     MICROSECONDS = auto()
 
 
@@ -69,7 +69,7 @@ class StatementRewriter:
             for placeholder in placeholders
             if placeholder.in_list_columns
         }
-        conditions = [range(*found.span()) for found in _CONDITION.finditer(text)]
+        conditions = [range(*found.span()) for found in _CONDITION_CLAUSE_PATTERN.finditer(text)]
         compared = (placeholder for placeholder in placeholders if placeholder.context is PlaceholderContext.COMPARED)
         self._in_conditions = [
             placeholder.parameter_index
@@ -91,7 +91,7 @@ class StatementRewriter:
         """Return the rewritten statement and parameters for these values, or ``None`` if no rewrite is needed. Raises
         ``TypeError``."""
         if self._is_mysql and self._has_misplaced_list(values):
-            raise TypeError(f"MySQL would get a value as JSON; {ADVICE_ON_LISTS}; for JSON, pass json.dumps(value)")
+            raise TypeError(f"MySQL would get a value as JSON; {LIST_PARAMETER_HINT}; for JSON, pass json.dumps(value)")
         lists = {
             number: _flatten_in_list(values[number], width)
             for number, width in self._widths.items()
@@ -105,10 +105,10 @@ class StatementRewriter:
         shaped = self._get_variant(tuple(shapes))
         new_values: list[object] = []
         for number, use in shaped.first_placeholders:
-            if use is _BindMode.ITEMS:
+            if use is _BindMode.LIST_ITEMS:
                 new_values += lists[number]
             else:
-                new_values.append(values[number] if use is _BindMode.WHOLE else values[number] // MICROSECOND)
+                new_values.append(values[number] if use is _BindMode.SINGLE_VALUE else values[number] // MICROSECOND)
         return shaped.statement, tuple(new_values)
 
     def _has_misplaced_list(self, values: Sequence[Any]) -> bool:
@@ -143,7 +143,7 @@ class StatementRewriter:
         short = self._get_variant(short_shapes)
         origins: list[int] = []
         for (number, use), first in short.first_placeholders.items():
-            if use is _BindMode.ITEMS:
+            if use is _BindMode.LIST_ITEMS:
                 origins += (first + item % self._widths[number] for item in range(len(shapes[number])))
             else:
                 origins.append(first)
@@ -165,7 +165,7 @@ class StatementRewriter:
                 count += len(forms)
             first = first_placeholders[placeholder.parameter_index, use]
             new_placeholders = [form.format(f"${number}") for number, form in enumerate(forms, first + 1)]
-            if use is _BindMode.ITEMS:
+            if use is _BindMode.LIST_ITEMS:
                 pieces += self._text[written : placeholder.start], self._render_in_list(new_placeholders, placeholder)
                 written = placeholder.end_of_list
             else:
@@ -190,7 +190,9 @@ class StatementRewriter:
             return f"{nulls}) IS NOT FALSE"
         if not self._is_mysql:
             return f"{nulls}) IS TRUE"
-        if _NOT_OPERATOR.search(self._text, 0, placeholder.start) is None:  # NOT would bind more strongly than this AND
+        if (
+            _NOT_OPERATOR_PATTERN.search(self._text, 0, placeholder.start) is None
+        ):  # NOT would bind more strongly than this AND
             return f"{nulls}) AND FALSE"
         return f"SELECT {nulls.strip('()')} FROM (SELECT 1) AS nothing WHERE FALSE)"  # noqa: S608  no data
 
@@ -205,12 +207,12 @@ def _bind_mode_at(placeholder: Placeholder, shape: ParameterShape) -> tuple[_Bin
     """Return how a value is bound at one placeholder, and the templates that replace the placeholder. Outside date
     arithmetic, an interval is sent as a ``TIME``."""
     if isinstance(shape, tuple) and placeholder.in_list_columns:
-        return _BindMode.ITEMS, [
+        return _BindMode.LIST_ITEMS, [
             _CONVERT_TZ_TEMPLATE if form == _CONVERT_TZ_TEMPLATE else _PLAIN_TEMPLATE for form in shape
         ]
     if shape == _INTERVAL_TEMPLATE and placeholder.context is PlaceholderContext.IN_SUM:
         return _BindMode.MICROSECONDS, [_INTERVAL_TEMPLATE]
-    return _BindMode.WHOLE, [_CONVERT_TZ_TEMPLATE if shape == _CONVERT_TZ_TEMPLATE else _PLAIN_TEMPLATE]
+    return _BindMode.SINGLE_VALUE, [_CONVERT_TZ_TEMPLATE if shape == _CONVERT_TZ_TEMPLATE else _PLAIN_TEMPLATE]
 
 
 def _flatten_in_list(items: Sequence[Any], width: int) -> Sequence[object]:

@@ -21,17 +21,19 @@ if TYPE_CHECKING:
 
 __all__ = ["ScriptStatement", "split_script", "split_sql", "tokens_of"]
 
-_PSQL_COMMAND = r"(?P<command>\\[^\n]*)"
-_HARMLESS_COMMAND = re.compile(r"\\(restrict|unrestrict|echo|timing|set\s+(ON_ERROR_STOP|QUIET|ECHO))\b")
-_DELIMITER_COMMAND = r"(?P<command>(?i:^[ \t]*delimiter[ \t]+(?P<delimiter>\S+)[^\n]*))"
-_VERSIONED_COMMENT = r"(?P<versioned>/\*![0-9]*|/\*M!(?!999999)[0-9]*|/\*T!(?:\[[\w,]*\])?)|(?P<closed>\*/(?!\*))"
+_PSQL_COMMAND_PATTERN = r"(?P<command>\\[^\n]*)"
+_IGNORED_PSQL_COMMAND_PATTERN = re.compile(r"\\(restrict|unrestrict|echo|timing|set\s+(ON_ERROR_STOP|QUIET|ECHO))\b")
+_DELIMITER_COMMAND_PATTERN = r"(?P<command>(?i:^[ \t]*delimiter[ \t]+(?P<delimiter>\S+)[^\n]*))"
+_VERSIONED_COMMENT_PATTERN = (
+    r"(?P<versioned>/\*![0-9]*|/\*M!(?!999999)[0-9]*|/\*T!(?:\[[\w,]*\])?)|(?P<closed>\*/(?!\*))"
+)
 """Matches the delimiters of executable comments in MySQL, MariaDB and TiDB. Version 999999 is excluded, because it
 marks a line for MariaDB's client."""
-_ROUTINE = re.compile(
+_ROUTINE_DEFINITION_PATTERN = re.compile(
     r"(create|alter) (or replace )?(definer (\S+ ){0,5}?)?(aggregate )?(procedure|function|trigger|event) "
 )
-_COMPOUND_STATEMENT = re.compile(r"(begin not atomic|if|case|for|loop|repeat|while) ")
-_ATOMIC_BODY = re.compile(r" begin atomic (?!end $)")
+_COMPOUND_STATEMENT_PATTERN = re.compile(r"(begin not atomic|if|case|for|loop|repeat|while) ")
+_BEGIN_ATOMIC_PATTERN = re.compile(r" begin atomic (?!end $)")
 _BYTE_ORDER_MARK = "\ufeff"
 _DIALECTS = {"postgres": POSTGRES, "mysql": MYSQL}
 
@@ -113,11 +115,11 @@ def tokens_of(statement: str, syntax: Syntax, *, runs_comments: bool = True) -> 
 @lru_cache(maxsize=16)
 def _token_pattern(syntax: Syntax, delimiter: str, *, has_commands: bool = True) -> re.Pattern[str]:
     end = re.escape(delimiter)
-    kinds = [_DELIMITER_COMMAND if syntax.is_mysql else _PSQL_COMMAND] if has_commands else []
-    kinds += [_VERSIONED_COMMENT] if syntax.is_mysql else []
+    kinds = [_DELIMITER_COMMAND_PATTERN if syntax.is_mysql else _PSQL_COMMAND_PATTERN] if has_commands else []
+    kinds += [_VERSIONED_COMMENT_PATTERN] if syntax.is_mysql else []
     unended = "['\"`]" if syntax.is_mysql else r"['\"]|\$(?:[^\W0-9]\w*)?\$"
     letter = r"\w\x80-\ufefe\uff00-\U0010ffff"
-    kinds += [f"(?P<end>{end})", *syntax.skipped, rf"(?P<unended>/\*|{unended})"]
+    kinds += [f"(?P<end>{end})", *syntax.quote_and_comment_patterns, rf"(?P<unended>/\*|{unended})"]
     kinds += [rf"(?P<word>[{letter}](?:(?!{end})[{letter}$])*)", r"[^\s\ufeff]"]
     return re.compile("|".join(kinds), re.DOTALL | re.MULTILINE)
 
@@ -162,7 +164,7 @@ def _is_comment(piece: re.Match[str], syntax: Syntax) -> bool:
 
 
 def _check_psql_command(text: str, line: int) -> None:
-    if not _HARMLESS_COMMAND.match(text):
+    if not _IGNORED_PSQL_COMMAND_PATTERN.match(text):
         command = printable(text, 60)
         advice = "dump it with --schema-only" if text.startswith(("\\.", "\\N")) else "take that line out"
         raise ScriptRefusedError(f"db.sql: line {line} of the script has {command}, which only psql can do; {advice}")
@@ -176,12 +178,12 @@ def _last_segment_index(segments: Sequence[_Segment], first: int, *, is_mysql: b
     """
     words = segments[first].words
     if is_mysql:
-        has_body = _ROUTINE.match(words) or _COMPOUND_STATEMENT.match(words)
+        has_body = _ROUTINE_DEFINITION_PATTERN.match(words) or _COMPOUND_STATEMENT_PATTERN.match(words)
     else:
-        has_body = _ROUTINE.match(words) and _ATOMIC_BODY.search(words)
+        has_body = _ROUTINE_DEFINITION_PATTERN.match(words) and _BEGIN_ATOMIC_PATTERN.search(words)
     last = first
     for number in range(first + 1, len(segments) if has_body and segments[first].may_continue else 0):
-        if _ROUTINE.match(segments[number].words):
+        if _ROUTINE_DEFINITION_PATTERN.match(segments[number].words):
             break
         if segments[number].words.startswith(("end ", "until ")):
             last = number

@@ -14,28 +14,30 @@ if TYPE_CHECKING:
 __all__ = ["changes_session", "restarts_transaction"]
 
 _MAX_LEADING_TOKENS = 12
-_CHAINED_COMMIT = re.compile(r"(commit|end) (work |transaction )?and chain\b")
-_BEGIN = re.compile(r"begin\b(?! not atomic)|start transaction\b")
-_SESSION_CHANGE = re.compile(
+_CHAINED_COMMIT_PATTERN = re.compile(r"(commit|end) (work |transaction )?and chain\b")
+_BEGIN_PATTERN = re.compile(r"begin\b(?! not atomic)|start transaction\b")
+_SESSION_CHANGE_PATTERN = re.compile(
     r"set (?!(@ @ )?(local|global|persist|persist_only|transaction|constraints|statement|password)\b)"
     r"|(use|prepare|load) (?!data\b|xml\b|index\b|transaction\b)"
     r"|create (or replace |global |local )?temp(orary)? "
     r"|select (pg_catalog \. )?set_config \((?!.*, true \))"
 )
-_MYSQL_SET_LOCAL = re.compile(r"set (@ @ )?local\b")
+_MYSQL_SET_LOCAL_PATTERN = re.compile(r"set (@ @ )?local\b")
 """Matches ``SET LOCAL``, which lasts for the session on MySQL, but only for the transaction on PostgreSQL."""
 
 
 def restarts_transaction(text: str, syntax: Syntax) -> bool:
     """Return whether a statement commits the open transaction and begins another, as ``BEGIN`` does on MySQL."""
     beginning = _leading_tokens(text, syntax)
-    return bool(_CHAINED_COMMIT.match(beginning) or (syntax.is_mysql and _BEGIN.match(beginning)))
+    return bool(_CHAINED_COMMIT_PATTERN.match(beginning) or (syntax.is_mysql and _BEGIN_PATTERN.match(beginning)))
 
 
 def changes_session(text: str, syntax: Syntax) -> bool:
     """Return whether a statement changes session state, such as a setting or a temporary table."""
     beginning = _leading_tokens(text, syntax)
-    return bool(_SESSION_CHANGE.match(beginning) or (syntax.is_mysql and _MYSQL_SET_LOCAL.match(beginning)))
+    return bool(
+        _SESSION_CHANGE_PATTERN.match(beginning) or (syntax.is_mysql and _MYSQL_SET_LOCAL_PATTERN.match(beginning))
+    )
 
 
 def _leading_tokens(text: str, syntax: Syntax) -> str:

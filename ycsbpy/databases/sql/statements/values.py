@@ -15,17 +15,17 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 __all__ = [
-    "ADVICE_ON_LISTS",
+    "LIST_PARAMETER_HINT",
     "MICROSECOND",
     "TextEncodedValue",
     "ValueKind",
-    "array_text",
+    "array_literal",
     "json_text",
     "mysql_value",
     "postgres_value",
 ]
 
-ADVICE_ON_LISTS = "write db.sql(text, item) without a tuple around the values, or IN ($1) for a list"
+LIST_PARAMETER_HINT = "write db.sql(text, item) without a tuple around the values, or IN ($1) for a list"
 MICROSECOND = dt.timedelta(microseconds=1)
 
 
@@ -67,7 +67,7 @@ def postgres_value(value: object) -> object:
     """Convert a PostgreSQL parameter to a type that the engine supports, or to a ``TextEncodedValue``. Raises
     ``TypeError``."""
     if isinstance(value, list | tuple):
-        return TextEncodedValue(_kind_of_list(value), array_text(value))
+        return TextEncodedValue(_kind_of_list(value), array_literal(value))
     return _encode_scalar(value, utc_suffix="+00")
 
 
@@ -86,9 +86,9 @@ def json_text(value: object) -> str:
         raise TypeError(f"db.sql cannot write this {type(value).__name__} as JSON: {error}") from None
 
 
-def array_text(items: Sequence[object], *, has_texts: bool = False) -> str:
-    """Format a list as a PostgreSQL array literal. With ``has_texts``, bytes are decoded rather than written in hex."""
-    return "{" + ",".join([_element_text(item, has_texts) for item in items]) + "}"
+def array_literal(items: Sequence[object], *, decodes_bytes: bool = False) -> str:
+    """Format a list as a PostgreSQL array literal. With ``decodes_bytes``, bytes are decoded rather than written in hex."""
+    return "{" + ",".join([_array_element_literal(item, decodes_bytes) for item in items]) + "}"
 
 
 def _encode_scalar(value: object, *, utc_suffix: str) -> object:
@@ -134,16 +134,16 @@ def _kind_of_list(items: Sequence[object]) -> ValueKind:
     return ValueKind.LIST_OF_FLOATS if types and types <= {int, float} else ValueKind.LIST
 
 
-def _element_text(item: object, has_texts: bool) -> str:
+def _array_element_literal(item: object, decodes_bytes: bool) -> str:
     if type(item) in (int, float, bool):
         return str(item)
     if item is None:
         return "NULL"
     if isinstance(item, list | tuple):
-        return array_text(item, has_texts=has_texts)
+        return array_literal(item, decodes_bytes=decodes_bytes)
     plain = item if type(item) is str else _encode_scalar(item, utc_suffix="+00")
     if isinstance(plain, bytes):
-        text = plain.decode() if has_texts else f"\\x{plain.hex()}"
+        text = plain.decode() if decodes_bytes else f"\\x{plain.hex()}"
     else:
         text = plain.text if isinstance(plain, TextEncodedValue) else str(plain)
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'

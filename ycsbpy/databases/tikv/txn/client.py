@@ -168,7 +168,7 @@ class Transaction:
             self.commit_ts = await commit.run()
         finally:
             if held is not None:
-                held.stop_renewing()
+                held.stop_heartbeat()
 
     async def _lock_writes(self, held: PessimisticLocks) -> None:
         """Take pessimistic locks on the written keys that are not locked yet."""

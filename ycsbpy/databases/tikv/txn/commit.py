@@ -17,9 +17,9 @@ import asyncio
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.tikv.errors import LOST_ATTEMPT, WRITE_CONFLICT, ApplyGuarantee, Failure, key_failure
+from ycsbpy.databases.tikv.errors import LOST_ATTEMPT, WRITE_CONFLICT, ApplyGuarantee, Failure, classify_key_error
 from ycsbpy.databases.tikv.lock_resolver import LockState
-from ycsbpy.databases.tikv.region_client import CallFailed, KeysSplitError, StoreRpc
+from ycsbpy.databases.tikv.region_client import CallFailed, KeysSpanRegionsError, StoreRpc
 from ycsbpy.databases.tikv.txn.locks import LockBackoff, background_deadline
 from ycsbpy.databases.tikv.txn.timestamps import add_ms
 from ycsbpy.proto import kvrpcpb_pb2 as kvrpcpb
@@ -31,17 +31,17 @@ if TYPE_CHECKING:
 
 __all__ = ["CommitOptions", "Committer", "wait_for_locks"]
 
-_BATCH_BYTES = 16 * 1024
+_PREWRITE_BATCH_BYTES = 16 * 1024
 """The size at which a prewrite request takes no further keys, as in TiKV's Go client."""
 _MAX_ASYNC_COMMIT_KEYS = 256
 _MAX_ASYNC_COMMIT_KEY_BYTES = 4096
-_MAX_COMMIT_MS = 2000
+_MAX_COMMIT_TS_AHEAD_MS = 2000
 """How far in the future an async commit's timestamp may lie before stores reject the async commit."""
 _MIN_TTL_MS = 3000
 _MAX_TTL_MS = 20_000
 _TTL_MS_PER_SQRT_MIB = 6000
 _INITIAL_BACKOFF_S = 0.1
-_MIN_STATUS_CHECK_S = 1.0
+_MIN_TXN_STATUS_TIMEOUT_S = 1.0
 """The minimum time allowed for determining whether a transaction was committed, even past its deadline."""
 
 
@@ -58,7 +58,7 @@ class CommitOptions:
 
 def lock_ttl_ms(size: int, age_ms: int) -> int:
     """Return the lock TTL for a transaction of ``size`` bytes, counted from its start timestamp."""
-    by_size = int(_TTL_MS_PER_SQRT_MIB * (size / 2**20) ** 0.5) if size >= _BATCH_BYTES else 0
+    by_size = int(_TTL_MS_PER_SQRT_MIB * (size / 2**20) ** 0.5) if size >= _PREWRITE_BATCH_BYTES else 0
     return min(max(by_size, _MIN_TTL_MS), _MAX_TTL_MS) + age_ms
 
 
@@ -71,7 +71,7 @@ async def wait_for_locks(
     """
     for error in errors:
         if not error.HasField("locked"):
-            raise CallFailed([key_failure(error)])
+            raise CallFailed([classify_key_error(error)])
     for error in errors:
         response = await locks.resolve(error.locked, start_ts, deadline, is_write=True)
         if response.state is LockState.ALIVE:
@@ -114,7 +114,7 @@ class Committer:
         few = len(self._keys) <= _MAX_ASYNC_COMMIT_KEYS and sum(map(len, self._keys)) <= _MAX_ASYNC_COMMIT_KEY_BYTES
         self._is_async = options.async_commit and few
         self._one_pc = options.one_pc
-        self._takes_latest_ts = options.timestamps > 1 and (self._is_async or self._one_pc)
+        self._fetches_min_commit_ts = options.timestamps > 1 and (self._is_async or self._one_pc)
         self._latest_ts = 0
         self._prewrites: list[StoreRpc[kvrpcpb.PrewriteResponse]] = []
         self._prewrite_responses: list[kvrpcpb.PrewriteResponse] = []
@@ -124,10 +124,10 @@ class Committer:
     async def run(self) -> int:
         """Commit the transaction and return its commit timestamp. Raises ``CallFailed``."""
         try:
-            if self._takes_latest_ts:
+            if self._fetches_min_commit_ts:
                 self._latest_ts = await self._locks.timestamps.next(self._deadline)
             await self._regions.run_per_region(
-                self._keys, self._prewrite, size=self._mutation_bytes, target_bytes=_BATCH_BYTES
+                self._keys, self._prewrite, size=self._mutation_bytes, target_bytes=_PREWRITE_BATCH_BYTES
             )
         except CallFailed as error:
             may_be_committed = self._is_async or self._one_pc
@@ -185,7 +185,7 @@ class Committer:
         if self._is_async and self._primary in group:
             request.secondaries.extend(key for key in self._keys if key != self._primary)
         if self._is_async or one_pc:
-            request.max_commit_ts = add_ms(self._start_ts, age_ms + _MAX_COMMIT_MS)
+            request.max_commit_ts = add_ms(self._start_ts, age_ms + _MAX_COMMIT_TS_AHEAD_MS)
         return request
 
     def _mutation(self, key: bytes) -> kvrpcpb.Mutation:
@@ -209,14 +209,14 @@ class Committer:
                 commit_ts = await self._locks.timestamps.next(self._deadline)
                 try:
                     response = await self._commit(self._primary_batch, commit_ts, calls, self._deadline)
-                except KeysSplitError:
+                except KeysSpanRegionsError:
                     self._primary_batch = [self._primary]
                     continue
                 if not response.error.HasField("commit_ts_expired"):
                     break
             if response.HasField("error"):
                 calls.clear()  # the store has decided, whatever became of earlier attempts
-                raise CallFailed([key_failure(response.error)])
+                raise CallFailed([classify_key_error(response.error)])
         except CallFailed as error:
             return await self._recover_after_failure(error, is_in_doubt=any(call.may_have_run for call in calls))
         self._commit_in_background({*self._keys} - {*self._primary_batch}, commit_ts)
@@ -237,7 +237,7 @@ class Committer:
             await self._commit(group, commit_ts, [], max(self._deadline, background_deadline()))
 
         if keys:
-            self._locks.in_background(self._regions.run_per_region(keys, commit))
+            self._locks.run_in_background(self._regions.run_per_region(keys, commit))
 
     # ---- failures
 
@@ -247,7 +247,7 @@ class Committer:
         ``is_in_doubt`` is true if an attempt whose response was lost may have committed the transaction.
         """
         if is_in_doubt:
-            deadline = max(self._deadline, asyncio.get_running_loop().time() + _MIN_STATUS_CHECK_S)
+            deadline = max(self._deadline, asyncio.get_running_loop().time() + _MIN_TXN_STATUS_TIMEOUT_S)
             try:
                 commit_ts = await self._locks.resolve_commit(self._start_ts, self._primary, self._keys, deadline)
             except CallFailed:

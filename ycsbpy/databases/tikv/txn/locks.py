@@ -13,7 +13,7 @@ from collections import OrderedDict
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, key_failure
+from ycsbpy.databases.tikv.errors import ApplyGuarantee, Failure, classify_key_error
 from ycsbpy.databases.tikv.lock_resolver import LockResolution, LockState
 from ycsbpy.databases.tikv.region_client import CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.timestamps import MAX_TS, ms_between
@@ -40,13 +40,13 @@ class _TxnStatus(NamedTuple):
     """A transaction's status: locked for another ``ttl_left_ms``, committed at ``commit_ts``, or rolled back if both
     are 0.
 
-    ``is_pushed`` is true if it can only commit after the reader's timestamp. ``keys`` lists all keys of an async-commit
+    ``is_min_commit_ts_pushed`` is true if it can only commit after the reader's timestamp. ``keys`` lists all keys of an async-commit
     transaction.
     """
 
     commit_ts: int = 0
     ttl_left_ms: int = 0
-    is_pushed: bool = False
+    is_min_commit_ts_pushed: bool = False
     keys: Sequence[bytes] = ()
 
 
@@ -70,7 +70,7 @@ class LockBackoff:
 def check_key_error(response: Any) -> None:
     """Raise ``CallFailed`` if a response contains a ``KeyError``."""
     if response.HasField("error"):
-        raise CallFailed([key_failure(response.error)])
+        raise CallFailed([classify_key_error(response.error)])
 
 
 class LockManager:
@@ -91,7 +91,7 @@ class LockManager:
         for task in self._background:
             task.cancel()
 
-    def in_background(self, call: Coroutine[Any, Any, None]) -> None:
+    def run_in_background(self, call: Coroutine[Any, Any, None]) -> None:
         """Run lock cleanup in the background. Failures are ignored, because the next client to hit a lock resolves
         it."""
 
@@ -109,13 +109,13 @@ class LockManager:
         """Resolve a lock that blocks the transaction ``start_ts``, and return how to retry. See ``LockState``."""
         status = await self._txn_status(lock, 0 if is_write else start_ts, deadline)
         if status.ttl_left_ms:
-            if status.is_pushed and not is_write:
+            if status.is_min_commit_ts_pushed and not is_write:
                 return LockResolution(LockState.IGNORED)
             return LockResolution(LockState.ALIVE, status.ttl_left_ms)
         if is_write:
             await self._remove(lock, status, deadline)
             return LockResolution(LockState.REMOVED)
-        self.in_background(self._remove(lock, status, background_deadline()))
+        self.run_in_background(self._remove(lock, status, background_deadline()))
         return LockResolution(LockState.COMMITTED if 0 < status.commit_ts <= start_ts else LockState.IGNORED)
 
     async def resolve_commit(self, start_ts: int, primary: bytes, keys: Iterable[bytes], deadline: float) -> int:
@@ -123,9 +123,9 @@ class LockManager:
 
         Returns the commit timestamp, or 0. The locks are removed in the background.
         """
-        status = await self._state_of_primary(primary, start_ts, 0, MAX_TS, deadline, roll_back_if_missing=True)
+        status = await self._txn_status_from_primary(primary, start_ts, 0, MAX_TS, deadline, roll_back_if_missing=True)
         if status.commit_ts:
-            self.in_background(self.resolve_keys(start_ts, status.commit_ts, keys, background_deadline()))
+            self.run_in_background(self.resolve_keys(start_ts, status.commit_ts, keys, background_deadline()))
         else:
             self.roll_back(start_ts, keys)
         return status.commit_ts
@@ -141,7 +141,7 @@ class LockManager:
             call = StoreRpc("KvBatchRollback", kvrpcpb.BatchRollbackResponse, request, last_key=group[-1])
             await self.regions.run(call, group[0], background_deadline())
 
-        self.in_background(self.regions.run_per_region(keys, roll_back))
+        self.run_in_background(self.regions.run_per_region(keys, roll_back))
 
     async def resolve_keys(self, start_ts: int, commit_ts: int, keys: Iterable[bytes], deadline: float) -> None:
         """Commit or roll back the locks that a transaction has on these keys. Without locks, this changes nothing."""
@@ -160,7 +160,7 @@ class LockManager:
         now = await self.timestamps.next(deadline) if lock.lock_ttl else MAX_TS
         ttl_left_ms = lock.lock_ttl - ms_between(start_ts, now)
         is_pessimistic = lock.lock_type == kvrpcpb.PessimisticLock
-        status = await self._state_of_primary(
+        status = await self._txn_status_from_primary(
             lock.primary_lock,
             start_ts,
             reader_ts,
@@ -176,7 +176,7 @@ class LockManager:
                 self._status_cache.popitem(last=False)
         return status
 
-    async def _state_of_primary(
+    async def _txn_status_from_primary(
         self,
         primary: bytes,
         start_ts: int,
@@ -219,14 +219,15 @@ class LockManager:
             ttl_left_ms = response.lock_ttl - ms_between(start_ts, now)
             if ttl_left_ms >= 0 or not response.lock_info.use_async_commit or is_forced:
                 return _TxnStatus(
-                    ttl_left_ms=max(1, ttl_left_ms), is_pushed=response.action == kvrpcpb.MinCommitTSPushed
+                    ttl_left_ms=max(1, ttl_left_ms),
+                    is_min_commit_ts_pushed=response.action == kvrpcpb.MinCommitTSPushed,
                 )
-            status = await self._state_by_secondaries(response.lock_info, deadline)
+            status = await self._txn_status_from_secondaries(response.lock_info, deadline)
             if status is not None:
                 return status
         raise AssertionError
 
-    async def _state_by_secondaries(self, primary: kvrpcpb.LockInfo, deadline: float) -> _TxnStatus | None:
+    async def _txn_status_from_secondaries(self, primary: kvrpcpb.LockInfo, deadline: float) -> _TxnStatus | None:
         """Determine an async-commit transaction's status from its secondary locks, while its primary key is locked.
 
         Returns ``None`` if a store fell back to two-phase commit, so that only the primary key decides.
@@ -286,7 +287,7 @@ class LockManager:
         call = StoreRpc("KVPessimisticRollback", kvrpcpb.PessimisticRollbackResponse, request)
         response = await self.regions.run(call, lock.key, deadline)
         if response.errors:
-            raise CallFailed([key_failure(response.errors[0])])
+            raise CallFailed([classify_key_error(response.errors[0])])
 
 
 def background_deadline() -> float:

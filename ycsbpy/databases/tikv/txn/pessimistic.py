@@ -33,7 +33,7 @@ _DEADLOCK = Failure(
 
 
 class PessimisticLocks:
-    """The locks of one transaction. They are renewed until its deadline, or until ``release`` or ``stop_renewing``."""
+    """The locks of one transaction. They are renewed until its deadline, or until ``release`` or ``stop_heartbeat``."""
 
     def __init__(self, locks: LockManager, start_ts: int, deadline: float, began: float) -> None:
         self.keys: set[bytes] = set()
@@ -44,7 +44,7 @@ class PessimisticLocks:
         self._deadline = deadline
         self._began = began
         self._loop = asyncio.get_running_loop()
-        self._renewal: asyncio.TimerHandle | None = None
+        self._heartbeat_timer: asyncio.TimerHandle | None = None
         self.primary = b""
         """The key that was locked first."""
 
@@ -52,7 +52,7 @@ class PessimisticLocks:
         """Lock a key and return its newest value; ``None`` if it does not exist. Raises ``CallFailed``."""
         if not self.primary:
             self.primary = key
-            self._renew_later()
+            self._schedule_heartbeat()
         self.keys.add(key)  # even if the response is lost
         backoff = LockBackoff(_INITIAL_BACKOFF_S)
         while True:
@@ -69,21 +69,21 @@ class PessimisticLocks:
 
     def release(self) -> None:
         """Remove the locks in the background."""
-        self.stop_renewing()
+        self.stop_heartbeat()
         keys, self.keys = self.keys, set()
         if keys:
             self._locks.roll_back(self._start_ts, keys)
 
-    def stop_renewing(self) -> None:
+    def stop_heartbeat(self) -> None:
         """Send no more heartbeats."""
-        if self._renewal is not None:
-            self._renewal.cancel()
+        if self._heartbeat_timer is not None:
+            self._heartbeat_timer.cancel()
 
-    def _renew_later(self) -> None:
+    def _schedule_heartbeat(self) -> None:
         if self._loop.time() + access.LOCK_HEARTBEAT_INTERVAL_S < self._deadline:
-            self._renewal = self._loop.call_later(access.LOCK_HEARTBEAT_INTERVAL_S, self._renew)
+            self._heartbeat_timer = self._loop.call_later(access.LOCK_HEARTBEAT_INTERVAL_S, self._send_heartbeat)
 
-    def _renew(self) -> None:
+    def _send_heartbeat(self) -> None:
         """Send a heartbeat that extends the primary lock's TTL, which governs all of the transaction's locks."""
 
         def request() -> kvrpcpb.TxnHeartBeatRequest:
@@ -95,8 +95,8 @@ class PessimisticLocks:
             call = StoreRpc("KvTxnHeartBeat", kvrpcpb.TxnHeartBeatResponse, request)
             await self._locks.regions.run(call, self.primary, self._deadline)
 
-        self._locks.in_background(beat())
-        self._renew_later()
+        self._locks.run_in_background(beat())
+        self._schedule_heartbeat()
 
     def _ttl_ms(self) -> int:
         """Return the TTL for a new or renewed lock, counted from the start of the transaction."""

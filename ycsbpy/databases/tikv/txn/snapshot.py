@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from ycsbpy.databases.tikv.errors import key_failure
+from ycsbpy.databases.tikv.errors import classify_key_error
 from ycsbpy.databases.tikv.lock_resolver import LockState
 from ycsbpy.databases.tikv.region_client import MAX_SCAN_ROWS, CallFailed, StoreRpc
 from ycsbpy.databases.tikv.txn.locks import LockBackoff
@@ -28,9 +28,9 @@ class Snapshot:
         self.timestamp = timestamp
         self._locks = locks
         self._deadline = deadline
-        self._ignored: set[int] = set()
+        self._ignored_txns: set[int] = set()
         """Start timestamps of transactions whose changes this snapshot does not contain."""
-        self._committed: set[int] = set()
+        self._committed_txns: set[int] = set()
         """Start timestamps of transactions whose changes this snapshot contains, although their locks may remain."""
 
     async def get(self, key: bytes) -> bytes | None:
@@ -90,7 +90,7 @@ class Snapshot:
         return pairs
 
     def _context(self) -> kvrpcpb.Context:
-        return kvrpcpb.Context(resolved_locks=self._ignored, committed_locks=self._committed)
+        return kvrpcpb.Context(resolved_locks=self._ignored_txns, committed_locks=self._committed_txns)
 
     async def _run(self, call: StoreRpc[Any], key: bytes) -> Any:
         """Send a read, and retry while the whole request fails because of a lock."""
@@ -117,15 +117,15 @@ class Snapshot:
     async def _handle_lock(self, error: kvrpcpb.KeyError, backoff: LockBackoff) -> None:
         """Resolve the lock in a key error so that a retry can bypass it, or back off if the lock is still alive."""
         if not error.HasField("locked"):
-            raise CallFailed([key_failure(error)])
+            raise CallFailed([classify_key_error(error)])
         lock = error.locked
         response = await self._locks.resolve(lock, self.timestamp, self._deadline, is_write=False)
         if response.state is LockState.ALIVE:
             await backoff.wait(response.pause_ms, lock, self._deadline)
         elif response.state is LockState.COMMITTED:
-            self._committed.add(lock.lock_version)
+            self._committed_txns.add(lock.lock_version)
         else:
-            self._ignored.add(lock.lock_version)
+            self._ignored_txns.add(lock.lock_version)
 
 
 def _pair_key(pair: kvrpcpb.KvPair) -> bytes:
