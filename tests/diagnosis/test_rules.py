@@ -35,7 +35,7 @@ def rules(parts=None, every=None, first=None, *, shares=(1, 1, 1), slower=1, deb
         rate = RATE * share / sum(shares)
         rates = {"cpu": 2, "requests": rate, **(every or {}), **(first or {} if number == 1 else {})}
         store = Store(number, f"tikv{number}.invalid:1", cores=16, leaders=leaders[number - 1], seconds=SECONDS)
-        config = {pool.setting: "4" for pool in THREAD_POOLS.values()}
+        config = {pool.size_setting: "4" for pool in THREAD_POOLS.values()}
         points = tuple(StorePoint(0, None, None, gib << 30) for gib in debts)
         stores.append(replace(store, config=config, points=points, figures={k: v * SECONDS for k, v in rates.items()}))
         served[number] = StoreWindow(counts((service * (slower if number == 1 else 1), rate * SECONDS)).coarse())

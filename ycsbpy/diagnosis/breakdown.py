@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ycsbpy.diagnosis.client_waits import with_parts
+from ycsbpy.diagnosis.client_waits import with_latency_parts
 from ycsbpy.diagnosis.phase_metrics import ping_times_s, round_trip_ns
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.drivers.access import WRITE_CONFLICT
@@ -27,7 +27,7 @@ __all__ = ["breakdown_of", "compute_breakdowns", "stages_of_request"]
 
 LatencyParts = dict[str, float]
 
-_TOLERANCE = 1.25
+_MAX_STORE_TO_CLIENT_LATENCY_RATIO = 1.25
 """The maximum plausible ratio of a store's mean latency to the client's. It is above 1 because the two are measured
 over different periods."""
 _METRICS_LAG_S = 1.2
@@ -45,7 +45,9 @@ _REQUESTS_BY_OPERATION = {
 
 def compute_breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Breakdown, ...]:
     """Compute a latency breakdown per operation type, or a combined one if requests cannot be attributed to types."""
-    series = {name: _series(summary, name) for name, ended in sorted(summary.by_kind.items()) if ended.done}
+    series = {
+        name: _series_of_all_outcomes(summary, name) for name, ended in sorted(summary.by_kind.items()) if ended.done
+    }
     if not series:
         return ()
     times = summary.times
@@ -54,27 +56,27 @@ def compute_breakdowns(summary: Summary, stores: Sequence[Store]) -> tuple[Break
         series = {name: [one for each in series.values() for one in each]}
         times = {name: added(times.values())} if times else {}
     sums: Mapping[str, Mapping[str, float]] = times or _estimate_requests(summary, stores, series)
-    used = [
+    request_types = [
         kind
         for kind in (*READ_REQUEST_TYPES, *WRITE_REQUEST_TYPES)
         if any(each.get(f"{kind}.count") for each in sums.values())
     ]
-    current = [store for store in stores if _has_fresh_metrics(store, used)]
-    stages = {kind: stages_of_request(kind, current, used) for kind in used}
+    current = [store for store in stores if _has_fresh_metrics(store, request_types)]
+    stages = {kind: stages_of_request(kind, current, request_types) for kind in request_types}
     trip_ns = round_trip_ns(summary, ping_times_s(stores))
     return tuple(
-        _with_network(
+        _split_out_network_time(
             _compute_breakdown(name, each, sums.get(name, {}), stages, _time_outside_calls(summary, name)),
-            trip_ns * sum(sums.get(name, {}).get(f"{kind}.count", 0) for kind in used),
+            trip_ns * sum(sums.get(name, {}).get(f"{kind}.count", 0) for kind in request_types),
         )
         for name, each in series.items()
         if each
     )
 
 
-def _with_network(whole: Breakdown, all_round_trips_ns: float) -> Breakdown:
+def _split_out_network_time(whole: Breakdown, all_round_trips_ns: float) -> Breakdown:
     network_ns = min(whole.of("rest"), all_round_trips_ns / whole.count)
-    return with_parts(whole, {"network": network_ns, "rest": whole.of("rest") - network_ns})
+    return with_latency_parts(whole, {"network": network_ns, "rest": whole.of("rest") - network_ns})
 
 
 def breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]) -> Breakdown:
@@ -82,11 +84,11 @@ def breakdown_of(summary: Summary, name: str, known: Sequence[Breakdown]) -> Bre
     all database time is a single component."""
     if found := next((each for each in known if each.operation == name), None):
         return found
-    whole = _compute_breakdown(name, _series(summary, name), {}, {}, _time_outside_calls(summary, name))
+    whole = _compute_breakdown(name, _series_of_all_outcomes(summary, name), {}, {}, _time_outside_calls(summary, name))
     return replace(whole, parts_ns={"calls" if part == "rest" else part: ns for part, ns in whole.parts_ns.items()})
 
 
-def _series(summary: Summary, name: str) -> list[Series]:
+def _series_of_all_outcomes(summary: Summary, name: str) -> list[Series]:
     return [summary.series[name + end] for end in _OUTCOME_SUFFIXES if name + end in summary.series]
 
 
@@ -113,7 +115,7 @@ def _compute_breakdown(
     for kind, from_metrics in stages.items():
         parts = _scaled(_stages_from_responses(kind, sums, from_metrics) or from_metrics, sums.get(f"{kind}.count", 0))
         seen = sums.get(f"{kind}.ns")
-        if sum(parts.values()) > _TOLERANCE * (seen or left):
+        if sum(parts.values()) > _MAX_STORE_TO_CLIENT_LATENCY_RATIO * (seen or left):
             parts = {}
         requests.append(_fit_to_total(parts, seen, "rest") if seen else parts)
     # The requests of a batch overlap, so their sum can exceed the time of the operation.
@@ -144,12 +146,12 @@ def _stages_from_responses(kind: str, sums: Mapping[str, float], from_metrics: L
     return added([parts, _fit_to_total(unreported, unexplained, "store_rest")])
 
 
-def stages_of_request(kind: str, stores: Sequence[Store], used: Collection[str]) -> LatencyParts:
+def stages_of_request(kind: str, stores: Sequence[Store], request_types: Collection[str]) -> LatencyParts:
     """Return the mean time that one request type spends in each store stage, according to the stores' metrics."""
     rate = sum(store.rate(f"{kind}.count") for store in stores)
     return added(
         _scaled(
-            _fit_to_total(_store_stages(kind, store, used), store.mean_ns(kind), "store_rest"),
+            _fit_to_total(_store_stages(kind, store, request_types), store.mean_ns(kind), "store_rest"),
             store.rate(f"{kind}.count") / rate,
         )
         for store in stores
@@ -157,17 +159,21 @@ def stages_of_request(kind: str, stores: Sequence[Store], used: Collection[str])
     )
 
 
-def _store_stages(kind: str, store: Store, used: Collection[str]) -> LatencyParts:
+def _store_stages(kind: str, store: Store, request_types: Collection[str]) -> LatencyParts:
     calls = sum(
         store.count(each)
         for each in (READ_REQUEST_TYPES if kind in READ_REQUEST_TYPES else WRITE_REQUEST_TYPES)
-        if each in used
+        if each in request_types
     )
 
     def mean(timer: str) -> float:
         """Return the mean duration of a store stage in nanoseconds. Return 0 if the stage seems slower than the whole
         request, because its metric then includes other request types."""
-        return store.mean_ns(timer) if store.mean_ns(timer) <= _TOLERANCE * store.mean_ns(kind) else 0.0
+        return (
+            store.mean_ns(timer)
+            if store.mean_ns(timer) <= _MAX_STORE_TO_CLIENT_LATENCY_RATIO * store.mean_ns(kind)
+            else 0.0
+        )
 
     def per_call(timer: str) -> float:
         return store.mean_ns(timer) * min(1.0, store.count(timer) / calls)
@@ -183,11 +189,11 @@ def _store_stages(kind: str, store: Store, used: Collection[str]) -> LatencyPart
     return parts | {"scheduler": min(mean("scheduler_queue"), store.mean_ns(kind) - sum(parts.values()))}
 
 
-def _has_fresh_metrics(store: Store, used: Collection[str]) -> bool:
+def _has_fresh_metrics(store: Store, request_types: Collection[str]) -> bool:
     """Return whether a store's latency metrics cover only this run. If the store timed more requests than it received,
     some samples come from an earlier run."""
     received = store.figures.get("requests", 0.0) + _METRICS_LAG_S * store.rate("requests")
-    return not received or sum(map(store.count, used)) <= received + 20
+    return not received or sum(map(store.count, request_types)) <= received + 20
 
 
 def _are_core_operations(names: Collection[str]) -> bool:

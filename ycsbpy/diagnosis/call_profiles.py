@@ -60,7 +60,7 @@ class CallProfile(NamedTuple):
         return self.counts.sum_ns / self.counts.count
 
     @property
-    def per_operation(self) -> float:
+    def calls_per_operation(self) -> float:
         return self.counts.count / self.operations
 
     @property
@@ -93,13 +93,13 @@ class CallProfile(NamedTuple):
 class Cause(NamedTuple):
     """A diagnosed bottleneck, with the statement that causes it.
 
-    ``server_share`` is the statement's fraction of the server's time, if the finding is based on that. ``operation`` is
+    ``server_time_fraction`` is the statement's fraction of the server's time, if the finding is based on that. ``operation`` is
     the affected operation type, if the finding concerns only one.
     """
 
     finding: Finding
     call: CallProfile | None = None
-    server_share: float = 0.0
+    server_time_fraction: float = 0.0
     operation: str = ""
 
 
@@ -140,7 +140,7 @@ def choose_headline_call(
     """Choose the statement to show at the top of a diagnosis. This is the statement that ``cause`` blames, or else the
     most expensive statement of the given operation types."""
     if cause is not None and cause.call is not None:
-        call, server_share = cause.call, cause.server_share
+        call, server_share = cause.call, cause.server_time_fraction
     else:
         candidates = (call for call in calls if call.operation in operations or TOTAL in operations)
         call, server_share = next(candidates, None), 0.0  # type: ignore[assignment]
@@ -148,5 +148,5 @@ def choose_headline_call(
             return None
     if call.text in ("", OTHER_STATEMENTS):
         return None
-    share, per_operation = round(call.time_fraction, 4), round(call.per_operation, 2)
+    share, per_operation = round(call.time_fraction, 4), round(call.calls_per_operation, 2)
     return DominantCall(call.operation, call.text, call.counts.places, share, per_operation, round(server_share, 4))

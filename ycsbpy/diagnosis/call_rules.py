@@ -24,11 +24,11 @@ _MIN_TIME_FRACTION = 0.5
 _MIN_REPEATED_CALLS = 20
 """How often one operation must send the same statement before the diagnosis reports too many round trips."""
 _MIN_TOTAL_CALLS = 100
-_OVERLAP_FACTOR = 1.5
+_CONCURRENT_CALLS_TIME_RATIO = 1.5
 """Calls count as concurrent if their total time exceeds this multiple of the operation's time."""
 _LARGE_RESULT_ROWS, LARGE_RESULT_BYTES = 500, 100_000
 """The row count and size from which one request or response counts as large."""
-_ROW_NS, _BYTE_NS = 10_000, 50
+_MAX_NS_PER_ROW, _MAX_NS_PER_BYTE = 10_000, 50
 """Rough upper bounds for the time to read, send and decode one row and one byte, excluding CPU waits. Used to check
 whether a result's size can explain a call's latency."""
 _BATCH_EQUIVALENTS = {"db.get": "db.get_many", "db.put": "db.put_many", "db.delete": "db.delete_many"}
@@ -57,11 +57,11 @@ def detect_many_round_trips(run: PhaseMetrics, calls: Sequence[CallProfile]) -> 
         together = [each for each in run.calls if each.operation == call.operation]
         if (
             all_calls < _MIN_REPEATED_CALLS
-            or sum(each.counts.sum_ns for each in together) > _OVERLAP_FACTOR * call.operation_ns
+            or sum(each.counts.sum_ns for each in together) > _CONCURRENT_CALLS_TIME_RATIO * call.operation_ns
         ):
             continue
-        if call.per_operation >= _MIN_REPEATED_CALLS and call.time_fraction >= _MIN_TIME_FRACTION:
-            sends, ns = f"sends {call.name} {min(call.per_operation, all_calls):,.0f} times", call.ns
+        if call.calls_per_operation >= _MIN_REPEATED_CALLS and call.time_fraction >= _MIN_TIME_FRACTION:
+            sends, ns = f"sends {call.name} {min(call.calls_per_operation, all_calls):,.0f} times", call.ns
             each_ns = call.mean_ns
         elif all_calls >= _MIN_TOTAL_CALLS:
             sends, ns = f"makes {all_calls:,.0f} calls", sum(each.ns for each in together)
@@ -101,7 +101,9 @@ def detect_large_results(run: PhaseMetrics, calls: Sequence[CallProfile], record
             has_many_rows or size >= LARGE_RESULT_BYTES * call.counts.count
         ):
             continue
-        if (rows * _ROW_NS + size * _BYTE_NS) / call.operations < _MIN_TIME_FRACTION * call.fastest_operation_ns:
+        if (
+            rows * _MAX_NS_PER_ROW + size * _MAX_NS_PER_BYTE
+        ) / call.operations < _MIN_TIME_FRACTION * call.fastest_operation_ns:
             continue
         amount = f"{size / call.operations / 1e6:,.2f} MB"
         if has_many_rows:

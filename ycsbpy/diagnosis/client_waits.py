@@ -20,15 +20,21 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.summary import Summary
 
-__all__ = ["busiest_thread_load", "is_builtin_scenario", "scenario_thread_fraction", "with_client_waits", "with_parts"]
+__all__ = [
+    "busiest_thread_load",
+    "is_builtin_scenario",
+    "scenario_thread_fraction",
+    "with_client_waits",
+    "with_latency_parts",
+]
 
 _SLOW_SCENARIO_CODE_NS = 1_000_000
 
 
-def with_parts(whole: Breakdown, parts_ns: Mapping[str, float]) -> Breakdown:
+def with_latency_parts(breakdown: Breakdown, parts_ns: Mapping[str, float]) -> Breakdown:
     """Return a latency breakdown with these components added or replaced, in the order of ``PARTS``."""
-    parts = {**whole.parts_ns, **parts_ns}
-    return replace(whole, parts_ns={part: round(parts[part]) for part in PARTS if parts.get(part, 0) >= 1})
+    parts = {**breakdown.parts_ns, **parts_ns}
+    return replace(breakdown, parts_ns={part: round(parts[part]) for part in PARTS if parts.get(part, 0) >= 1})
 
 
 def busiest_thread_load(summary: Summary) -> ClientLoad:
@@ -63,14 +69,16 @@ def scenario_thread_fraction(summary: Summary) -> float:
     )
 
 
-def with_client_waits(breakdowns: Sequence[Breakdown], summary: Summary, rest: str) -> tuple[Breakdown, ...]:
+def with_client_waits(
+    breakdowns: Sequence[Breakdown], summary: Summary, unexplained_part: str
+) -> tuple[Breakdown, ...]:
     """Return the latency breakdowns with added components for the estimated waits for a client thread and for a CPU.
 
-    Their time is subtracted from the component for unexplained time, whose name is ``rest``.
+    Their time is subtracted from the component for unexplained time, whose name is ``unexplained_part``.
     """
     load = busiest_thread_load(summary)
     busy = min(1.0, load.cpu + load.waiting + scenario_thread_fraction(summary))
-    rest_ns = sum(each.parts_ns.get(rest, 0) * each.count for each in breakdowns)
+    rest_ns = sum(each.parts_ns.get(unexplained_part, 0) * each.count for each in breakdowns)
     if not busy or not rest_ns:
         return tuple(breakdowns)
     calls_ns = sum((each.service_ns - each.of("scenario")) * each.count for each in breakdowns)
@@ -87,8 +95,10 @@ def with_client_waits(breakdowns: Sequence[Breakdown], summary: Summary, rest: s
     thread, for_core = "engine" if summary.engine == "native" else "python", min(1.0, load.waiting / busy)
 
     def with_waits(each: Breakdown) -> Breakdown:
-        left_ns = each.parts_ns.get(rest, 0)
+        left_ns = each.parts_ns.get(unexplained_part, 0)
         ns = min(left_ns, left_ns * waited_ns / rest_ns, max_fraction * (each.service_ns - each.of("scenario")))
-        return with_parts(each, {thread: ns * (1 - for_core), "core": ns * for_core, rest: left_ns - ns})
+        return with_latency_parts(
+            each, {thread: ns * (1 - for_core), "core": ns * for_core, unexplained_part: left_ns - ns}
+        )
 
     return tuple(map(with_waits, breakdowns))

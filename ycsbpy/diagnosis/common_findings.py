@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "CONTENTION_ADVICE",
-    "NOTABLE_FRACTION",
+    "NOTABLE_TIME_FRACTION",
     "SLOW_ROUND_TRIP_NS",
     "SPREAD_WRITES_ADVICE",
     "cache_miss_finding",
@@ -23,13 +23,13 @@ __all__ = [
     "slow_disk_finding",
 ]
 
-NOTABLE_FRACTION = 0.25
+NOTABLE_TIME_FRACTION = 0.25
 """The minimum fraction of an operation type's time that a cause must explain to be reported."""
 SPREAD_WRITES_ADVICE = "Spread the writes over more keys, or use fewer clients"
 """The advice for conflicts and locks when the benchmark's clients are known to contend for a few keys."""
 SLOW_ROUND_TRIP_NS = 2_000_000
 """The round-trip time from which the network counts as slow. A round trip within one data centre takes less."""
-_MIN_FOREIGN_RATE = 20
+_MIN_OTHER_CLIENT_REQUESTS_PER_S = 20
 
 
 def format_possible_causes(*causes: str, test: str) -> str:
@@ -76,13 +76,15 @@ def cache_miss_finding(
     return Finding("cache_misses", title, "; ".join(evidence), advice, 0.0 if time is None else time.ns)
 
 
-def other_traffic_finding(others: float, received: float, what: str, affected_ns: float) -> Finding | None:
+def other_traffic_finding(
+    other_clients_rate: float, total_rate: float, rate_label: str, affected_ns: float
+) -> Finding | None:
     """Return a finding if much of the server's request rate comes from other clients.
 
     The finding attributes a proportional part of ``affected_ns`` to those clients.
     """
-    if others < max(_MIN_FOREIGN_RATE, NOTABLE_FRACTION * received):
+    if other_clients_rate < max(_MIN_OTHER_CLIENT_REQUESTS_PER_S, NOTABLE_TIME_FRACTION * total_rate):
         return None
-    evidence = f"at least {others:,.0f} of the {received:,.0f} {what} are not ours"
+    evidence = f"at least {other_clients_rate:,.0f} of the {total_rate:,.0f} {rate_label} are not ours"
     advice = "Stop the other clients, or read the result as the capacity that they leave free"
-    return Finding("other_traffic", "Other traffic", evidence, advice, affected_ns * others / received)
+    return Finding("other_traffic", "Other traffic", evidence, advice, affected_ns * other_clients_rate / total_rate)

@@ -38,7 +38,7 @@ _MIN_SLOW_CALLS, _MIN_TOTAL_WAIT_S = 3, 2.0
 _MIN_SCRAPED_PHASE_S = 2.0
 """The minimum phase duration for store metrics. A shorter phase may end before the second scrape."""
 _MAX_UNSATURATED_CPU = 0.7
-_NAME_COLLISION_MESSAGE = "what the clients waited for (sessions of others have the same name)"
+_SESSION_NAME_COLLISION_MESSAGE = "what the clients waited for (sessions of others have the same name)"
 
 
 def diagnose(
@@ -58,7 +58,7 @@ def diagnose(
     missed = tuple(breakdown_of(summary, name, parts) for name in late if name != TOTAL)
     run = PhaseMetrics(summary, parts, stores, keys, is_whole, () if TOTAL in late else _operations_to_explain(missed))
     diagnosis = Diagnosis(summary.throughput, (), parts, tuple(stores), keys, missed=missed)
-    if _is_too_short(run, few_slow_calls_are_enough=bool(summary.calls)):
+    if _is_too_short_to_diagnose(run, few_slow_calls_are_enough=bool(summary.calls)):
         return replace(diagnosis, is_short=True, gap=problem or _describe_unreachable(stores))
     causes = find_tikv_causes(run)
     found = tuple(cause.finding for cause in causes)
@@ -89,10 +89,10 @@ def diagnose_recorded(summary: Summary, recorded: Diagnosis, *, is_whole: bool =
     parts, late = server_breakdowns(server), _operations_missing_slo(summary)
     missed = tuple(each for each in parts if each.operation in late)
     run = replace(undivided, breakdowns=parts, focus_operations=() if TOTAL in late else _operations_to_explain(missed))
-    is_short = _is_too_short(run, few_slow_calls_are_enough=True)
+    is_short = _is_too_short_to_diagnose(run, few_slow_calls_are_enough=True)
     causes = [] if is_short or counters.restarted else find_server_causes(replace(server, run=run))
     further = (
-        _NAME_COLLISION_MESSAGE * server.has_session_name_collision,
+        _SESSION_NAME_COLLISION_MESSAGE * server.has_session_name_collision,
         _describe_unreachable(run.stores) or _describe_missing_metrics(run),
     )
     gap = ", and ".join(filter(None, (recorded.gap, *(text for text in further if text not in recorded.gap))))
@@ -150,7 +150,7 @@ def diagnose_merged(
     return replace(diagnosis, setup=first.diagnosis.setup)
 
 
-def _is_too_short(run: PhaseMetrics, *, few_slow_calls_are_enough: bool) -> bool:
+def _is_too_short_to_diagnose(run: PhaseMetrics, *, few_slow_calls_are_enough: bool) -> bool:
     samples = max(run.operations, sum(counts.calls for counts in run.summary.calls.values()))
     if not run.breakdowns or run.summary.seconds < MIN_DIAGNOSED_DURATION_S or not run.service_ns:
         return True
@@ -182,12 +182,12 @@ def _rule_out_store_cpu(run: PhaseMetrics, found: Sequence[Finding]) -> str:
         return ""
     host = run.hosts[0]
     thread = max(store.rate(f"busiest.{pool}") for store in run.stores for pool in THREAD_POOLS)
-    if max(thread, host.used / host.cores, run.machine_busy) > _MAX_UNSATURATED_CPU or any(
+    if max(thread, host.used_cores / host.cores, run.machine_cpu_fraction) > _MAX_UNSATURATED_CPU or any(
         finding.rule == "full_pool" for finding in found
     ):
         return ""
     where = " on the busiest machine" * (len(run.hosts) > 1)
-    return f"The stores' CPU is not the bottleneck ({host.used:.1f} of {host.cores:g} cores{where})"
+    return f"The stores' CPU is not the bottleneck ({host.used_cores:.1f} of {host.cores:g} cores{where})"
 
 
 def _describe_unreachable(stores: Sequence[Store]) -> str:

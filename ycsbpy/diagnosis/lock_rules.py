@@ -9,11 +9,11 @@ from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.call_profiles import Cause
 from ycsbpy.diagnosis.common_findings import (
     CONTENTION_ADVICE,
-    NOTABLE_FRACTION,
+    NOTABLE_TIME_FRACTION,
     format_possible_causes,
     format_time_fraction,
 )
-from ycsbpy.diagnosis.server_metrics import MIN_EVENTS
+from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY, LOCK_ACTIVITIES, Activity
 from ycsbpy.runner.contention import conflict_costs, count_conflict_failures
@@ -29,7 +29,7 @@ __all__ = ["detect_conflicts", "detect_frequent_aborts", "may_be_caused_by_slow_
 _SLOW_SCENARIO_CODE_NS = 1_000_000
 """The minimum time that scenario code must spend inside a transaction to be blamed for holding locks while it computes
 or sleeps."""
-_MAX_NORMAL_ROWS = 100
+_MAX_NORMAL_LOCKED_ROWS = 100
 """The number of rows per operation above which the advice is to lock fewer rows."""
 _LOCK_LABELS = {
     Activity.ROW_LOCK: "locks on rows",
@@ -71,7 +71,7 @@ class _Conflict(Enum):
 def detect_conflicts(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect operations that wait for locks or are retried after conflicts."""
     kind, facts, advice = _describe_aborts(server)
-    if operation.of("lock_waits") >= NOTABLE_FRACTION * operation.of("lock_waits", "locks") > 0:
+    if operation.of("lock_waits") >= NOTABLE_TIME_FRACTION * operation.of("lock_waits", "locks") > 0:
         fact, for_locks = _describe_lock_waits(server, operation)
         kind, facts, advice = kind or _Conflict.LOCKS, [*facts, fact], advice or for_locks
     if kind is None:
@@ -101,7 +101,7 @@ def may_be_caused_by_slow_calls(server: ServerMetrics, operation: Breakdown) -> 
     return server.lock_holder_activity != Activity.FOREIGN and kind in (Activity.ROW_LOCK, Activity.ADVISORY_LOCK)
 
 
-def _is_held_by_others(server: ServerMetrics, operation: Breakdown) -> bool:
+def _is_lock_held_by_other_program(server: ServerMetrics, operation: Breakdown) -> bool:
     """Return whether the awaited lock must be held by another program, not by the benchmark's clients."""
     kind = _main_lock_kind(server, operation)
     is_foreign_kind = kind in (Activity.TABLE_LOCK, Activity.GLOBAL_LOCK) and not _locking_call(server, kind)
@@ -124,9 +124,9 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_Conflict | None, list[str]
     others = ended - deadlocks if "deadlocks" in counters.growth else round(counters.of("serialization_failures"))
     if "serialization_failures" in counters.growth:
         deadlocks = ended - others
-    is_frequent = bool(lost) or failed >= max(MIN_EVENTS, run.operations / 10)
+    is_frequent = bool(lost) or failed >= max(MIN_SIGNIFICANT_EVENTS, run.operations / 10)
     if deadlocks >= max(1, others) and (
-        is_frequent or _max_deadlock_wait_ns(server, deadlocks) >= NOTABLE_FRACTION * run.total_service_ns
+        is_frequent or _max_deadlock_wait_ns(server, deadlocks) >= NOTABLE_TIME_FRACTION * run.total_service_ns
     ):
         advice = "Let all transactions lock their rows in the same order"
         return _Conflict.DEADLOCKS, [f"the server ended {format_count(deadlocks, 'deadlock')}", *facts], advice
@@ -141,9 +141,9 @@ def _describe_aborts(server: ServerMetrics) -> tuple[_Conflict | None, list[str]
         return _Conflict.SERIALIZATION_FAILURES, [f"the server reported {evidence}", *facts], advice
     if is_frequent and not lost:
         facts.append(f"{failed:,} of {format_count(run.operations, 'operation')} failed with a conflict")
-    repeated = counters.of("conflicts") * server.benchmark_fraction
+    repeated = counters.of("conflicts") * server.benchmark_traffic_fraction
     if server.writes and repeated >= max(
-        MIN_EVENTS, NOTABLE_FRACTION * server.writes * server.records / run.operations
+        MIN_SIGNIFICANT_EVENTS, NOTABLE_TIME_FRACTION * server.writes * server.records / run.operations
     ):
         facts.append(f"{format_count(server.writes, 'write')} met {repeated:,.0f} write conflicts")
     return _Conflict.CONTENTION if facts else None, facts, ""
@@ -158,7 +158,8 @@ def _max_deadlock_wait_ns(server: ServerMetrics, deadlocks: int) -> float:
 
 def _main_lock_kind(server: ServerMetrics, operation: Breakdown) -> Activity:
     return max(
-        LOCK_ACTIVITIES, key=lambda kind: sum(server.spent_ns(call, kind) for call in server.calls_of(operation))
+        LOCK_ACTIVITIES,
+        key=lambda kind: sum(server.activity_time_ns(call, kind) for call in server.calls_of(operation)),
     )
 
 
@@ -170,10 +171,10 @@ def _locking_call(server: ServerMetrics, kind: Activity) -> CallProfile | None:
 def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[str, str]:
     """Return the evidence and advice for an operation's lock waits."""
     run, kind, holder = server.run, _main_lock_kind(server, operation), server.lock_holder_activity
-    time = run.component(lambda each: each.of("lock_waits") if each is operation else 0.0)
+    time = run.latency_component(lambda each: each.of("lock_waits") if each is operation else 0.0)
     clients, waiting = run.summary.clients, round(time.ns * run.operations / run.summary.elapsed_ns)
     evidence = f"{format_time_fraction(time)} is spent waiting for {_LOCK_LABELS[kind]}"
-    if waiting >= max(2, NOTABLE_FRACTION * clients):
+    if waiting >= max(2, NOTABLE_TIME_FRACTION * clients):
         evidence = f"{min(waiting, clients):,} of {clients:,} clients wait for {_LOCK_LABELS[kind]}"
     if holder == Activity.FOREIGN:
         session = server.waits.foreign_session
@@ -181,7 +182,7 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
     if call := _locking_call(server, kind):
         return f"{evidence}, which {call.name} of {call.operation} takes", _SELF_CONTENTION_ADVICE[kind]
     if not holder:
-        evidence += ", which no statement of this run takes" * _is_held_by_others(server, operation)
+        evidence += ", which no statement of this run takes" * _is_lock_held_by_other_program(server, operation)
         return evidence, _UNKNOWN_HOLDER_ADVICE[kind]
     evidence += ", held by other clients of this run"
     if LATENCY_PART_BY_ACTIVITY.get(holder) in ("log", "replicas", "store_writes"):
@@ -189,7 +190,7 @@ def _describe_lock_waits(server: ServerMetrics, operation: Breakdown) -> tuple[s
     counts = run.summary.calls.get(operation.operation)
     rows = server.counters.of("changed_rows") / run.operations + (counts.keys_found / operation.count if counts else 0)
     scanned = sum(server.counters.growth_by_name("scanned_rows").values()) / run.operations
-    if kind is Activity.ROW_LOCK and max(rows, scanned / MIN_EVENTS) > _MAX_NORMAL_ROWS:
+    if kind is Activity.ROW_LOCK and max(rows, scanned / MIN_SIGNIFICANT_EVENTS) > _MAX_NORMAL_LOCKED_ROWS:
         return evidence, "Let a transaction read and lock fewer rows"
     if kind is Activity.TABLE_LOCK:
         return evidence, format_possible_causes(
@@ -203,7 +204,7 @@ def _describe_idle_in_transaction(server: ServerMetrics, operation: Breakdown) -
     summary = server.run.summary
     if (
         not summary.calls
-        or _is_held_by_others(server, operation)
+        or _is_lock_held_by_other_program(server, operation)
         or server.lock_holder_activity in LATENCY_PART_BY_ACTIVITY
     ):
         return ""

@@ -38,7 +38,7 @@ __all__ = [
     "stalled_ns",
 ]
 
-_STALL_NS = 100_000_000
+_MIN_STALL_NS = 100_000_000
 _MIN_OPERATION_FRACTION = 0.05
 
 
@@ -55,12 +55,12 @@ class LatencyComponent(NamedTuple):
 
 
 class HostLoad(NamedTuple):
-    """A group of stores that share CPU cores. ``used`` counts the busy cores, including those of a co-located
+    """A group of stores that share CPU cores. ``used_cores`` counts the busy cores, including those of a co-located
     client."""
 
     stores: tuple[int, ...]
     cores: float
-    used: float
+    used_cores: float
 
 
 class StoreRequestStats(NamedTuple):
@@ -91,7 +91,7 @@ def ping_times_s(stores: Sequence[Store]) -> list[float]:
 
 def pool_size(store: Store, pool: str) -> int:
     """Return the number of threads in one of a store's thread pools, or 0 if it is unknown."""
-    size = store.config.get(THREAD_POOLS[pool].setting, "") if THREAD_POOLS[pool].setting else "1"
+    size = store.config.get(THREAD_POOLS[pool].size_setting, "") if THREAD_POOLS[pool].size_setting else "1"
     return int(size) if size.isdecimal() else 0
 
 
@@ -117,7 +117,7 @@ class PhaseMetrics:
     @cached_property
     def service_ns(self) -> float:
         """The mean service time."""
-        return self.component(lambda each: each.service_ns).ns
+        return self.latency_component(lambda each: each.service_ns).ns
 
     @property
     def total_service_ns(self) -> float:
@@ -139,7 +139,7 @@ class PhaseMetrics:
         return profile_calls(self.summary)
 
     @cached_property
-    def notable_calls(self) -> list[CallProfile]:
+    def calls_to_diagnose(self) -> list[CallProfile]:
         """The statements worth diagnosing: those sent by the ``focus_operations``, or else by operation types that take
         at least 5 % of the total time."""
         if self.focus_operations:
@@ -151,7 +151,7 @@ class PhaseMetrics:
     def round_trip_ns(self) -> float:
         return round_trip_ns(self.summary, ping_times_s(self.stores))
 
-    def component(self, part: Callable[[Breakdown], float]) -> LatencyComponent:
+    def latency_component(self, part: Callable[[Breakdown], float]) -> LatencyComponent:
         """Aggregate one latency component over all operation types. ``part`` returns the component's nanoseconds from
         one type's breakdown."""
         mean = sum(part(each) * each.count for each in self.breakdowns) / self.operations
@@ -162,7 +162,7 @@ class PhaseMetrics:
         )
 
     def time_in(self, *parts: str) -> LatencyComponent:
-        return self.component(lambda each: each.of(*parts))
+        return self.latency_component(lambda each: each.of(*parts))
 
     @cached_property
     def requests_by_store(self) -> dict[int, StoreRequestStats]:
@@ -205,11 +205,11 @@ class PhaseMetrics:
         if not others:
             return 0.0
         usual = median(self.requests_by_store[other].mean_ns for other in others)
-        costs = [self._request_mix_costs[other] for other in others if other in self._request_mix_costs]
-        return usual * max(1.0, self._request_mix_costs.get(store, 0.0) / median(costs)) if costs else usual
+        costs = [self._ideal_latency_ns_by_store[other] for other in others if other in self._ideal_latency_ns_by_store]
+        return usual * max(1.0, self._ideal_latency_ns_by_store.get(store, 0.0) / median(costs)) if costs else usual
 
     @cached_property
-    def _request_mix_costs(self) -> dict[int, float]:
+    def _ideal_latency_ns_by_store(self) -> dict[int, float]:
         """The ideal mean latency of each store in nanoseconds, given its mix of request types. Each type is assumed to
         run as fast as on the fastest store."""
         best = {
@@ -239,10 +239,10 @@ class PhaseMetrics:
             else:
                 client = self.summary.cpu_ns / self.summary.elapsed_ns if name == "localhost" else 0.0
                 hosts.append(HostLoad(tuple(store.id for store in stores), cores, min(cores, used + client)))
-        return sorted(hosts, key=lambda host: -host.used / host.cores)
+        return sorted(hosts, key=lambda host: -host.used_cores / host.cores)
 
     @property
-    def machine_busy(self) -> float:
+    def machine_cpu_fraction(self) -> float:
         """The CPU utilisation of the whole machine, from 0 to 1. Always 0 unless the stores share the client's
         machine."""
         busy, ticks = (sum(one.rate(name) for one in self.stores) for name in ("machine_busy_ticks", "machine_ticks"))
@@ -278,7 +278,7 @@ def _request_count(served: StoreWindow | None) -> int:
 
 def stalled_ns(counts: CoarseCounts, usual_ns: int) -> float:
     """Return the sum of all latencies that are far above ``usual_ns``."""
-    total, low = 0.0, max(_STALL_NS, 10 * usual_ns)
+    total, low = 0.0, max(_MIN_STALL_NS, 10 * usual_ns)
     while low < counts.max_ns:
         high = low * 9 // 8
         total += (counts.at_or_below(high) - counts.at_or_below(low)) * (low + high) / 2

@@ -17,7 +17,7 @@ from ycsbpy.config.masking import MASK, masked
 from ycsbpy.diagnosis import scraper
 from ycsbpy.diagnosis.conclusion import diagnose
 from ycsbpy.diagnosis.key_heatmap import KeySamples
-from ycsbpy.diagnosis.store_setup import setup_of_stores
+from ycsbpy.diagnosis.store_setup import summarize_store_settings
 from ycsbpy.measure.diagnosis import Diagnosis
 from ycsbpy.measure.progress import NullObserver
 from ycsbpy.measure.store_info import stores_from_json
@@ -95,7 +95,7 @@ class StoreWatcher(NullObserver):
                 else scraper.Scraper(self._pd, self._tls).end(origin_s)
             )
             stores = _without_secrets(stores_from_json(data))
-            return ScrapeResult(stores, setup_of_stores(stores, data["replicas"]), data["problem"])
+            return ScrapeResult(stores, summarize_store_settings(stores, data["replicas"]), data["problem"])
         except Exception as error:  # noqa: BLE001  whatever a store has sent, the figures of the run must not be lost
             return ScrapeResult(problem=_failure_message(error))
 

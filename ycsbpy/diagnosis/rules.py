@@ -17,7 +17,7 @@ from ycsbpy.diagnosis.call_rules import detect_large_results, detect_many_round_
 from ycsbpy.diagnosis.client_waits import busiest_thread_load, is_builtin_scenario, scenario_thread_fraction
 from ycsbpy.diagnosis.common_findings import (
     CONTENTION_ADVICE,
-    NOTABLE_FRACTION,
+    NOTABLE_TIME_FRACTION,
     SPREAD_WRITES_ADVICE,
     cache_miss_finding,
     format_time_fraction,
@@ -59,7 +59,7 @@ _NS_PER_MS = 1_000_000
 _MIB = 1 << 20
 _QUEUE_STAGES = ("read_queue", "scheduler", "raft_queue", "apply_queue", "grpc")
 _CPU_STARVED_FRACTION = 0.6
-_DOMINANT_FRACTION = 0.4
+_BOTTLENECK_TIME_FRACTION = 0.4
 """The fraction of total time from which a cause is taken to limit the throughput."""
 _NOT_FIXED_BY_MORE_CLIENTS = ("large_results", "round_trips", "client_cpu", "full_host", "one_stream")
 _SYMPTOM_CAUSE_PAIRS = {
@@ -79,8 +79,8 @@ def find_tikv_causes(run: PhaseMetrics) -> list[Cause]:
     costliest = max(
         run.breakdowns, key=lambda each: (each.operation in run.focus_operations, each.count * each.service_ns)
     )
-    causes = [rule(run, run.notable_calls) for rule in (detect_large_results, detect_many_round_trips)]
-    if costliest.of("network") >= NOTABLE_FRACTION * costliest.service_ns:
+    causes = [rule(run, run.calls_to_diagnose) for rule in (detect_large_results, detect_many_round_trips)]
+    if costliest.of("network") >= NOTABLE_TIME_FRACTION * costliest.service_ns:
         causes.append(detect_slow_network(run, costliest, run.round_trip_ns))
     findings = [rule(run) for rule in RULES]
     return top_causes([*filter(None, causes), *map(Cause, filter(None, findings))], run)
@@ -98,17 +98,17 @@ def _is_symptom(one: Cause, other: Cause, run: PhaseMetrics) -> bool:
     rules = one.finding.rule, other.finding.rule
     if rules in _SYMPTOM_CAUSE_PAIRS and other.finding.explains_ns >= one.finding.explains_ns / 2:
         return True
-    return _follows_from(one.finding, other.finding, run)
+    return _is_explained_by(one.finding, other.finding, run)
 
 
-def _follows_from(finding: Finding, other: Finding, run: PhaseMetrics) -> bool:
+def _is_explained_by(finding: Finding, other: Finding, run: PhaseMetrics) -> bool:
     """Return whether ``finding`` is only a symptom of ``other``."""
     if other is finding or other.rule == "other_programs":
         return False
     if finding.rule == "other_programs":  # how much time they cost is a guess, so any measured cause is preferred
         return other.rule != FEW_CLIENTS
     if finding.rule == FEW_CLIENTS:  # all clients are busy whenever something else is the limit
-        is_large = other.rule != SLOW_NETWORK and other.explains_ns >= _DOMINANT_FRACTION * run.service_ns
+        is_large = other.rule != SLOW_NETWORK and other.explains_ns >= _BOTTLENECK_TIME_FRACTION * run.service_ns
         return other.rule in _NOT_FIXED_BY_MORE_CLIENTS or is_large
     if finding.rule == "slow_store":
         return other.stores == finding.stores and other.explains_ns >= finding.explains_ns / 2
@@ -135,7 +135,9 @@ def detect_too_few_clients(run: PhaseMetrics, *, has_write_timings: bool = False
     if not summary.target and missed and "rate" not in missed:  # more clients make no operation faster
         return None
     is_behind = waited.ns >= run.service_ns or has_problem(summary.problems, ProblemKind.TARGET_MISSED)
-    if (summary.target and not is_behind) or any(host.used >= SATURATION_THRESHOLD * host.cores for host in run.hosts):
+    if (summary.target and not is_behind) or any(
+        host.used_cores >= SATURATION_THRESHOLD * host.cores for host in run.hosts
+    ):
         return None
     has_capacity = True if run.hosts else None
     if run.time_in(*_QUEUE_STAGES).ns > run.service_ns / 2:
@@ -153,12 +155,16 @@ def detect_client_cpu(run: PhaseMetrics) -> Finding | None:
     """Detect a client thread that is saturated or starved of CPU, and so delays responses."""
     summary = run.summary
     load, scenario_fraction = busiest_thread_load(summary), scenario_thread_fraction(summary)
-    is_starved = load.waiting >= _CPU_STARVED_FRACTION and run.time_in("core").ns >= NOTABLE_FRACTION * run.service_ns
+    is_starved = (
+        load.waiting >= _CPU_STARVED_FRACTION and run.time_in("core").ns >= NOTABLE_TIME_FRACTION * run.service_ns
+    )
     if not (is_client_bound(summary) or (is_starved and not run.stores)):
         return None
     title, advice = "Client's CPU", f"Give it {cpu_advice(summary)}"
     evidence = f"its busiest thread runs {load.cpu:.0%} of the time, and waits for a core {load.waiting:.0%}"
-    if scenario_fraction >= max(NOTABLE_FRACTION, load.cpu + load.waiting) / 2 and not is_builtin_scenario(summary):
+    if scenario_fraction >= max(NOTABLE_TIME_FRACTION, load.cpu + load.waiting) / 2 and not is_builtin_scenario(
+        summary
+    ):
         title, evidence = "Own code", "while it blocks or computes, the responses of all other clients wait for Python"
         advice = "Await instead of blocking, compute less, or use more processes"
         advice += "" if summary.load_generators else " (--workers)"
@@ -172,7 +178,7 @@ def detect_client_cpu(run: PhaseMetrics) -> Finding | None:
 def detect_slow_timestamps(run: PhaseMetrics) -> Finding | None:
     """Detect slow timestamp requests. PD serves them from memory, so they should take no longer than a read."""
     time = run.time_in("timestamps")
-    if time.ns < 2 * _NS_PER_MS or time.fraction < 2 * NOTABLE_FRACTION or is_client_bound(run.summary):
+    if time.ns < 2 * _NS_PER_MS or time.fraction < 2 * NOTABLE_TIME_FRACTION or is_client_bound(run.summary):
         return None
     evidence = f"an operation waits {format_latency(time.ns)} for PD, {format_time_fraction(time)}"
     advice = "Check the CPU of PD's leader and the network to it"
@@ -198,12 +204,14 @@ def detect_conflicts(run: PhaseMetrics) -> Finding | None:
         if not run.focus_operations or each.operation in run.focus_operations
     ]
     time = run.time_in("latch", "locks")
-    if time.fraction < NOTABLE_FRACTION and failed < run.operations / 10 and not lost:
+    if time.fraction < NOTABLE_TIME_FRACTION and failed < run.operations / 10 and not lost:
         return None
     keys = _describe_hot_keys(run)
     title = "Conflicts on hot keys" if keys else "Conflicts and latches"
     evidence = (
-        [f"latches, locks and retries take {format_time_fraction(time)}"] if time.fraction >= NOTABLE_FRACTION else []
+        [f"latches, locks and retries take {format_time_fraction(time)}"]
+        if time.fraction >= NOTABLE_TIME_FRACTION
+        else []
     )
     if lost:
         title, evidence = "Contention", [lost[0].text, *evidence]
@@ -258,13 +266,13 @@ def detect_slow_store(run: PhaseMetrics) -> Finding | None:
     excess, store = max(
         ((_excess_time_fraction(run, store), store) for store in run.requests_by_store), default=(0.0, 0)
     )
-    if excess < 0.8 * NOTABLE_FRACTION:
+    if excess < 0.8 * NOTABLE_TIME_FRACTION:
         return None
     served, usual = run.requests_by_store[store], run.expected_latency_ns(store)
     evidence = f"{format_stores(run, [store])} takes {format_latency(served.mean_ns)} for a request"
     if usual:
         evidence += f", the others {format_latency(usual)}"
-    if served.latencies is not None and served.stalled_ns > NOTABLE_FRACTION * served.mean_ns:
+    if served.latencies is not None and served.stalled_ns > NOTABLE_TIME_FRACTION * served.mean_ns:
         evidence += f"; it stalls for up to {format_latency(served.latencies.max_ns)}"
     advice = "Check its machine for pauses, CPU limits, its disk and its network"
     ns = excess * (run.service_ns - run.time_in("scenario", "timestamps").ns)
@@ -279,28 +287,33 @@ def detect_saturated_host(run: PhaseMetrics) -> Finding | None:
     hosts = _saturated_hosts(run)
     stores = sorted(store for host in hosts for store in host.stores)
     ns = _cpu_bound_ns(run) * run.share_of_time(stores)
-    if ns < NOTABLE_FRACTION * run.service_ns:
+    if ns < NOTABLE_TIME_FRACTION * run.service_ns:
         return None
-    evidence = f"{hosts[0].used:.1f} of {hosts[0].cores:g} cores are busy on "
+    evidence = f"{hosts[0].used_cores:.1f} of {hosts[0].cores:g} cores are busy on "
     evidence += f"{'the machine of ' * (len(hosts) == 1)}{format_stores(run, stores)}"
     if queued := run.time_in(*_QUEUE_STAGES).ns:
         evidence += f"; an operation waits {format_latency(queued)} for threads"
     advice = "Give each store a machine of its own" if len(hosts[0].stores) > 1 else "Add cores or stores"
     return Finding(
-        "full_host", "Stores' CPU", evidence, advice, ns * _inherent_load_fraction(run, stores), tuple(stores)
+        "full_host", "Stores' CPU", evidence, advice, ns * _balanced_benchmark_load_fraction(run, stores), tuple(stores)
     )
 
 
 def detect_other_programs(run: PhaseMetrics) -> Finding | None:
     """Detect that programs other than the stores and the client saturate the machine's CPU."""
-    if run.machine_busy < 0.95 or not run.hosts or _saturated_hosts(run) or not _has_queue(run, run.hosts[0].cores):
+    if (
+        run.machine_cpu_fraction < 0.95
+        or not run.hosts
+        or _saturated_hosts(run)
+        or not _are_requests_queueing(run, run.hosts[0].cores)
+    ):
         return None
     host = run.hosts[0]
     evidence = (
-        f"the machine is {run.machine_busy:.0%} busy, and the stores and the client get only {host.used:.1f} of its "
+        f"the machine is {run.machine_cpu_fraction:.0%} busy, and the stores and the client get only {host.used_cores:.1f} of its "
         f"{host.cores:g} cores"
     )
-    ns = _cpu_bound_ns(run) * (1 - host.used / host.cores)
+    ns = _cpu_bound_ns(run) * (1 - host.used_cores / host.cores)
     return Finding("other_programs", BUSY_MACHINE, evidence, "Stop the other programs", ns)
 
 
@@ -311,7 +324,7 @@ def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:
         full = [store for store in run.stores if _is_pool_saturated(run, store, name)]
         stores, time = [store.id for store in full], run.time_in(*pool.stages)
         share = run.share_of_time(stores)
-        if time.fraction * share < NOTABLE_FRACTION:
+        if time.fraction * share < NOTABLE_TIME_FRACTION:
             continue
         used, size = max((store.rate(f"cpu.{name}"), pool_size(store, name)) for store in full)
         threads = f" with {format_count(size, 'thread')}" if size else ""
@@ -319,10 +332,14 @@ def detect_saturated_pool(run: PhaseMetrics) -> Finding | None:
             f"it uses {used:.1f} cores{threads} on {format_stores(run, stores)}, "
             f"and takes up to {format_time_fraction(time)}"
         )
-        advice = f"Raise {pool.setting}" if pool.setting else "An embedded store has only one; measure a real TiKV"
+        advice = (
+            f"Raise {pool.size_setting}" if pool.size_setting else "An embedded store has only one; measure a real TiKV"
+        )
         if used < SATURATION_THRESHOLD * size:
-            advice = f"Its threads also wait for cores or the disk: look for other programs, or raise {pool.setting}"
-        ns = time.ns * share * _inherent_load_fraction(run, stores)
+            advice = (
+                f"Its threads also wait for cores or the disk: look for other programs, or raise {pool.size_setting}"
+            )
+        ns = time.ns * share * _balanced_benchmark_load_fraction(run, stores)
         found.append(Finding("full_pool", f"Full {pool.title}", evidence, advice, ns, tuple(stores)))
     return max(found, key=lambda finding: finding.explains_ns, default=None)
 
@@ -335,7 +352,7 @@ def detect_saturated_grpc_thread(run: PhaseMetrics) -> Finding | None:
         if store.rate("busiest.grpc") >= SATURATION_THRESHOLD and not _is_pool_saturated(run, store, "grpc")
     ]
     stores, time = [store.id for store in full], run.time_in(*THREAD_POOLS["grpc"].stages)
-    if time.fraction * run.share_of_time(stores) < NOTABLE_FRACTION:
+    if time.fraction * run.share_of_time(stores) < NOTABLE_TIME_FRACTION:
         return None
     worst = max(full, key=lambda store: store.rate("busiest.grpc"))
     evidence = (
@@ -366,7 +383,7 @@ def detect_slow_syncs(run: PhaseMetrics) -> Finding | None:
         sync_ns, where = 0.0 if timed else max(each.of("sync") for each in run.breakdowns), "for an operation"
     time = _sync_wait_time(run)
     # Without a free core, a thread also waits for one after each sync.
-    if sync_ns < SLOW_SYNC_S * 1e9 or time.fraction < NOTABLE_FRACTION * (2 if _saturated_hosts(run) else 1):
+    if sync_ns < SLOW_SYNC_S * 1e9 or time.fraction < NOTABLE_TIME_FRACTION * (2 if _saturated_hosts(run) else 1):
         return None
     finding = slow_disk_finding("Raft log", sync_ns, where, time, "raft-engine.dir")
     return replace(finding, title=finding.title if len(slow) == 1 else "Slow disks", stores=tuple(stores))
@@ -377,13 +394,13 @@ def detect_cache_misses(run: PhaseMetrics) -> Finding | None:
     misses, hits = (sum(store.rate(name) for store in run.stores) for name in ("cache_misses", "cache_hits"))
     of_reads = _disk_read_fraction(run, run.stores)
     # Threads that wait for the disk also cause their share of the queue.
-    time = run.component(
+    time = run.latency_component(
         lambda each: (
             (each.of("block_read") / each.of("read", "block_read") if each.of("block_read") else of_reads)
             * each.of("read", "block_read", "read_queue")
         )
     )
-    if time.fraction < NOTABLE_FRACTION:
+    if time.fraction < NOTABLE_TIME_FRACTION:
         return None
     missed = misses / (misses + hits or 1)
     return cache_miss_finding("Block cache misses", "blocks", missed, time, "storage.block-cache.capacity")
@@ -394,11 +411,13 @@ def detect_compaction_debt(run: PhaseMetrics) -> Finding | None:
     throttle raw writes, so raw workloads show only the backlog."""
     growing = [store for store in run.stores if _is_compaction_debt_growing(store)]
     stalled = max((store.rate("stall_us") / 1e6 for store in run.stores), default=0.0)
-    time = run.component(
+    time = run.latency_component(
         lambda each: each.of("throttle") + (each.of("apply", "apply_queue") if stalled > 0.05 else 0.0)
     )
     evidence = (
-        [f"the stores hold writes back for {format_time_fraction(time)}"] if time.fraction >= NOTABLE_FRACTION else []
+        [f"the stores hold writes back for {format_time_fraction(time)}"]
+        if time.fraction >= NOTABLE_TIME_FRACTION
+        else []
     )
     if growing:
         worst = max(growing, key=lambda store: store.points[-1].debt_bytes)
@@ -442,7 +461,7 @@ RULES = (
 
 
 def _sync_wait_time(run: PhaseMetrics) -> LatencyComponent:
-    return run.component(
+    return run.latency_component(
         lambda each: min(2 * each.of("sync"), each.of("sync", "replication", "raft_queue", "apply_queue"))
     )
 
@@ -455,28 +474,30 @@ def _cpu_bound_ns(run: PhaseMetrics) -> float:
     return max(0.0, run.service_ns - other_ns - _sync_wait_time(run).ns)
 
 
-def _inherent_load_fraction(run: PhaseMetrics, stores: Sequence[int]) -> float:
+def _balanced_benchmark_load_fraction(run: PhaseMetrics, stores: Sequence[int]) -> float:
     """Return the fraction of these stores' load that is caused neither by other clients nor by skew."""
     (received, others), (busiest, excess) = run.request_rates, find_overloaded_store(run)
     return (1 - others / (received or 1)) * (1 - excess if [*stores] == [busiest] else 1)
 
 
-def _has_queue(run: PhaseMetrics, servers: float) -> bool:
-    """Return whether requests queue for a resource with ``servers`` threads or cores. High utilisation is no proof,
+def _are_requests_queueing(run: PhaseMetrics, parallelism: float) -> bool:
+    """Return whether requests queue for a resource with ``parallelism`` threads or cores. High utilisation is no proof,
     because a single client can keep a thread busy without queueing."""
-    return run.in_flight > 2 * servers or run.time_in(*_QUEUE_STAGES).fraction >= 2 * NOTABLE_FRACTION
+    return run.in_flight > 2 * parallelism or run.time_in(*_QUEUE_STAGES).fraction >= 2 * NOTABLE_TIME_FRACTION
 
 
 def _saturated_hosts(run: PhaseMetrics) -> list[HostLoad]:
     return [
-        host for host in run.hosts if host.used >= SATURATION_THRESHOLD * host.cores and _has_queue(run, host.cores)
+        host
+        for host in run.hosts
+        if host.used_cores >= SATURATION_THRESHOLD * host.cores and _are_requests_queueing(run, host.cores)
     ]
 
 
 def _is_pool_saturated(run: PhaseMetrics, store: Store, pool: str) -> bool:
     size = pool_size(store, pool)
     if size and store.rate(f"cpu.{pool}") >= SATURATION_THRESHOLD * size:
-        return _has_queue(run, size)
+        return _are_requests_queueing(run, size)
     # By Little's law, the waiting time per second is the mean length of the queue.
     if store.rate(f"{pool}_queue.sum") < 2 * (size or 4) or store.mean_ns(f"{pool}_queue") < _NS_PER_MS:
         return False
@@ -499,12 +520,14 @@ def find_overloaded_store(run: PhaseMetrics) -> tuple[int, float]:
     )
     is_slower = 0 < 1.5 * run.expected_latency_ns(busiest) < served.mean_ns - served.stalled_ns
     queues = (
-        is_slower or run.time_in(*_QUEUE_STAGES).fraction >= NOTABLE_FRACTION or _is_on_saturated_host(run, busiest)
+        is_slower
+        or run.time_in(*_QUEUE_STAGES).fraction >= NOTABLE_TIME_FRACTION
+        or _is_on_saturated_host(run, busiest)
     )
     excess = of_time * (1 - fair / share)
     if not (is_full or (queues and run.in_flight * of_time >= 4)) or served.stalled_ns > served.mean_ns / 2:
         return 0, 0.0
-    return (busiest, excess) if excess * _cpu_bound_ns(run) >= NOTABLE_FRACTION * run.service_ns else (0, 0.0)
+    return (busiest, excess) if excess * _cpu_bound_ns(run) >= NOTABLE_TIME_FRACTION * run.service_ns else (0, 0.0)
 
 
 def _is_on_saturated_host(run: PhaseMetrics, store: int) -> bool:

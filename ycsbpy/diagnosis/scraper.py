@@ -50,7 +50,7 @@ _STAGGER_S = 0.15
 """The delay between scraping one store and the next. Staggering avoids bursts of network and CPU load on the client."""
 _STORE_LIST_INTERVAL_S = 10.0
 _MAX_RESPONSE_BYTES = 64 << 20
-_MAX_TOTAL_POINTS = 2000
+_MAX_TOTAL_TIMELINE_POINTS = 2000
 
 
 def scrape_interval_s(stores: int, size: int) -> float:
@@ -122,7 +122,7 @@ class _StoreStatusClient:
 
     def __init__(self, store: Store, address: str, context: ssl.SSLContext | None, max_points: int) -> None:
         self.store = store
-        self.size = 0
+        self.last_response_bytes = 0
         self.round_trip_s = 0.0
         self.timeout_s = TIMEOUT_S
         self.pending_since_s: float | None = None
@@ -169,7 +169,7 @@ class _StoreStatusClient:
         connection = HTTPConnection(self._address, timeout=self.timeout_s)
         if self._context is not None:
             connection = HTTPSConnection(self._address, timeout=self.timeout_s, context=self._context)
-        self.pending_since_s, self.size = self.pending_since_s or time.monotonic(), 0
+        self.pending_since_s, self.last_response_bytes = self.pending_since_s or time.monotonic(), 0
         with closing(connection):
             connection.request("GET", path)
             with connection.getresponse() as response:
@@ -177,8 +177,8 @@ class _StoreStatusClient:
                 if response.status != HTTPStatus.OK:
                     raise ValueError(f"status {response.status}")
                 while chunk := response.read(1 << 16):
-                    self.size += len(chunk)
-                    if self.size > _MAX_RESPONSE_BYTES:
+                    self.last_response_bytes += len(chunk)
+                    if self.last_response_bytes > _MAX_RESPONSE_BYTES:
                         raise ValueError("the response is too long")
                     yield chunk
                 if response.length:
@@ -224,7 +224,7 @@ class Scraper:
         while True:
             try:
                 entries = PdHttp(endpoints, TIMEOUT_S, tls).get("/stores")["stores"]
-                self._update(entries, None if tls is None else ssl_context(tls))
+                self._update_store_list(entries, None if tls is None else ssl_context(tls))
                 with suppress(ClusterError):
                     self._replicas = self._replicas or wanted_voters(PdHttp(endpoints, TIMEOUT_S, tls))
             except ClusterError as error:
@@ -235,7 +235,7 @@ class Scraper:
             if self._ended.wait(_STORE_LIST_INTERVAL_S):
                 return
 
-    def _update(self, entries: Sequence[Mapping[str, Any]], context: ssl.SSLContext | None) -> None:
+    def _update_store_list(self, entries: Sequence[Mapping[str, Any]], context: ssl.SSLContext | None) -> None:
         for index, entry in enumerate(entries):
             store = parse_store(entry)
             if store.id in self._sources:
@@ -243,7 +243,7 @@ class Scraper:
             elif not store.labels.get("engine", "").startswith("tiflash"):
                 address = status_address(store.address, str(entry["store"].get("status_address", "")))
                 source = _StoreStatusClient(
-                    store, address, context, min(240, max(16, _MAX_TOTAL_POINTS // len(entries)))
+                    store, address, context, min(240, max(16, _MAX_TOTAL_TIMELINE_POINTS // len(entries)))
                 )
                 thread = threading.Thread(target=self._poll_store, args=(source, index), name="scrapes", daemon=True)
                 thread.start()
@@ -257,7 +257,7 @@ class Scraper:
         size = 0  # scrape again early, because a busy store may miss the final scrape of a short run
         while not self._ended.wait(pause):
             source.scrape()
-            pause, size = scrape_interval_s(len(self._sources), size), source.size
+            pause, size = scrape_interval_s(len(self._sources), size), source.last_response_bytes
         source.scrape()
         source.read_config()
 

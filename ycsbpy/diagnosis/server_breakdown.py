@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.breakdown import stages_of_request
-from ycsbpy.diagnosis.client_waits import with_client_waits, with_parts
+from ycsbpy.diagnosis.client_waits import with_client_waits, with_latency_parts
 from ycsbpy.diagnosis.common_findings import SLOW_ROUND_TRIP_NS
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES, WRITE_REQUEST_TYPES
 from ycsbpy.measure.call_counts import BEGINNINGS
@@ -35,28 +35,30 @@ def server_breakdowns(server: ServerMetrics) -> tuple[Breakdown, ...]:
     time."""
     times_work = any(name.startswith(("running_s", "command_s")) for name in server.counters.growth)
     has_samples = server.waits.samples and not server.counters.is_tidb  # TiDB's samples show only locks
-    rest = "unexplained" if has_samples or times_work else "server"
+    unexplained_part = "unexplained" if has_samples or times_work else "server"
     return with_client_waits(
-        [_split_call_time(each, server, rest) for each in server.run.breakdowns], server.run.summary, rest
+        [_split_call_time(each, server, unexplained_part) for each in server.run.breakdowns],
+        server.run.summary,
+        unexplained_part,
     )
 
 
-def _split_call_time(whole: Breakdown, server: ServerMetrics, rest: str) -> Breakdown:
-    calls = [call for call in server.run.calls if call.operation == whole.operation]
+def _split_call_time(breakdown: Breakdown, server: ServerMetrics, unexplained_part: str) -> Breakdown:
+    calls = [call for call in server.run.calls if call.operation == breakdown.operation]
     parts: defaultdict[str, float] = defaultdict(float)
     for call in calls:
         for activity, ns in server.activity_times[call].items():
-            parts[LATENCY_PART_BY_ACTIVITY[activity]] += ns / whole.count
+            parts[LATENCY_PART_BY_ACTIVITY[activity]] += ns / breakdown.count
     if server.counters.is_tidb:
         _split_store_time(parts, server.run.stores)
-    left_ns = max(0.0, whole.of("rest") - sum(parts.values()))
+    left_ns = max(0.0, breakdown.of("rest") - sum(parts.values()))
     parts["network"] = min(left_ns, _estimate_round_trips(calls, server) * server.round_trip_ns)
-    parts[rest] = left_ns - parts["network"]
+    parts[unexplained_part] = left_ns - parts["network"]
     # An attempt that ended in a conflict counts entirely as conflict time.
-    lost = conflict_fraction(server.run.summary, whole.operation)
-    lost_ns = lost * (whole.of("rest") - parts["lock_waits"])
+    lost = conflict_fraction(server.run.summary, breakdown.operation)
+    lost_ns = lost * (breakdown.of("rest") - parts["lock_waits"])
     kept = {part: ns if part == "lock_waits" else ns * (1 - lost) for part, ns in parts.items()}
-    return with_parts(whole, {**kept, "locks": whole.of("locks") + lost_ns, "rest": 0})
+    return with_latency_parts(breakdown, {**kept, "locks": breakdown.of("locks") + lost_ns, "rest": 0})
 
 
 def _split_store_time(parts: defaultdict[str, float], stores: Sequence[Store]) -> None:

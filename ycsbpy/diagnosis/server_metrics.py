@@ -24,10 +24,10 @@ if TYPE_CHECKING:
 
     ActivityTimesByCall = dict[CallProfile, dict[str, float]]
 
-__all__ = ["MIN_EVENTS", "TOLERANCE", "ServerMetrics"]
+__all__ = ["MAX_SERVER_TO_CLIENT_TIME_RATIO", "MIN_SIGNIFICANT_EVENTS", "ServerMetrics"]
 
-TOLERANCE = 1.25
-MIN_EVENTS = 10
+MAX_SERVER_TO_CLIENT_TIME_RATIO = 1.25
+MIN_SIGNIFICANT_EVENTS = 10
 """The minimum number of events from which a counter counts as evidence."""
 _MIN_LOCK_HOLDER_SAMPLES = 3
 _SATURATED_CPU_FRACTION = 0.95
@@ -73,7 +73,7 @@ class ServerMetrics:
         return sum(each.count for each in self.run.breakdowns if _is_write(each))
 
     @cached_property
-    def benchmark_fraction(self) -> float:
+    def benchmark_traffic_fraction(self) -> float:
         """The fraction of the server's work that this phase or shard caused, or 0 if unknown."""
         requests = self.counters.of("requests")
         if self.run.covers_all_shards:
@@ -108,12 +108,12 @@ class ServerMetrics:
     def calls_of(self, operation: Breakdown) -> list[CallProfile]:
         return [call for call in self.run.calls if call.operation == operation.operation]
 
-    def spent_ns(self, call: CallProfile, *activities: str) -> float:
+    def activity_time_ns(self, call: CallProfile, *activities: str) -> float:
         """Return the total time that a statement spent in these server activities."""
         return sum(self.activity_times[call].get(activity, 0.0) for activity in activities)
 
     @cached_property
-    def commands(self) -> dict[str, tuple[float, float]]:
+    def redis_command_stats(self) -> dict[str, tuple[float, float]]:
         """The count and total seconds of each Redis command. Excludes ``EXEC``, which includes the queued commands."""
         counts, seconds = self.counters.growth_by_name("commands"), self.counters.growth_by_name("command_s")
         return {name: (counts[name], seconds[name]) for name in seconds if counts.get(name) and name != "EXEC"}
@@ -157,16 +157,16 @@ class ServerMetrics:
     # ---- the machine
 
     @property
-    def machine_busy(self) -> float:
+    def machine_cpu_fraction(self) -> float:
         """The machine's CPU utilisation, or 0 if the server is not on the client's machine."""
         return self.counters.of("machine_busy_ticks") / (self.counters.of("machine_ticks") or 1)
 
     @property
     def is_machine_saturated(self) -> bool:
-        return self.machine_busy >= _SATURATED_CPU_FRACTION
+        return self.machine_cpu_fraction >= _SATURATED_CPU_FRACTION
 
     @property
-    def slow_sync_ns(self) -> float:
+    def slow_sync_threshold_ns(self) -> float:
         """The duration from which a log sync counts as slow. It is higher on a saturated machine, where measured syncs
         include waiting for a CPU."""
         return (_SLOW_SYNC_WHEN_SATURATED_S if self.is_machine_saturated else SLOW_SYNC_S) * NS_PER_SECOND

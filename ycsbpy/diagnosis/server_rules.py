@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.diagnosis import call_rules, lock_rules, tidb_rules, wait_rules, work_rules
 from ycsbpy.diagnosis.call_profiles import Cause
 from ycsbpy.diagnosis.client_waits import busiest_thread_load
-from ycsbpy.diagnosis.common_findings import NOTABLE_FRACTION, other_traffic_finding
+from ycsbpy.diagnosis.common_findings import NOTABLE_TIME_FRACTION, other_traffic_finding
 from ycsbpy.diagnosis.rules import detect_client_cpu, detect_too_few_clients
 from ycsbpy.measure.diagnosis import (
     CLIENT_WAIT_PARTS,
@@ -60,16 +60,16 @@ def _detect_client_cpu(server: ServerMetrics, _: Breakdown) -> Cause | None:
 
 _LOCK_PARTS = ("lock_waits", "locks")
 _CALL_RULES = (_detect_large_results, _detect_many_round_trips)
-_WORK_RULES = (
+_SERVER_WORK_RULES = (
     work_rules.detect_slow_command,
     work_rules.detect_wasteful_scans,
     wait_rules.detect_untimed_cache_misses,
     _detect_large_results,
 )
-_RULES: dict[tuple[str, ...], tuple[Rule, ...]] = {
+_RULES_BY_LATENCY_PARTS: dict[tuple[str, ...], tuple[Rule, ...]] = {
     CLIENT_WAIT_PARTS: (work_rules.detect_slow_command, *_CALL_RULES, _detect_client_cpu),
     ("network",): (_detect_many_round_trips, _detect_slow_network),
-    ("running",): (*_WORK_RULES, work_rules.detect_slow_statement, _detect_many_round_trips),
+    ("running",): (*_SERVER_WORK_RULES, work_rules.detect_slow_statement, _detect_many_round_trips),
     _LOCK_PARTS: (lock_rules.detect_conflicts,),
     ("log",): (wait_rules.detect_slow_syncs, *_CALL_RULES),
     ("replicas",): (wait_rules.detect_slow_replicas, *_CALL_RULES),
@@ -87,7 +87,7 @@ _RULES: dict[tuple[str, ...], tuple[Rule, ...]] = {
     ("timestamps",): (tidb_rules.detect_slow_timestamps,),
     ("retries",): (tidb_rules.detect_cluster_bottleneck, tidb_rules.report_backoff),
     ("quota",): (tidb_rules.report_throttling,),
-    UNATTRIBUTED_PARTS: (wait_rules.detect_exhausted_pooler, *_WORK_RULES, _detect_many_round_trips),
+    UNATTRIBUTED_PARTS: (wait_rules.detect_exhausted_pooler, *_SERVER_WORK_RULES, _detect_many_round_trips),
     ("scenario",): (),
 }
 """The rules for each group of latency components. The first rule that returns a finding wins."""
@@ -108,7 +108,7 @@ class _ComponentTime(NamedTuple):
         half).
         """
         service_ns = self.operation.service_ns
-        return self.operation.of(*self.parts) >= NOTABLE_FRACTION * max(
+        return self.operation.of(*self.parts) >= NOTABLE_TIME_FRACTION * max(
             service_ns / 2, service_ns - self.operation.of("core")
         )
 
@@ -150,10 +150,10 @@ def find_server_causes(server: ServerMetrics) -> list[Cause]:
     ]
     components = [one for one in _component_times(relevant) if one.is_large]
     if not run.has_responses:  # nothing can be tuned, but a lock may be the reason
-        return _explain_largest(
+        return _explain_largest_component(
             [one for one in components if one.parts == _LOCK_PARTS and one.operation.of("lock_waits")], server
         )[-1:]
-    causes = _explain_largest(components, server)
+    causes = _explain_largest_component(components, server)
     if not any(cause.finding.rule == "conflicts" for cause in causes):
         causes += filter(None, [lock_rules.detect_frequent_aborts(server)])
     if traffic := detect_other_traffic(server):
@@ -170,20 +170,24 @@ def find_server_causes(server: ServerMetrics) -> list[Cause]:
 
 def _component_times(operations: Iterable[Breakdown]) -> list[_ComponentTime]:
     """Return the time of each operation type in each group of latency components, largest first."""
-    components = (_ComponentTime(each.of(*parts) * each.count, each, parts) for each in operations for parts in _RULES)
+    components = (
+        _ComponentTime(each.of(*parts) * each.count, each, parts)
+        for each in operations
+        for parts in _RULES_BY_LATENCY_PARTS
+    )
     return sorted(components, key=lambda component: -component.ns)
 
 
-def _explain_largest(components: Sequence[_ComponentTime], server: ServerMetrics) -> list[Cause]:
+def _explain_largest_component(components: Sequence[_ComponentTime], server: ServerMetrics) -> list[Cause]:
     """Return the cause of the largest latency component that a rule can explain.
 
     The search continues after finding a saturated client, which may only be a symptom of a busy machine.
     """
     causes: list[Cause] = []
     for component in components:
-        cause = _apply_rules(component, _RULES[component.parts], server)
+        cause = _apply_rules(component, _RULES_BY_LATENCY_PARTS[component.parts], server)
         if cause is not None and cause.finding.rule != "client_cpu":
-            found = [*_cause_of_locks(component, server), cause] if component.parts == _LOCK_PARTS else [cause]
+            found = [*_explain_long_held_locks(component, server), cause] if component.parts == _LOCK_PARTS else [cause]
             is_largest_part = component.operation.of(*component.parts) >= component.operation.of(*CLIENT_WAIT_PARTS)
             return [*found, *causes] if is_largest_part else [*causes, *found]
         causes = causes or [*filter(None, [cause])]
@@ -198,7 +202,7 @@ def _apply_rules(component: _ComponentTime, rules: Sequence[Rule], server: Serve
     return cause._replace(finding=finding, operation=component.operation.operation)
 
 
-def _cause_of_locks(locks: _ComponentTime, server: ServerMetrics) -> list[Cause]:
+def _explain_long_held_locks(locks: _ComponentTime, server: ServerMetrics) -> list[Cause]:
     """Find out why locks are held so long, by diagnosing what the lock holders spend most of their time on, apart from
     lock waits."""
     holder = server.lock_holder_activity
@@ -214,7 +218,7 @@ def _cause_of_locks(locks: _ComponentTime, server: ServerMetrics) -> list[Cause]
     if largest.parts in (CLIENT_WAIT_PARTS, UNATTRIBUTED_PARTS):  # on a busy machine, these hide the work of a server
         cause = _apply_rules(largest, [work_rules.detect_wasteful_scans], server)
     else:
-        cause = _apply_rules(largest._replace(ns=largest.ns + locks.ns), _RULES[largest.parts], server)
+        cause = _apply_rules(largest._replace(ns=largest.ns + locks.ns), _RULES_BY_LATENCY_PARTS[largest.parts], server)
     return [] if cause is None else [cause]
 
 
@@ -244,7 +248,7 @@ def detect_busy_machine(server: ServerMetrics) -> Finding | None:
     ).ns
     if not server.is_machine_saturated or run.in_flight <= 2 or needs_cores_ns < run.service_ns / 2:
         return None
-    evidence = f"the server shares this machine with the client, and it is {server.machine_busy:.0%} busy"
-    if run.time_in("core").ns >= NOTABLE_FRACTION * run.service_ns:
+    evidence = f"the server shares this machine with the client, and it is {server.machine_cpu_fraction:.0%} busy"
+    if run.time_in("core").ns >= NOTABLE_TIME_FRACTION * run.service_ns:
         evidence += f"; the client waits for a core {busiest_thread_load(run.summary).waiting:.0%} of the time"
     return Finding("other_programs", BUSY_MACHINE, evidence, "Give the server a machine of its own")

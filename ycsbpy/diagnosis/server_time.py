@@ -12,7 +12,7 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, TypeVar
 
 from ycsbpy.clock import NS_PER_SECOND
-from ycsbpy.diagnosis.server_metrics import MIN_EVENTS, TOLERANCE
+from ycsbpy.diagnosis.server_metrics import MAX_SERVER_TO_CLIENT_TIME_RATIO, MIN_SIGNIFICANT_EVENTS
 from ycsbpy.measure.call_counts import BEGINNINGS, OTHER_STATEMENTS
 from ycsbpy.measure.statement_names import normalize_statement
 from ycsbpy.measure.waits import LATENCY_PART_BY_ACTIVITY, Activity
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ycsbpy.diagnosis.call_profiles import CallProfile
     from ycsbpy.diagnosis.server_metrics import ActivityTimesByCall, ServerMetrics
 
-__all__ = ["attribute_server_time", "call_of_command", "calls_matching", "is_driver_command", "timed_sync_ns"]
+__all__ = ["attribute_server_time", "call_of_command", "calls_matching", "is_driver_command", "mean_sync_ns"]
 
 Key = TypeVar("Key")
 
@@ -34,7 +34,7 @@ _WRITE_ACTIVITIES = (Activity.ROW_LOCK, Activity.SYNC, Activity.LOG, Activity.RE
 _WRITE_ONLY_CALLS = ("INSERT", "UPDATE", "DELETE", "db.put", "db.put_many", "db.delete", "db.delete_many")
 _READ_ONLY_CALLS = (*READING_KINDS, "db.get", "db.get_many", "db.scan")
 _RECORD_COMMAND_PATTERN = re.compile(r"H?M?[GS]ET(ALL)?|DEL|UNLINK")
-_TIMERS = {
+_ACTIVITY_BY_TIME_COUNTER = {
     **{
         f"{activity}_s": activity
         for activity in Activity
@@ -48,23 +48,25 @@ _TIMERS = {
 
 def attribute_server_time(server: ServerMetrics) -> ActivityTimesByCall:
     """Return each statement's total time in each server activity."""
-    spent: ActivityTimesByCall = {call: defaultdict(float) for call in server.run.calls}
-    _add_statements(spent, server)
-    _add_samples(spent, server)
-    _add_commands(spent, server)
-    for counter, activity in _TIMERS.items():
+    times_by_call: ActivityTimesByCall = {call: defaultdict(float) for call in server.run.calls}
+    _attribute_statement_timings(times_by_call, server)
+    _attribute_sampled_waits(times_by_call, server)
+    _attribute_redis_command_time(times_by_call, server)
+    for counter, activity in _ACTIVITY_BY_TIME_COUNTER.items():
         if seconds := server.counters.of(counter):
-            _add_timer(spent, server, activity, seconds * NS_PER_SECOND * server.benchmark_fraction)
-    if not any(times[Activity.SYNC] or times[Activity.LOG] for times in spent.values()):
-        _add_syncs(spent, server)
-    for call, times in spent.items():
+            _attribute_time_counter(
+                times_by_call, server, activity, seconds * NS_PER_SECOND * server.benchmark_traffic_fraction
+            )
+    if not any(times[Activity.SYNC] or times[Activity.LOG] for times in times_by_call.values()):
+        _attribute_log_syncs(times_by_call, server)
+    for call, times in times_by_call.items():
         fitted = min(1.0, call.ns / (sum(times.values()) or 1))
         times.update({activity: ns * fitted for activity, ns in times.items()})
-    return spent
+    return times_by_call
 
 
-def _add_statements(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Attribute the server's per-statement timings to the benchmark's calls, and add them to ``spent``.
+def _attribute_statement_timings(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
+    """Attribute the server's per-statement timings to the benchmark's calls, and add them to ``times_by_call``.
 
     If several calls match a statement, its time is divided in proportion to each call's still unattributed time. The
     generic statements ``select`` and ``begin`` match many calls, and so are handled last.
@@ -74,14 +76,14 @@ def _add_statements(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
     for fingerprint in sorted(executions, key=lambda fingerprint: {"select": 1, "begin": 2}.get(fingerprint, 0)):
         times_s = {activity: counters.of(f"{activity}_s:{fingerprint}") for activity in LATENCY_PART_BY_ACTIVITY}
         calls = calls_matching(server.run.calls, fingerprint)
-        left = {call: max(0.0, call.ns - sum(spent[call].values())) for call in calls}
+        left = {call: max(0.0, call.ns - sum(times_by_call[call].values())) for call in calls}
         benchmark_fraction = min(
             1.0, sum(_max_executions(server, call, fingerprint) for call in calls) / executions[fingerprint]
         )
         all_ns = min(sum(times_s.values()) * NS_PER_SECOND * benchmark_fraction, sum(left.values()))
         for call, call_ns in _apportion(all_ns, left).items():
             for activity, ns in _apportion(call_ns, times_s).items():
-                spent[call][activity] += ns
+                times_by_call[call][activity] += ns
 
 
 def calls_matching(calls: Sequence[CallProfile], fingerprint: str) -> list[CallProfile]:
@@ -107,10 +109,10 @@ def _max_executions(server: ServerMetrics, call: CallProfile, fingerprint: str) 
     return call.counts.count * server.run.summary.batch * per_record
 
 
-def _add_samples(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
-    """Add each call's time per server activity to ``spent``, as estimated from session samples. Time that is already
+def _attribute_sampled_waits(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
+    """Add each call's time per server activity to ``times_by_call``, as estimated from session samples. Time that is already
     attributed is not added again."""
-    sampled: ActivityTimesByCall = {call: defaultdict(float) for call in spent}
+    sampled: ActivityTimesByCall = {call: defaultdict(float) for call in times_by_call}
     waits = [wait for wait in server.waits.waits if wait.activity in LATENCY_PART_BY_ACTIVITY]
     hits: Counter[str] = Counter()
     for wait in waits:
@@ -120,25 +122,30 @@ def _add_samples(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
             calls = _candidate_calls(server.run.calls, wait.activity, wait.statement)
             for call, ns in _apportion(wait.seconds * NS_PER_SECOND, {call: call.ns for call in calls}).items():
                 sampled[call][wait.activity] += ns
-    for call, times in spent.items():
+    for call, times in times_by_call.items():
         missed = {activity: max(0.0, ns - times[activity]) for activity, ns in sampled[call].items()}
         times[Activity.RUNNING] = max(0.0, times[Activity.RUNNING] - sum(missed.values()))
         times.update({activity: times[activity] + ns for activity, ns in missed.items()})
 
 
-def _add_timer(spent: ActivityTimesByCall, server: ServerMetrics, activity: Activity, ns: float) -> None:
-    """Distribute ``ns``, the server's total time in one activity, over the calls in ``spent``.
+def _attribute_time_counter(
+    times_by_call: ActivityTimesByCall, server: ServerMetrics, activity: Activity, ns: float
+) -> None:
+    """Distribute ``ns``, the server's total time in one activity, over the calls in ``times_by_call``.
 
     Only time that is not yet attributed to the activity is added. Session sampling may have missed that time, or
     classified it as running.
     """
     calls = _candidate_calls(server.run.calls, activity, "")
-    if ns > TOLERANCE * sum(call.ns for call in calls):  # it is the time of other clients
+    if ns > MAX_SERVER_TO_CLIENT_TIME_RATIO * sum(call.ns for call in calls):  # it is the time of other clients
         return
-    missed_ns = max(0.0, ns - sum(spent[call][activity] for call in calls))
-    unclear = {call: max(0.0, call.ns - sum(spent[call].values()) + spent[call][Activity.RUNNING]) for call in calls}
+    missed_ns = max(0.0, ns - sum(times_by_call[call][activity] for call in calls))
+    unclear = {
+        call: max(0.0, call.ns - sum(times_by_call[call].values()) + times_by_call[call][Activity.RUNNING])
+        for call in calls
+    }
     for call, part_ns in _apportion(missed_ns, unclear).items():
-        _reassign_running_time(spent[call], activity, part_ns, server)
+        _reassign_running_time(times_by_call[call], activity, part_ns, server)
 
 
 def _reassign_running_time(times: dict[str, float], activity: Activity, ns: float, server: ServerMetrics) -> None:
@@ -147,47 +154,47 @@ def _reassign_running_time(times: dict[str, float], activity: Activity, ns: floa
     times[activity] += ns
 
 
-def timed_sync_ns(server: ServerMetrics) -> float:
+def mean_sync_ns(server: ServerMetrics) -> float:
     """Return the mean sync duration that the server measured, or 0 if it timed too few syncs."""
     counters = server.counters
     count = counters.of("syncs")
     if "syncs" not in counters.growth and server.run.covers_all_shards:
         count = min(counters.of("most_syncs"), server.writes + server.count_from_other_clients("requests"))
-    return counters.of("sync_s") / count * NS_PER_SECOND if count >= MIN_EVENTS else 0.0
+    return counters.of("sync_s") / count * NS_PER_SECOND if count >= MIN_SIGNIFICANT_EVENTS else 0.0
 
 
-def _add_syncs(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
+def _attribute_log_syncs(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Add the estimated log sync waits of commits. A write waits for any sync in progress, and then for its own."""
-    counters, sync_ns = server.counters, timed_sync_ns(server)
+    counters, sync_ns = server.counters, mean_sync_ns(server)
     if not sync_ns or server.setup.syncs is False:
         return
     busy = min(1.0, counters.of("sync_s") / (counters.seconds * counters.servers or 1))
-    with_commit = {call.operation for call in spent if call.is_commit}
-    for call, times in spent.items():
+    with_commit = {call.operation for call in times_by_call if call.is_commit}
+    for call, times in times_by_call.items():
         may_commit = call.is_commit or call.operation not in (*READING_KINDS, *with_commit)
-        if may_commit and sync_ns <= TOLERANCE * call.mean_ns:
+        if may_commit and sync_ns <= MAX_SERVER_TO_CLIENT_TIME_RATIO * call.mean_ns:
             _reassign_running_time(times, Activity.SYNC, min(call.ns, (1 + busy) * sync_ns * call.counts.count), server)
 
 
-def _add_commands(spent: ActivityTimesByCall, server: ServerMetrics) -> None:
+def _attribute_redis_command_time(times_by_call: ActivityTimesByCall, server: ServerMetrics) -> None:
     """Add execution and queueing time for a single-threaded server, where each command delays all pending calls."""
     run, counters = server.run, server.counters
     rate, all_calls_ns = run.operations / run.summary.seconds, 0.0
-    for name, (count, seconds) in server.commands.items():
+    for name, (count, seconds) in server.redis_command_stats.items():
         if call := call_of_command(run.calls, name):
-            spent[call][Activity.RUNNING] += seconds * NS_PER_SECOND * min(1.0, call.counts.count / count)
+            times_by_call[call][Activity.RUNNING] += seconds * NS_PER_SECOND * min(1.0, call.counts.count / count)
         elif is_driver_command(server, name):
             for call, ns in _apportion(
-                seconds * NS_PER_SECOND * server.benchmark_fraction, {one: one.ns for one in spent}
+                seconds * NS_PER_SECOND * server.benchmark_traffic_fraction, {one: one.ns for one in times_by_call}
             ).items():
-                spent[call][Activity.RUNNING] += ns
+                times_by_call[call][Activity.RUNNING] += ns
         present = min(run.summary.clients, run.in_flight + rate * seconds / count / 2)
         all_calls_ns += seconds * NS_PER_SECOND * max(1.0, present / max(1, counters.servers))
-    if server.commands and run.covers_all_shards:
-        left = {call: max(0.0, call.ns - times[Activity.RUNNING]) for call, times in spent.items()}
-        queued_ns = max(0.0, all_calls_ns - sum(times[Activity.RUNNING] for times in spent.values()))
+    if server.redis_command_stats and run.covers_all_shards:
+        left = {call: max(0.0, call.ns - times[Activity.RUNNING]) for call, times in times_by_call.items()}
+        queued_ns = max(0.0, all_calls_ns - sum(times[Activity.RUNNING] for times in times_by_call.values()))
         for call, ns in _apportion(min(queued_ns, sum(left.values())), left).items():
-            spent[call][Activity.LATCH] += ns
+            times_by_call[call][Activity.LATCH] += ns
 
 
 def is_driver_command(server: ServerMetrics, command: str) -> bool:

@@ -51,8 +51,8 @@ class TikvThreadPool(NamedTuple):
     """
 
     title: str
-    threads: str
-    setting: str
+    thread_name_pattern: str
+    size_setting: str
     stages: tuple[str, ...]
 
 
@@ -69,9 +69,11 @@ THREAD_POOLS = {
     "apply": TikvThreadPool("apply pool", r"apply.\d", "raftstore.apply-pool-size", ("apply_queue",)),
     "loop": TikvThreadPool("event loop", "event_loop", "", ("store_rest", "rest")),  # of an embedded store
 }
-_THREAD_NAME_PATTERN = re.compile("|".join(f"(?P<{name}>{pool.threads})" for name, pool in THREAD_POOLS.items()))
+_THREAD_NAME_PATTERN = re.compile(
+    "|".join(f"(?P<{name}>{pool.thread_name_pattern})" for name, pool in THREAD_POOLS.items())
+)
 
-_TIMERS = {
+_TIMER_BY_PROMETHEUS_NAME = {
     "tikv_grpc_msg_duration_seconds": "call",
     "tikv_grpc_batch_commands_wait_duration_seconds": "grpc",
     "tikv_scheduler_command_duration_seconds": "work",
@@ -87,7 +89,11 @@ _TIMERS = {
     "raft_engine_sync_log_duration_seconds": "sync",
 }
 _METRIC_NAMES = {
-    **{f"{metric}_{end}": f"{name}.{end}" for metric, name in _TIMERS.items() for end in ("sum", "count")},
+    **{
+        f"{metric}_{end}": f"{name}.{end}"
+        for metric, name in _TIMER_BY_PROMETHEUS_NAME.items()
+        for end in ("sum", "count")
+    },
     "raft_engine_sync_log_duration_seconds_bucket": "quick_syncs",
     "process_cpu_seconds_total": "cpu",
     "process_start_time_seconds": "started",
@@ -122,7 +128,7 @@ def _trie_regex(names: Iterable[str]) -> str:
 
 
 _METRIC_LINE_PATTERN = re.compile(rf"\n({_trie_regex(_METRIC_NAMES)})(\{{.*\}})? (?!0\n)(\S+)".encode())
-_LABEL = re.compile(r'(\w+)="([^"]*)"')
+_LABEL_PATTERN = re.compile(r'(\w+)="([^"]*)"')
 _MAX_LINE_BYTES = 1 << 16
 
 
@@ -137,7 +143,7 @@ def parse_metrics(chunks: Iterable[bytes]) -> dict[str, float]:
     metrics: dict[str, float] = defaultdict(float)
     for metric, labels, number in (*lines, *_METRIC_LINE_PATTERN.findall(rest)):
         try:
-            name = _metric_name(_METRIC_NAMES[metric.decode()], dict(_LABEL.findall(labels.decode())))
+            name = _metric_name(_METRIC_NAMES[metric.decode()], dict(_LABEL_PATTERN.findall(labels.decode())))
             value = float(number)
         except ValueError:
             continue
@@ -186,14 +192,14 @@ class _RocksdbDeltas:
 
     def __init__(self) -> None:
         self._deltas: dict[str, float] = defaultdict(float)
-        self._steps = 0
+        self._updates_seen = 0
         self._seconds = 0.0
 
     def add(self, deltas: Mapping[str, float], begin_s: float, seconds: float) -> None:
         """Add the increases between two scrapes. The interval starts ``begin_s`` after the first scrape."""
         if begin_s >= _ROCKSDB_UPDATE_INTERVAL_S:
             self._seconds += seconds
-            self._steps += bool(deltas)
+            self._updates_seen += bool(deltas)
             for name, value in deltas.items():
                 self._deltas[name] += value
 
@@ -203,7 +209,7 @@ class _RocksdbDeltas:
         The observed period is an estimate, because TiKV's updates cannot all be counted: an update may change nothing,
         and several may fall between two scrapes.
         """
-        covered_s = max(self._steps * _ROCKSDB_UPDATE_INTERVAL_S, self._seconds - _ROCKSDB_UPDATE_INTERVAL_S)
+        covered_s = max(self._updates_seen * _ROCKSDB_UPDATE_INTERVAL_S, self._seconds - _ROCKSDB_UPDATE_INTERVAL_S)
         return {name: value * seconds / covered_s for name, value in self._deltas.items()}
 
 

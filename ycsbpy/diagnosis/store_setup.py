@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
     from ycsbpy.measure.store_info import Store
 
-__all__ = ["setup_of_stores"]
+__all__ = ["summarize_store_settings"]
 
 _SYNC_LOG_SETTING = "raftstore.sync-log"
 """The setting that can disable Raft log syncs. Only embedded stores and TiKV before 5.0 have it; later ones always
@@ -25,7 +25,7 @@ _REPORTED_SETTINGS = (
 )
 
 
-def setup_of_stores(stores: Sequence[Store], wanted_replicas: int) -> Setup | None:
+def summarize_store_settings(stores: Sequence[Store], wanted_replicas: int) -> Setup | None:
     """Summarise the stores' durability and main settings. ``wanted_replicas`` is PD's configured voters per Region."""
     if not stores:
         return None

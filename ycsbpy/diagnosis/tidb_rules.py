@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis import rules
 from ycsbpy.diagnosis.call_profiles import Cause
-from ycsbpy.diagnosis.common_findings import NOTABLE_FRACTION, format_possible_causes, format_time_fraction
-from ycsbpy.diagnosis.server_metrics import MIN_EVENTS
+from ycsbpy.diagnosis.common_findings import NOTABLE_TIME_FRACTION, format_possible_causes, format_time_fraction
+from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
 from ycsbpy.diagnosis.store_metrics import READ_REQUEST_TYPES
-from ycsbpy.diagnosis.work_rules import is_slow, rows_per_call
+from ycsbpy.diagnosis.work_rules import is_slow_statement, rows_per_call
 from ycsbpy.measure.diagnosis import IN_STORES, SLOW_STORES, TIDB_STORE_WAIT_PARTS, Finding
 from ycsbpy.measure.store_info import host_of
 from ycsbpy.measure.waits import Activity
@@ -51,8 +51,8 @@ _BUSY_THRESHOLD_FACTOR, _BUSY_CPU_FRACTION = 4, 0.85
 
 On a busy machine, each hop between processes also waits for a core.
 """
-_LOCKING_STATEMENT = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
-_SMALL_COMMIT_KEYS = 30
+_LOCKING_STATEMENT_PATTERN = re.compile(r"^(UPDATE|DELETE)\b|\bFOR UPDATE\b", re.IGNORECASE)
+_MAX_SMALL_COMMIT_KEYS = 30
 _MIN_SKIPPED_VERSIONS = 3000
 _HOTSPOT_FRACTION = 0.8
 _SLOW_STATEMENT_FACTOR = 10
@@ -60,11 +60,11 @@ _SLOW_STATEMENT_FACTOR = 10
 
 
 def _latency_component(server: ServerMetrics, operation: Breakdown, *parts: str) -> LatencyComponent:
-    return server.run.component(lambda each: each.of(*parts) if each is operation else 0.0)
+    return server.run.latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
-def _threshold_factor(server: ServerMetrics) -> int:
-    return _BUSY_THRESHOLD_FACTOR if server.machine_busy >= _BUSY_CPU_FRACTION else 1
+def _latency_threshold_factor(server: ServerMetrics) -> int:
+    return _BUSY_THRESHOLD_FACTOR if server.machine_cpu_fraction >= _BUSY_CPU_FRACTION else 1
 
 
 def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Cause | None:
@@ -78,12 +78,12 @@ def detect_slow_timestamps(server: ServerMetrics, operation: Breakdown) -> Cause
     each_ns = waited_s * NS_PER_SECOND / (counters.of("all_timestamps") or counters.of("timestamps") or math.inf)
     fastest_ns = min(call.fastest_operation_ns for call in server.calls_of(operation))
     may_be_hidden = fastest_ns >= each_ns / 2 and min(each_ns, operation.of("tidb")) >= operation.service_ns / 2
-    if each_ns < _SLOW_TIMESTAMP_NS * _threshold_factor(server) or (
-        time.fraction < NOTABLE_FRACTION / 2 and not may_be_hidden
+    if each_ns < _SLOW_TIMESTAMP_NS * _latency_threshold_factor(server) or (
+        time.fraction < NOTABLE_TIME_FRACTION / 2 and not may_be_hidden
     ):
         return None
     evidence = f"TiDB waits {format_latency(each_ns)} for a timestamp from PD"
-    if time.fraction >= NOTABLE_FRACTION / 2:
+    if time.fraction >= NOTABLE_TIME_FRACTION / 2:
         evidence += f", which explains {format_time_fraction(time)}"
     advice = "Check the CPU of PD's leader, the network to it, and whether TiDB lacks cores"
     return Cause(Finding("slow_timestamps", "Slow timestamps", evidence, advice))
@@ -114,11 +114,11 @@ def report_backoff(server: ServerMetrics, operation: Breakdown) -> Cause:
 
 def detect_old_versions(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect reads that skip many deleted or old MVCC versions which garbage collection has not yet removed."""
-    call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, Activity.STORE_READ))
+    call = max(server.calls_of(operation), key=lambda call: server.activity_time_ns(call, Activity.STORE_READ))
     skipped = rows_per_call(server, call, "skipped_rows")
     if (
         skipped < _MIN_SKIPPED_VERSIONS
-        or server.spent_ns(call, Activity.STORE_READ) < NOTABLE_FRACTION * call.operation_ns
+        or server.activity_time_ns(call, Activity.STORE_READ) < NOTABLE_TIME_FRACTION * call.operation_ns
     ):
         return None
     evidence = f"the stores skip about {float(f'{skipped:.2g}'):,.0f} deleted or old versions for each call"
@@ -158,8 +158,12 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
     counters, time = server.counters, _latency_component(server, operation, "store_writes")
     commits = counters.of("commits")
     each_ns = sum(counters.growth_by_name("store_write_s").values()) * NS_PER_SECOND / (commits or math.inf)
-    is_small = counters.of("written_keys") <= _SMALL_COMMIT_KEYS * commits
-    if time.fraction < NOTABLE_FRACTION or not is_small or each_ns < _SLOW_COMMIT_NS * _threshold_factor(server):
+    is_small = counters.of("written_keys") <= _MAX_SMALL_COMMIT_KEYS * commits
+    if (
+        time.fraction < NOTABLE_TIME_FRACTION
+        or not is_small
+        or each_ns < _SLOW_COMMIT_NS * _latency_threshold_factor(server)
+    ):
         return None
     evidence = f"a commit waits {format_latency(each_ns)} for them, which explains {format_time_fraction(time)}"
     test = "The stores' metrics show which" if server.run.stores else "--pd shows which"
@@ -169,13 +173,15 @@ def _detect_slow_commits(server: ServerMetrics, operation: Breakdown) -> Finding
 
 def _detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     busy = (Activity.RUNNING, Activity.STORE_READ)
-    call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, *busy))
-    ns = server.spent_ns(call, *busy)
-    if ns < NOTABLE_FRACTION * call.operation_ns or not is_slow(server, call, ns / _SLOW_STATEMENT_FACTOR):
+    call = max(server.calls_of(operation), key=lambda call: server.activity_time_ns(call, *busy))
+    ns = server.activity_time_ns(call, *busy)
+    if ns < NOTABLE_TIME_FRACTION * call.operation_ns or not is_slow_statement(
+        server, call, ns / _SLOW_STATEMENT_FACTOR
+    ):
         return None
     evidence = f"{call.name} takes {format_latency(ns / call.counts.count)} in TiDB and its reads from the stores"
     causes = ["a costly function, sort or join"] * bool(call.text) + ["too few cores in TiDB", "a slow store or PD"]
-    if _LOCKING_STATEMENT.search(call.text or call.operation):
+    if _LOCKING_STATEMENT_PATTERN.search(call.text or call.operation):
         causes.insert(0, "a lock whose holder does not commit")
     test = "Its EXPLAIN ANALYZE shows which" if server.run.stores else "--pd shows more"
     return Cause(
@@ -202,12 +208,12 @@ def _detect_saturated_node(server: ServerMetrics) -> Finding | None:
 def _detect_slow_syncs(server: ServerMetrics) -> Finding | None:
     finding = rules.detect_slow_syncs(server.run)
     slowest_ns = max(store.mean_ns("sync") for store in server.run.stores)
-    return finding if slowest_ns >= server.slow_sync_ns else None
+    return finding if slowest_ns >= server.slow_sync_threshold_ns else None
 
 
 def _detect_slow_store(server: ServerMetrics) -> Finding | None:
     """Detect a store for which TiDB waits much longer than for the others."""
-    run, factor = server.run, max(2, _threshold_factor(server))
+    run, factor = server.run, max(2, _latency_threshold_factor(server))
     all_ns = sum(
         store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}")
         for store in run.stores
@@ -216,14 +222,14 @@ def _detect_slow_store(server: ServerMetrics) -> Finding | None:
     worst = None
     for store in run.stores:
         others = [other for other in run.stores if other is not store]
-        kinds = [kind for kind in _COMPARED_REQUEST_TYPES if store.count(f"tidb.{kind}") >= MIN_EVENTS / 2]
+        kinds = [kind for kind in _COMPARED_REQUEST_TYPES if store.count(f"tidb.{kind}") >= MIN_SIGNIFICANT_EVENTS / 2]
         count = sum(store.count(f"tidb.{kind}") for kind in kinds) or math.inf
         seen_ns = sum(store.mean_ns(f"tidb.{kind}") * store.count(f"tidb.{kind}") for kind in kinds)
         usual_ns = sum(_expected_latency_ns(store, others, kind) * store.count(f"tidb.{kind}") for kind in kinds)
         share = (seen_ns - usual_ns) / (all_ns or 1)
         if (
             seen_ns > factor * usual_ns
-            and share >= NOTABLE_FRACTION
+            and share >= NOTABLE_TIME_FRACTION
             and (worst is None or share * run.service_ns > worst.explains_ns)
         ):
             evidence = (
@@ -243,7 +249,7 @@ def _expected_latency_ns(store: Store, others: Sequence[Store], kind: str) -> fl
     own processing time plus the others' median network time.
     """
     seen = f"tidb.{kind}"
-    if alike := [other for other in others if other.count(seen) >= max(MIN_EVENTS, store.count(seen) / 5)]:
+    if alike := [other for other in others if other.count(seen) >= max(MIN_SIGNIFICANT_EVENTS, store.count(seen) / 5)]:
         return median(other.mean_ns(seen) for other in alike)
     network_ns = [
         max(0.0, other.mean_ns(f"tidb.{each}") - other.mean_ns(each))
@@ -266,7 +272,7 @@ def _detect_hot_store(server: ServerMetrics) -> Finding | None:
     share, what = writes[store] / (sum(writes.values()) or 1), "writes"
     time = run.time_in(*CLUSTER_LATENCY_PARTS)
     only_inserts = counters.of("inserts") >= max(
-        MIN_EVENTS, _HOTSPOT_FRACTION * counters.of("requests") * server.benchmark_fraction
+        MIN_SIGNIFICANT_EVENTS, _HOTSPOT_FRACTION * counters.of("requests") * server.benchmark_traffic_fraction
     )
     if not (only_inserts and len(writes) > 1 and share >= _HOTSPOT_FRACTION and run.in_flight >= 2):
         store, _ = rules.find_overloaded_store(run)

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.call_profiles import Cause
 from ycsbpy.diagnosis.common_findings import (
-    NOTABLE_FRACTION,
+    NOTABLE_TIME_FRACTION,
     cache_miss_finding,
     format_possible_causes,
     format_time_fraction,
     slow_disk_finding,
 )
-from ycsbpy.diagnosis.server_time import timed_sync_ns
+from ycsbpy.diagnosis.server_time import mean_sync_ns
 from ycsbpy.measure.diagnosis import Finding
 from ycsbpy.measure.waits import ACTIVITY_LABELS, LOCK_ACTIVITIES, Activity
 from ycsbpy.wording import format_count, format_latency
@@ -47,7 +47,7 @@ def _latency_component(server: ServerMetrics, operation: Breakdown, part: str) -
     Lock waits are included if the lock holders were mostly waiting for the same thing.
     """
     parts = (part, "lock_waits") if server.waits.lock_holder_fraction(part) >= _MAJORITY_FRACTION else (part,)
-    return server.run.component(lambda each: each.of(*parts) if each is operation else 0.0)
+    return server.run.latency_component(lambda each: each.of(*parts) if each is operation else 0.0)
 
 
 def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) -> float:
@@ -56,7 +56,7 @@ def _wait_per_commit_ns(server: ServerMetrics, operation: Breakdown, part: str) 
     Returns 0 if CPU contention may explain the wait: the machine is saturated, and some operations were fast.
     """
     fastest_ns = min(call.fastest_operation_ns for call in server.calls_of(operation))
-    if server.is_machine_saturated and fastest_ns < server.slow_sync_ns:
+    if server.is_machine_saturated and fastest_ns < server.slow_sync_threshold_ns:
         return 0.0
     return server.run.time_in(part).ns * server.run.operations / server.commits
 
@@ -67,12 +67,12 @@ def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Cause | No
         return None
     time, counters = _latency_component(server, operation, "log"), server.counters
     sampled_ns = server.waits.seconds_in(Activity.SYNC) * NS_PER_SECOND
-    if sync_ns := timed_sync_ns(server) or (sampled_ns / counters.of("syncs") if counters.of("syncs") else 0.0):
+    if sync_ns := mean_sync_ns(server) or (sampled_ns / counters.of("syncs") if counters.of("syncs") else 0.0):
         finding = slow_disk_finding("log", sync_ns, "" if "syncs" in counters.growth else "or more", time)
-        if sync_ns >= server.slow_sync_ns:
+        if sync_ns >= server.slow_sync_threshold_ns:
             return Cause(finding)
     wait_ns = _wait_per_commit_ns(server, operation, "log")
-    if wait_ns < 2 * server.slow_sync_ns + 4 * sync_ns:
+    if wait_ns < 2 * server.slow_sync_threshold_ns + 4 * sync_ns:
         return None
     evidence = f"a commit waits {format_latency(wait_ns)} for the log, which explains {format_time_fraction(time)}"
     if sync_ns:
@@ -89,7 +89,7 @@ def detect_slow_syncs(server: ServerMetrics, operation: Breakdown) -> Cause | No
 def detect_slow_replicas(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect commits that wait long for synchronous replicas."""
     wait_ns = _wait_per_commit_ns(server, operation, "replicas")
-    if wait_ns < 2 * server.slow_sync_ns:  # a replica has to receive the write, and to sync it
+    if wait_ns < 2 * server.slow_sync_threshold_ns:  # a replica has to receive the write, and to sync it
         return None
     whom = "a replica" if server.setup.copies > 1 else "a replica or the log"
     share = format_time_fraction(_latency_component(server, operation, "replicas"))
@@ -109,8 +109,8 @@ def detect_untimed_cache_misses(server: ServerMetrics, _: Breakdown) -> Cause | 
     counters = server.counters
     if "miss_s" in counters.growth or not _miss_ratio(server):
         return None
-    if counters.of("untimed_misses") * server.benchmark_fraction < max(
-        _COLD_START_PAGES, NOTABLE_FRACTION * server.records
+    if counters.of("untimed_misses") * server.benchmark_traffic_fraction < max(
+        _COLD_START_PAGES, NOTABLE_TIME_FRACTION * server.records
     ):
         return None
     return Cause(cache_miss_finding("Cache misses", "pages", _miss_ratio(server), None, counters.cache_setting))
@@ -141,7 +141,7 @@ def detect_exhausted_pooler(server: ServerMetrics, _: Breakdown) -> Cause | None
     queued = min(run.summary.clients, round(run.in_flight)) - sessions
     evidence = f"about {queued:,} of {run.summary.clients:,} clients wait for its {format_count(sessions, 'session')}"
     advice = "Give it more sessions (default_pool_size) if the server has room, or use fewer clients"
-    if waits.seconds_in(*LOCK_ACTIVITIES) >= NOTABLE_FRACTION * sessions * run.summary.seconds:
+    if waits.seconds_in(*LOCK_ACTIVITIES) >= NOTABLE_TIME_FRACTION * sessions * run.summary.seconds:
         evidence += ", which wait for locks"
         advice = "More sessions would only wait too; run without the pooler to see the locks"
     return Cause(Finding("full_pooler", "Full pooler", evidence, advice))

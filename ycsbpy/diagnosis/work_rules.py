@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from ycsbpy.clock import NS_PER_SECOND
 from ycsbpy.diagnosis.call_profiles import Cause
 from ycsbpy.diagnosis.call_rules import LARGE_RESULT_BYTES
-from ycsbpy.diagnosis.common_findings import NOTABLE_FRACTION, format_possible_causes
+from ycsbpy.diagnosis.common_findings import NOTABLE_TIME_FRACTION, format_possible_causes
 from ycsbpy.diagnosis.phase_metrics import stalled_ns
-from ycsbpy.diagnosis.server_metrics import MIN_EVENTS
+from ycsbpy.diagnosis.server_metrics import MIN_SIGNIFICANT_EVENTS
 from ycsbpy.diagnosis.server_time import call_of_command, calls_matching, is_driver_command
 from ycsbpy.measure.call_counts import OTHER_STATEMENTS
 from ycsbpy.measure.diagnosis import UNATTRIBUTED_PARTS, UNEXPLAINED_TIME, Finding
@@ -35,7 +35,7 @@ __all__ = [
     "detect_slow_statement",
     "detect_unexplained_time",
     "detect_wasteful_scans",
-    "is_slow",
+    "is_slow_statement",
     "report_sleep",
     "rows_per_call",
 ]
@@ -50,20 +50,20 @@ _MIN_SCANNED_ROWS = 3000
 overhead, and needs no index."""
 _WASTEFUL_READ_RATIO = 10
 """The ratio of rows read to rows returned or changed from which a statement counts as wasteful."""
-_MIN_ROW_NS, _MAX_ROW_NS = 15, 20_000
-_MIN_INNODB_ROW_NS, _MIN_LOCKED_ROW_NS = 40, 100
+_MIN_SCAN_NS_PER_ROW, _MAX_SCAN_NS_PER_ROW = 15, 20_000
+_MIN_INNODB_NS_PER_ROW, _MIN_NS_PER_LOCKED_ROW = 40, 100
 _SLOW_STATEMENT_NS = 5_000_000
 _SLOW_COMMAND_NS = 250_000
-_NOTABLE_LOAD = 0.1
+_NOTABLE_REDIS_TIME_FRACTION = 0.1
 """The fraction of a Redis server's time from which one command noticeably delays the others."""
-_QUERY = re.compile(
+_READ_QUERY_PATTERN = re.compile(
     r"(?:(?:--|#)[^↵]*↵|/\*.*?\*/|[^\w#/-])*(SELECT|WITH|find|aggregate|count|distinct)\b", re.IGNORECASE
 )
-_PLAIN_INSERT = re.compile(r"(INSERT|REPLACE)\b(?!.*\bSELECT\b)", re.IGNORECASE)
+_PLAIN_INSERT_PATTERN = re.compile(r"(INSERT|REPLACE)\b(?!.*\bSELECT\b)", re.IGNORECASE)
 _FROM_CLAUSE_PATTERN = re.compile(r"\b(?:FROM|JOIN) +[`\"]?([\w.*]+)[`\"]?(?: +\w+)?(,?)", re.IGNORECASE)
-_FILTERS = re.compile(r"\bWHERE\b|\$match\b|^\w+ \S+ by ", re.IGNORECASE)
-_JOINS = re.compile(r"\bJOIN\b|\$lookup\b", re.IGNORECASE)
-_SORTS = re.compile(r"\b(ORDER|GROUP) BY\b|\$sort\b", re.IGNORECASE)
+_FILTER_PATTERN = re.compile(r"\bWHERE\b|\$match\b|^\w+ \S+ by ", re.IGNORECASE)
+_JOIN_PATTERN = re.compile(r"\bJOIN\b|\$lookup\b", re.IGNORECASE)
+_SORT_PATTERN = re.compile(r"\b(ORDER|GROUP) BY\b|\$sort\b", re.IGNORECASE)
 _CHECK_SCHEMA_ADVICE = "See the table's triggers, constraints and indexes"
 _ADVICE_BY_COMMAND = {
     "KEYS": "Use SCAN, or keep the names in a set",
@@ -92,14 +92,20 @@ class _RowsRead(NamedTuple):
 def detect_wasteful_scans(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect a statement for which the server reads far more rows than the operation needs."""
     counters = server.counters
-    calls = sorted(server.calls_of(operation), key=lambda call: -server.spent_ns(call, *_WORK_ACTIVITIES))
-    calls = [call for call in calls if _unblocked_ns(server, call) >= NOTABLE_FRACTION * _unblocked_ns(server, *calls)]
+    calls = sorted(server.calls_of(operation), key=lambda call: -server.activity_time_ns(call, *_WORK_ACTIVITIES))
+    calls = [
+        call
+        for call in calls
+        if _time_excluding_waits_ns(server, call) >= NOTABLE_TIME_FRACTION * _time_excluding_waits_ns(server, *calls)
+    ]
     if counters.is_tidb:
         return next(filter(None, (_detect_tidb_scan(server, call) for call in calls)), None)
     counts, rows_by_table = _counter_by_table(server, "full_scans"), _counter_by_table(server, "scanned_rows")
     scanned = [_RowsRead(rows, counts.get(table, 0.0), table) for table, rows in rows_by_table.items()]
     for reads in (*sorted(scanned, reverse=True), _RowsRead(counters.of("indexed_rows"), None)):
-        fitting = [call for call in calls if server.run.covers_all_shards and _explains_reads(server, call, reads)]
+        fitting = [
+            call for call in calls if server.run.covers_all_shards and _call_explains_rows_read(server, call, reads)
+        ]
         if call := next((call for call in fitting if _mentions_table(call, reads.table)), next(iter(fitting), None)):
             return _report_wasteful_reads(server, call, reads)
     return next(filter(None, (_detect_collection_scan(server, call) for call in calls)), None)
@@ -141,7 +147,9 @@ def rows_per_call(server: ServerMetrics, call: CallProfile, counter: str) -> flo
 def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> Cause | None:
     """Detect a wasteful scan from TiDB's per-statement row counts and plans."""
     rows = rows_per_call(server, call, "read_rows") * call.counts.count
-    if rows < max(_MIN_SCANNED_ROWS * call.counts.count, _WASTEFUL_READ_RATIO * _rows_used(server, call)):
+    if rows < max(
+        _MIN_SCANNED_ROWS * call.counts.count, _WASTEFUL_READ_RATIO * _rows_returned_or_changed(server, call)
+    ):
         return None
     scanned = _counter_by_table(server, "scanned_rows")
     tables = [
@@ -153,9 +161,9 @@ def _detect_tidb_scan(server: ServerMetrics, call: CallProfile) -> Cause | None:
     return _report_wasteful_reads(server, call, _RowsRead(rows, call.counts.count if table else None, table))
 
 
-def _unblocked_ns(server: ServerMetrics, *calls: CallProfile) -> float:
+def _time_excluding_waits_ns(server: ServerMetrics, *calls: CallProfile) -> float:
     """Return an upper bound for the time that the server worked on these calls: their total time minus known waits."""
-    return sum(call.ns - server.spent_ns(call, *(set(Activity) - set(_WORK_ACTIVITIES))) for call in calls)
+    return sum(call.ns - server.activity_time_ns(call, *(set(Activity) - set(_WORK_ACTIVITIES))) for call in calls)
 
 
 def _mentions_table(call: CallProfile, table: str) -> bool:
@@ -164,7 +172,7 @@ def _mentions_table(call: CallProfile, table: str) -> bool:
     return bool(table) and (is_named or call.text.endswith(TRUNCATION_SUFFIX))
 
 
-def _explains_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> bool:
+def _call_explains_rows_read(server: ServerMetrics, call: CallProfile, reads: _RowsRead) -> bool:
     """Return whether the row reads in the server's counters can be blamed on this statement.
 
     The rows must far exceed those that the statement needs, and must be consistent with its call count and duration.
@@ -172,25 +180,26 @@ def _explains_reads(server: ServerMetrics, call: CallProfile, reads: _RowsRead) 
     if not reads.table and _reads_no_rows(server, call):  # the counter is that of the whole server
         return False
     count, rows = call.counts.count, _estimate_rows_read(call, reads)
-    if rows < max(_MIN_SCANNED_ROWS * count, _WASTEFUL_READ_RATIO * _rows_used(server, call)):
+    if rows < max(_MIN_SCANNED_ROWS * count, _WASTEFUL_READ_RATIO * _rows_returned_or_changed(server, call)):
         return False
     # On a full machine, samples miss short statements. But the fastest operation has hardly waited for a core.
-    fastest_ns = call.fastest_operation_ns * call.time_fraction / call.per_operation - server.round_trip_ns
+    fastest_ns = call.fastest_operation_ns * call.time_fraction / call.calls_per_operation - server.round_trip_ns
     worked_ns = max(
-        server.spent_ns(call, *_WORK_ACTIVITIES) / count, fastest_ns if fastest_ns >= _SLOW_STATEMENT_NS / 5 else 0.0
+        server.activity_time_ns(call, *_WORK_ACTIVITIES) / count,
+        fastest_ns if fastest_ns >= _SLOW_STATEMENT_NS / 5 else 0.0,
     )
-    if worked_ns < rows / count * _MIN_ROW_NS or fastest_ns > rows / count * _MAX_ROW_NS:
+    if worked_ns < rows / count * _MIN_SCAN_NS_PER_ROW or fastest_ns > rows / count * _MAX_SCAN_NS_PER_ROW:
         return False
-    if "innodb_buffer_pool_size" in server.setup.settings and not _is_scan_by_call(
+    if "innodb_buffer_pool_size" in server.setup.settings and not _call_caused_mysql_scans(
         server, call, rows / count, fastest_ns
     ):
         return False
     # MySQL counts the scans of queries only. Those of our samples are among them.
-    is_uncounted = not reads.table and not _QUERY.match(call.text)
+    is_uncounted = not reads.table and not _READ_QUERY_PATTERN.match(call.text)
     return reads.scans is None or reads.scans >= _MAJORITY_FRACTION * count or is_uncounted
 
 
-def _is_scan_by_call(server: ServerMetrics, call: CallProfile, rows: float, fastest_ns: float) -> bool:
+def _call_caused_mysql_scans(server: ServerMetrics, call: CallProfile, rows: float, fastest_ns: float) -> bool:
     """Return whether a statement, rather than another session, caused the scans in MySQL's global counters.
 
     The statement must have run long enough to read ``rows`` rows. The fastest call decides, because the mean includes
@@ -198,16 +207,16 @@ def _is_scan_by_call(server: ServerMetrics, call: CallProfile, rows: float, fast
     """
     if not call.text and call.operation in ("READ", "UPDATE", "READ_MODIFY_WRITE") and not server.setup.layout:
         return False  # it uses the primary key of a table without triggers
-    working_ns = server.spent_ns(call, *_WORK_ACTIVITIES)
+    working_ns = server.activity_time_ns(call, *_WORK_ACTIVITIES)
     if _is_write(call) and server.waits.samples:  # the fastest write has also waited for locks and syncs
         fastest_ns *= working_ns / (call.ns or 1)
-    ns = max(fastest_ns, working_ns / call.counts.count) if is_slow(server, call, working_ns) else fastest_ns
-    return ns >= rows * (_MIN_LOCKED_ROW_NS if _is_write(call) else _MIN_INNODB_ROW_NS)
+    ns = max(fastest_ns, working_ns / call.counts.count) if is_slow_statement(server, call, working_ns) else fastest_ns
+    return ns >= rows * (_MIN_NS_PER_LOCKED_ROW if _is_write(call) else _MIN_INNODB_NS_PER_ROW)
 
 
 def _reads_no_rows(server: ServerMetrics, call: CallProfile) -> bool:
     """Return whether a statement only inserts values or commits, with no known trigger."""
-    is_insert = _PLAIN_INSERT.match(call.text) if call.text else call.operation.endswith("INSERT")
+    is_insert = _PLAIN_INSERT_PATTERN.match(call.text) if call.text else call.operation.endswith("INSERT")
     return bool(is_insert or call.is_commit) and not _describe_triggers(server, call)
 
 
@@ -217,12 +226,12 @@ def _estimate_rows_read(call: CallProfile, reads: _RowsRead) -> float:
     If a server-wide counter shows far more scans than the statement had calls, the statement gets a proportional part.
     Otherwise it gets all rows.
     """
-    if reads.scans and not reads.table and reads.scans > 2 * call.counts.count + MIN_EVENTS**2:
+    if reads.scans and not reads.table and reads.scans > 2 * call.counts.count + MIN_SIGNIFICANT_EVENTS**2:
         return reads.rows * call.counts.count / reads.scans
     return reads.rows
 
 
-def _rows_used(server: ServerMetrics, call: CallProfile) -> float:
+def _rows_returned_or_changed(server: ServerMetrics, call: CallProfile) -> float:
     """Return an upper bound for the rows that a statement's operations returned or changed."""
     counts = server.run.summary.calls.get(call.operation)
     if counts is None:
@@ -262,9 +271,10 @@ def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> Cause |
 
     Every user can see their own plans, whereas the counters need a privilege and cover only the primary.
     """
-    ns, counts = server.spent_ns(call, Activity.SCAN), server.run.summary.calls.get(call.operation)
+    ns, counts = server.activity_time_ns(call, Activity.SCAN), server.run.summary.calls.get(call.operation)
     if ns < max(
-        _SLOW_STATEMENT_NS / 5 * call.counts.count, _MAJORITY_FRACTION * server.spent_ns(call, *_WORK_ACTIVITIES)
+        _SLOW_STATEMENT_NS / 5 * call.counts.count,
+        _MAJORITY_FRACTION * server.activity_time_ns(call, *_WORK_ACTIVITIES),
     ):
         return None
     if server.counters.of("full_scans:") >= _MAJORITY_FRACTION * call.counts.count:  # the counters show no waste
@@ -281,18 +291,18 @@ def _detect_collection_scan(server: ServerMetrics, call: CallProfile) -> Cause |
 def _single_table(call: CallProfile) -> str:
     """Return the table of a query or MongoDB command if there is exactly one, otherwise an empty string."""
     if call.is_mongodb_command:
-        return "" if _JOINS.search(call.text) else call.text.split()[1].removesuffix(":")
+        return "" if _JOIN_PATTERN.search(call.text) else call.text.split()[1].removesuffix(":")
     sources = set(_FROM_CLAUSE_PATTERN.findall(call.text))
     table, comma = sources.pop() if len(sources) == 1 else ("", "")
     return "" if comma or _is_write(call) else table
 
 
 def _is_write(call: CallProfile) -> bool:
-    return not _QUERY.match(call.text) and call.operation not in READING_KINDS
+    return not _READ_QUERY_PATTERN.match(call.text) and call.operation not in READING_KINDS
 
 
 def _full_scan_advice(call: CallProfile) -> str:
-    patterns = {"condition": _FILTERS, "join": _JOINS, "order": _SORTS}
+    patterns = {"condition": _FILTER_PATTERN, "join": _JOIN_PATTERN, "order": _SORT_PATTERN}
     parts = [name for name, pattern in patterns.items() if pattern.search(call.text)]
     if not parts and not _is_write(call):
         return "Let it read less, or keep its result in a table of its own"
@@ -322,7 +332,7 @@ def _describe_spills(server: ServerMetrics, call: CallProfile) -> str:
 # ---- slow calls
 
 
-def is_slow(server: ServerMetrics, call: CallProfile, ns: float) -> bool:
+def is_slow_statement(server: ServerMetrics, call: CallProfile, ns: float) -> bool:
     """Return whether a statement with total time ``ns`` is inherently slow, not merely queued.
 
     A statement is slow if even its fastest operation is slow. It is also slow if so few calls completed that queueing
@@ -344,9 +354,9 @@ def is_slow(server: ServerMetrics, call: CallProfile, ns: float) -> bool:
 
 def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect a statement that runs long in the server for a reason that no counter shows."""
-    call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, *_WORK_ACTIVITIES))
-    ns = server.spent_ns(call, *_WORK_ACTIVITIES)
-    if server.commands or not is_slow(server, call, ns):
+    call = max(server.calls_of(operation), key=lambda call: server.activity_time_ns(call, *_WORK_ACTIVITIES))
+    ns = server.activity_time_ns(call, *_WORK_ACTIVITIES)
+    if server.redis_command_stats or not is_slow_statement(server, call, ns):
         return None
     each = format_latency(ns / call.counts.count)
     evidence = (
@@ -370,8 +380,8 @@ def detect_slow_statement(server: ServerMetrics, operation: Breakdown) -> Cause 
 
 def report_sleep(server: ServerMetrics, operation: Breakdown) -> Cause:
     """Report a statement that sleeps in the server, directly or in a trigger or function."""
-    call = max(server.calls_of(operation), key=lambda call: server.spent_ns(call, Activity.SLEEP))
-    each_ns = server.spent_ns(call, Activity.SLEEP) / call.counts.count
+    call = max(server.calls_of(operation), key=lambda call: server.activity_time_ns(call, Activity.SLEEP))
+    each_ns = server.activity_time_ns(call, Activity.SLEEP) / call.counts.count
     evidence = f"{call.name} sleeps in the server for {format_latency(each_ns)}"
     advice = "Remove the sleep, unless it is intended"
     if "sleep" not in call.text.lower():
@@ -382,7 +392,7 @@ def report_sleep(server: ServerMetrics, operation: Breakdown) -> Cause:
 def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Cause | None:
     """Detect slow calls that no measurement explains."""
     summary, calls = server.run.summary, server.calls_of(operation)
-    call = max(calls, key=lambda call: call.ns - server.spent_ns(call, *Activity))
+    call = max(calls, key=lambda call: call.ns - server.activity_time_ns(call, *Activity))
     ns = min(call.ns, operation.of(*UNATTRIBUTED_PARTS) * operation.count)
     if total_stall_ns(summary) or has_outage(summary):  # already shown in the report's headline
         return None
@@ -392,7 +402,7 @@ def detect_unexplained_time(server: ServerMetrics, operation: Breakdown) -> Caus
             *causes, test="Compare the times of the stalls (--report) with the server's log"
         )
         return Cause(Finding(UNEXPLAINED_TIME, "Stalls", stalls, advice))
-    if not is_slow(server, call, ns):
+    if not is_slow_statement(server, call, ns):
         return None
     causes = ["large requests or responses", "a proxy", "a server that pauses or lacks a core"]
     if "server" in operation.parts_ns:
@@ -422,7 +432,7 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Cause | 
 
     Client timings cannot identify it, because Redis runs one command at a time and all others wait.
     """
-    run, counters, commands = server.run, server.counters, server.commands
+    run, counters, commands = server.run, server.counters, server.redis_command_stats
     if counters.record_bytes >= LARGE_RESULT_BYTES:  # `detect_large_results` reports this
         return None
     slow = {name: seconds for name, (count, seconds) in commands.items() if seconds / count >= _SLOW_COMMAND_NS / 2e9}
@@ -434,9 +444,11 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Cause | 
     load = min(1.0, seconds / (min(counters.seconds, run.summary.seconds) * counters.servers))
     call = call_of_command(run.calls, name)
     is_own_time = (
-        call in server.calls_of(operation) and operation.of("running") >= NOTABLE_FRACTION * operation.service_ns
+        call in server.calls_of(operation) and operation.of("running") >= NOTABLE_TIME_FRACTION * operation.service_ns
     )
-    if not (load >= _NOTABLE_LOAD or is_own_time) or (mean_ns < _SLOW_COMMAND_NS and load < _MAJORITY_FRACTION):
+    if not (load >= _NOTABLE_REDIS_TIME_FRACTION or is_own_time) or (
+        mean_ns < _SLOW_COMMAND_NS and load < _MAJORITY_FRACTION
+    ):
         return None
     evidence = f"{name} takes Redis {format_latency(mean_ns)} each time, and all other commands wait meanwhile"
     advice = _ADVICE_BY_COMMAND.get(name, "Let it handle less at a time")
@@ -446,5 +458,7 @@ def detect_slow_command(server: ServerMetrics, operation: Breakdown) -> Cause | 
         evidence = f"{name} takes Redis {format_latency(mean_ns)} each time, and fills {load:.0%} of its time"
         advice = "No operation of this run sends it; find the client or script that does with SLOWLOG GET"
     return Cause(
-        Finding("slow_command", "Slow command", evidence, advice), call, load if load >= _NOTABLE_LOAD else 0.0
+        Finding("slow_command", "Slow command", evidence, advice),
+        call,
+        load if load >= _NOTABLE_REDIS_TIME_FRACTION else 0.0,
     )
