@@ -62,12 +62,12 @@ cdef class OperationQueue:
         settings.has_times = due_ns is not None
         self._queue.reset(new CxxOperationQueue(settings))
         self._field_numbers = {name: number for number, name in enumerate(form.fields)}
-        self._is_plain_name, self._unsupported_batch_reason = form.is_plain_name, form.unsupported_batch_reason
-        self._names_in_values, self._text_values = form.names_in_values, form.text_values
+        self._is_plain_name, self._unsupported_batch_reason = form.is_supported_field_name, form.unsupported_batch_reason
+        self._names_in_values, self._text_values = form.stores_field_names, form.needs_utf8_values
         self._text_keys, self._scans = not limits.any_bytes, limits.scans
         self._record_bytes = limits.record_bytes or 1 << 30
         self._has_ttls, self._due_ns = has_ttls, due_ns
-        self._are_statements = form.are_statements
+        self._are_statements = form.holds_sql_calls
         self.unsupported_reason = ""
 
     def _capsule(self):

@@ -75,7 +75,7 @@ class AccessError(Exception):
     """Additional errors from the same call, for example from other commands in a pipeline."""
     ends_transaction = True
     """Whether the transaction must be rolled back after this error."""
-    is_counted = False
+    is_counted_as_expected = False
     """Whether the statistics already include this error as one that the scenario expects (``expect=``). This prevents
     counting it twice."""
 

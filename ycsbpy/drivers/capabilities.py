@@ -64,9 +64,9 @@ class JobIntent:
     operations: frozenset[str]
     """The job's operation names, such as ``READ`` and ``READ_MODIFY_WRITE``, whether batched or not. All names if the
     workload declares none."""
-    loads: bool
+    loads_records: bool
     writes: bool
-    drops: bool
+    drops_table: bool
     """Whether the table is dropped after the checks (``dropdata``)."""
     max_record_bytes: int
     """The maximum total size of a record's values in bytes; 0 if unknown."""
@@ -77,11 +77,11 @@ class JobIntent:
     """Whether the workload is a scenario, which makes its own calls instead of storing YCSB records."""
     scenario_tables: Sequence[str] = ()
     """The tables that a scenario declares with ``tables=``."""
-    transactions: Sequence[bool | str] = ()
+    transaction_modes: Sequence[bool | str] = ()
     """The values of ``transaction=`` with which the functions of a scenario are declared."""
-    resumes: bool = False
+    resumes_load: bool = False
     """Whether the job continues a load (``--resume``), and so may write some records again."""
-    verifies: bool = False
+    verifies_data: bool = False
     """Whether the job verifies data by counting missing records. A missing table is then not an error."""
     database: str = ""
     """The database name as the user wrote it, such as ``cockroach``."""
@@ -129,15 +129,15 @@ class Capabilities:
     skips_noop_updates: bool = False
     """Whether the server writes nothing for an update that changes nothing."""
 
-    scenario_calls: frozenset[str] = frozenset({"keys"})
+    scenario_apis: frozenset[str] = frozenset({"keys"})
     """The APIs that scenarios can use: any of ``keys`` (key-value), ``sql`` and ``command``."""
     locks_keys: bool = True
     """Whether a scenario's pessimistic transaction locks keys and waits for other transactions' locks."""
 
     has_catalog: bool = False
-    has_access: bool = False
-    expects_clients: bool = False
-    finds_unreachable: bool = False
+    has_key_value_api: bool = False
+    has_expect_clients_method: bool = False
+    can_list_unreachable_stores: bool = False
     """Whether the driver overrides ``unreachable_stores``."""
 
     address: Callable[[Any], str] | None = None
@@ -147,7 +147,7 @@ class Capabilities:
     expiring_insert: Callable[[Any], Callable[..., Awaitable[Result]] | None] | None = None
     """Returns an ``insert`` function that takes a time to live as its last argument, if the driver's settings allow
     one."""
-    replaces_records: Callable[[Any, str], bool] | None = None
+    insert_overwrites: Callable[[Any, str], bool] | None = None
     """Returns whether an insert into a table overwrites a record with the same key. ``None`` if inserts always
     overwrite."""
     check_job: Callable[[Any, JobIntent], None] | None = None
@@ -159,7 +159,7 @@ class Capabilities:
     """Validates the arguments of ``db.command`` or ``db.sql`` in a dry run. For a script, it returns the statements."""
     scenario_tables: Callable[[Any], ScenarioTableManager] | None = None
     """Returns the manager of a scenario's ``tables=``, if the database supports them."""
-    finish_cancelling: Callable[[Any], Awaitable[Problem | None]] | None = None
+    wait_for_cancellations: Callable[[Any], Awaitable[Problem | None]] | None = None
     """Waits until the server has cancelled the abandoned calls. Returns a warning if some may still be running."""
     watcher: Callable[[Any], Watcher] | None = None
     native: Callable[[Any], EngineAdapter] | None = None
@@ -195,9 +195,9 @@ def capabilities_of(driver: DriverBase | type[DriverBase]) -> Capabilities:
     return replace(
         getattr(driver, "_ycsbpy_capabilities", _DEFAULT_CAPABILITIES),
         has_catalog=overrides_method(driver, Driver, "catalog") or bool(driver.needs_tikv),
-        has_access=overrides_method(driver, Driver, "access"),
-        expects_clients=overrides_method(driver, Driver, "expect_clients"),
-        finds_unreachable=overrides_method(driver, Driver, "unreachable_stores"),
+        has_key_value_api=overrides_method(driver, Driver, "access"),
+        has_expect_clients_method=overrides_method(driver, Driver, "expect_clients"),
+        can_list_unreachable_stores=overrides_method(driver, Driver, "unreachable_stores"),
         **flags,
     )
 

@@ -38,7 +38,7 @@ def split_database(text: str) -> tuple[str, dict[str, str]]:
 def database_hint(name: str) -> str:
     """Return a hint ``'; write …'`` if ``name`` is an alternative name of a supported database, otherwise an empty
     string."""
-    meant = [server for server in SERVERS if name.lower() in (*server.aliases, *server.other_names)]
+    meant = [server for server in SERVERS if name.lower() in (*server.aliases, *server.names_in_other_tools)]
     if not meant:
         return ""
     hint = "; write " + " or ".join(server.name for server in meant)
@@ -54,6 +54,6 @@ def _scheme_hint(scheme: str) -> str:
     if scheme in ("tikv", "pd"):
         return "; for TiKV, write --pd HOST:PORT"
     for server in SERVERS:
-        if advice := server.other_schemes.get(scheme):
+        if advice := server.unsupported_scheme_hints.get(scheme):
             return f"; {advice}"
     return database_hint(scheme.removeprefix("jdbc:")) or f"; write one of {'://, '.join(known)}://"

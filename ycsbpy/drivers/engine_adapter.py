@@ -44,7 +44,7 @@ class EngineRequirements:
 
     operations: frozenset[str]
     batch_size: int = 1
-    is_strict: bool = False
+    has_strict_checks: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,16 +53,16 @@ class RecordConstraints:
 
     fields: Sequence[str]
     """The workload's configured field names."""
-    is_plain_name: Callable[[str], object] = lambda _: True
+    is_supported_field_name: Callable[[str], object] = lambda _: True
     """Returns whether the engine supports a printable field name that is not among ``fields``."""
-    names_in_values: bool = False
+    stores_field_names: bool = False
     """Whether extra fields are stored with their names inside the value, as in TiKV's rows."""
-    text_values: bool = False
+    needs_utf8_values: bool = False
     """Whether values must be UTF-8 without NUL."""
     unsupported_batch_reason: Callable[[Sequence[Operation]], str] = lambda _: ""
     """Returns why the native engine cannot send a batch, or an empty string if it can. The text completes a message
     that begins with "operation N"."""
-    are_statements: bool = False
+    holds_sql_calls: bool = False
     """Whether the operations passed to the native engine are SQL statements (``SqlCall``) instead of YCSB ``Operation``
     objects."""
 
@@ -77,9 +77,9 @@ class SingleStatementOperation:
     generate: Callable[[Phase, int], SqlCall]
     source_location: str
     """The source location of the statement, such as ``oltp.py:12``."""
-    events_without_rows: Mapping[str, int]
+    events_if_no_rows: Mapping[str, int]
     """The increments of the scenario's custom counters (``db.count``) for each execution that finds no row."""
-    failure_without_rows: Result | None
+    failure_if_no_rows: Result | None
     max_retries: int
     """The maximum number of retries after conflicts."""
 
@@ -145,7 +145,7 @@ class EngineAdapter(ABC):
         """Create an engine for clients that run in Python, if the driver sends their calls through one."""
         return None
 
-    async def serve(self, engine: NativeEngine) -> None:
+    async def route_calls_through(self, engine: NativeEngine) -> None:
         """Route the driver's calls through a connected engine from ``create_call_engine``."""
         raise NotImplementedError
 

@@ -152,7 +152,7 @@ def login_files() -> list[tuple[str, Path | str]]:
 def _other_tools_properties(database: str) -> list[ForeignProperty]:
     if (server := SERVER_DRIVERS.get(database)) is None:
         return []
-    others = server.other_properties.items()
+    others = server.unsupported_property_hints.items()
     return [ForeignProperty(f"{server.name}.{name}", Kind.TEXT, None, advice) for name, advice in others]
 
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ycsbpy.drivers.sessions import SessionFactory
 
 __all__ = [
-    "CURRENT_GUARD",
+    "CURRENT_SCHEMA_GUARD",
     "RUNTIME_PLACEHOLDER",
     "DatabaseObject",
     "DefinedObjects",
@@ -101,11 +101,11 @@ class HookPermissions:
     """The tables and objects that a scenario's schema hook may drop, truncate or replace."""
 
     hook: SchemaHook
-    names: Sequence[str]
+    declared_tables: Sequence[str]
     """All table names declared in ``tables=``."""
-    tables: Sequence[str]
+    owned_tables: Sequence[str]
     """The declared tables that are verified to belong to the scenario."""
-    objects: Sequence[DatabaseObject]
+    owned_objects: Sequence[DatabaseObject]
     """The other objects that the scenario has created, according to its metadata."""
     replaceable: Sequence[DatabaseObject]
     """The objects that the scenario has created but does not own, such as those from ``before_run``. The scenario's
@@ -116,9 +116,9 @@ class HookPermissions:
     colliding_tables: set[str] = field(default_factory=set)
     """The user's existing tables that have the same name as a table that the scenario tried to create. Writes to them
     are rejected as accidental."""
-    is_trusted: bool = False
+    may_remove_user_objects: bool = False
     """Whether the statements may also remove the user's objects. This is never true in a load."""
-    advice: str = ""
+    rejection_hint: str = ""
     """The hint appended to a rejection message, explaining how to allow the statement."""
     is_schema_done: bool = False
     """Whether the ``schema`` hook has completed without an error."""
@@ -157,10 +157,12 @@ class SchemaGuard:
 
     async def owned_objects(self, *, has_failed: bool) -> OwnedObjects:
         """Return the tables and objects that the scenario owns after the hook has ended."""
-        return OwnedObjects(self.permissions.names, self.permissions.objects, self.permissions.replaceable)
+        return OwnedObjects(
+            self.permissions.declared_tables, self.permissions.owned_objects, self.permissions.replaceable
+        )
 
 
-CURRENT_GUARD: ContextVar[SchemaGuard | None] = ContextVar("guard", default=None)
+CURRENT_SCHEMA_GUARD: ContextVar[SchemaGuard | None] = ContextVar("guard", default=None)
 """The ``SchemaGuard`` that validates the statements of the scenario hook that is currently running, if any."""
 
 
@@ -171,35 +173,35 @@ class LoadLog:
     Each batch adds its log entry in its own transaction, so the log is accurate even after a crash.
     """
 
-    loaded: Sequence[range]
+    loaded_ranges: Sequence[range]
     """The committed ranges of record numbers, sorted, with adjacent ranges merged."""
     has_partial_batch: bool
     """Whether a batch was only partly committed, because one of its statements committed the transaction early."""
-    begin_entry: Callable[[int], tuple[str, Sequence[object]]]
-    finish_entry: Callable[[range], tuple[str, Sequence[object]]]
-    """Builds the SQL and parameters that log a batch as complete, sent last in the batch's transaction. ``begin_entry``
+    batch_start_sql: Callable[[int], tuple[str, Sequence[object]]]
+    batch_end_sql: Callable[[range], tuple[str, Sequence[object]]]
+    """Builds the SQL and parameters that log a batch as complete, sent last in the batch's transaction. ``batch_start_sql``
     builds the statement that is sent first."""
     reload: Callable[[], Awaitable[LoadLog]]
     compact: Callable[[], Awaitable[None]]
     """Shrinks the stored log by merging adjacent record ranges."""
 
-    def missing(self, records: range) -> list[range]:
+    def unloaded_ranges(self, records: range) -> list[range]:
         """Return the subranges of ``records`` that no committed batch covers."""
         runs, first = [], records.start
-        for index in range(bisect_right(self.loaded, first, key=lambda run: run.stop), len(self.loaded)):
-            if self.loaded[index].start >= records.stop:
+        for index in range(bisect_right(self.loaded_ranges, first, key=lambda run: run.stop), len(self.loaded_ranges)):
+            if self.loaded_ranges[index].start >= records.stop:
                 break
-            runs.append(range(first, self.loaded[index].start))
-            first = self.loaded[index].stop
+            runs.append(range(first, self.loaded_ranges[index].start))
+            first = self.loaded_ranges[index].stop
         return [run for run in (*runs, range(first, records.stop)) if run]
 
 
 class ScenarioTableManager(ABC):
     """Finds, marks and drops the tables of a scenario in one database."""
 
-    noun: ClassVar[str] = "table"
+    word_for_table: ClassVar[str] = "table"
     """The database's term for a table, such as "collection", for messages."""
-    has_objects: ClassVar[bool] = False
+    has_non_table_objects: ClassVar[bool] = False
     """Whether a scenario can own other objects, such as views, in addition to its ``tables=``."""
     stores_in_key_order: ClassVar[bool] = False
     """Whether rows are stored in key order regardless of the insert order. This is false for PostgreSQL's heap, where
@@ -236,14 +238,14 @@ class ScenarioTableManager(ABC):
         """Return the current database's name, or an empty string if databases have no names."""
         return ""
 
-    async def claim(self, names: Sequence[str]) -> dict[str, str]:
+    async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
         """Take ownership of tables that did not exist before the ``schema`` hook ran, and return their identities.
 
         A schemaless database creates the tables here, or returns the identities that they will have.
         """
         return await self.identities(names)
 
-    def guard(self, permissions: HookPermissions) -> SchemaGuard:
+    def create_schema_guard(self, permissions: HookPermissions) -> SchemaGuard:
         return SchemaGuard(permissions)
 
     async def verified_objects(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:

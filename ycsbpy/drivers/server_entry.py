@@ -42,14 +42,14 @@ class ServerEntry:
     """The driver's import path, as ``module:class``."""
     libraries: tuple[str, ...] = ()
     """The packages required to import the driver. Each package name is also its import name."""
-    extra: tuple[str, ...] = ()
+    pip_requirements: tuple[str, ...] = ()
     """The requirements of the driver's pip extra, as in ``pyproject.toml``, such as ``asyncpg>=0.32``."""
     url: UrlSyntax | None = None
-    other_names: tuple[str, ...] = ()
+    names_in_other_tools: tuple[str, ...] = ()
     """Names that other tools use for this or a compatible database. They are rejected with a hint."""
-    other_schemes: Mapping[str, str] = field(default_factory=dict)
+    unsupported_scheme_hints: Mapping[str, str] = field(default_factory=dict)
     """Unsupported URL schemes, each with a hint on what to use instead."""
-    other_properties: Mapping[str, str] = field(default_factory=dict)
+    unsupported_property_hints: Mapping[str, str] = field(default_factory=dict)
     """Properties that only other tools have, in lower case and without the prefix, each with what to write instead."""
     login_files: Callable[[], Iterable[tuple[str, Path | str]]] = tuple
     """Returns a label and path for each credentials file that the database's clients read by convention. A job's output
@@ -58,7 +58,7 @@ class ServerEntry:
     def install_hint(self) -> str:
         """Return a hint for installing the whole pip extra, so that the user does not hit one missing package after
         another."""
-        return f"install with: {install_command(*self.extra)}"
+        return f"install with: {install_command(*self.pip_requirements)}"
 
 
 def install_command(*packages: str) -> str:

@@ -12,14 +12,14 @@ if TYPE_CHECKING:
 
 __all__ = ["SERVERS", "SERVER_DRIVERS", "aliases", "missing_library_message", "missing_packages_message"]
 
-_ENTRIES = (
+_SERVER_IMPORT_PATHS = (
     "ycsbpy.databases.mysql.entry:MYSQL",
     "ycsbpy.databases.postgres.entry:POSTGRESQL",
     "ycsbpy.databases.redis.entry:REDIS",
     "ycsbpy.databases.etcd.entry:ETCD",
     "ycsbpy.databases.mongodb.entry:MONGODB",
 )
-SERVERS: tuple[ServerEntry, ...] = tuple(map(resolve_name, _ENTRIES))
+SERVERS: tuple[ServerEntry, ...] = tuple(map(resolve_name, _SERVER_IMPORT_PATHS))
 SERVER_DRIVERS = {name: server for server in SERVERS for name in (server.name, *server.aliases)}
 """The database entries by go-ycsb name and alias. A plugin with the same name takes precedence, because it may predate
 the built-in driver."""
@@ -42,7 +42,7 @@ def missing_packages_message(name: str) -> str:
     """Return an error message if a package in the named driver's pip extra is missing or too old, otherwise an empty
     string."""
     server = SERVER_DRIVERS[name]
-    lacking = [requirement for requirement in server.extra if not _is_installed(requirement)]
+    lacking = [requirement for requirement in server.pip_requirements if not _is_installed(requirement)]
     if not lacking:
         return ""
     return f"{name} needs {' and '.join(lacking)}; {server.install_hint()}"

@@ -98,14 +98,14 @@ def job_intent(job: Job, warn: Notify, *, is_new: bool) -> JobIntent:
         config=job.config,
         table=job.workload.table,
         operations=operations,
-        loads=loads,
+        loads_records=loads,
         writes=loads or job.may_write,
-        drops=job.drops_table,
+        drops_table=job.drops_table,
         max_record_bytes=settings.largest_record if settings else 0,
         warn=warn,
         max_key_bytes=_max_key_length(settings) if settings else 0,
-        resumes=is_resume_origin(job.config.origin("insertstart")),
-        verifies=job.needs_existing_data,
+        resumes_load=is_resume_origin(job.config.origin("insertstart")),
+        verifies_data=job.needs_existing_data,
         database=job.database,
     )
     return lifecycle_for(job.workload).complete_intent(intent)

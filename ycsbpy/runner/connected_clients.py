@@ -55,7 +55,7 @@ class ConnectedClients:
             self.workload = self.look_ahead.remaining_workload()
         driver = unwrapped(self.driver)
         connect = self.workload._ycsbpy_connect(self.driver, self.plan.phase, self.plan.busy_clients)  # noqa: SLF001
-        if not await self.stop.unless_requested(connect) and capabilities_of(driver).expects_clients:
+        if not await self.stop.unless_requested(connect) and capabilities_of(driver).has_expect_clients_method:
             await self.stop.unless_requested(_announce_client_count(driver, self.plan.busy_clients))
 
     async def start_serving_engine(self) -> EngineCountsReader | None:

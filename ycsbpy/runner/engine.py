@@ -81,7 +81,7 @@ async def start_call_engine(
     await _prepare(native, stop)
     if stop.reason:
         return None
-    await adapter.serve(native)
+    await adapter.route_calls_through(native)
     return EngineCountsReader(native.engine)
 
 

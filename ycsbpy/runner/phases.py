@@ -77,7 +77,7 @@ async def run_phase(
     ``start``, the phase begins together with those of other load generators.
     """
     stop, observer, sinks = stop or StopSignal(), observer or NullObserver(), sinks or Sinks()
-    replaces_records = capabilities_of(unwrapped(driver)).replaces_records
+    replaces_records = capabilities_of(unwrapped(driver)).insert_overwrites
     is_scenario_load = bool(workload._ycsbpy_load_steps)  # noqa: SLF001  it decides itself what is safe to retry
     if replaces_records and not is_scenario_load and not replaces_records(unwrapped(driver), workload.table):
         # a retry could duplicate a record
@@ -158,7 +158,7 @@ class _PhaseRun:
         self._engine_name = "python" if clients.engine is None else "native"
         self._counting_engine = counting_engine
         driver = unwrapped(state.driver)
-        unreachable = driver.unreachable_stores if capabilities_of(driver).finds_unreachable else None
+        unreachable = driver.unreachable_stores if capabilities_of(driver).can_list_unreachable_stores else None
         self._monitor = PhaseMonitor(
             state.plan, state.stop, observer, state.origin_ns, unreachable, state.operations_in_flight
         )

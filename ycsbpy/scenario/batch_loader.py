@@ -166,7 +166,7 @@ class BatchLoader:
         transaction = db._calls
         try:
             if self.log is not None:
-                transaction.sql(*self.log.begin_entry(self.offset + records.start)).close()
+                transaction.sql(*self.log.batch_start_sql(self.offset + records.start)).close()
                 transaction.end_record()
             count = await RecordLoadLoop(db, function, source, records, self)
             await db._track_command(self._finish(transaction, _shift_range(records[:count], self.offset)))
@@ -178,7 +178,7 @@ class BatchLoader:
     async def _finish(self, transaction: Any, records: range) -> None:
         """Flush the buffered inserts, and write the transaction's record range to the log of committed batches."""
         await transaction.flush_inserts()
-        if self.log is not None and not (await transaction.sql(*self.log.finish_entry(records))).changed:
+        if self.log is not None and not (await transaction.sql(*self.log.batch_end_sql(records))).changed:
             raise UsageError("a statement has rolled back a batch of the load; leave transactions to ycsbpy")
 
     def _batch_records(self, first: int) -> range:
@@ -193,7 +193,7 @@ class BatchLoader:
         """
         transaction = session.begin()
         try:
-            await transaction.sql(*log.begin_entry(self.offset + first))
+            await transaction.sql(*log.batch_start_sql(self.offset + first))
         except StatementError as error:
             if not match_expected_error(error, frozenset({"duplicate_key"})):
                 raise
@@ -211,7 +211,7 @@ class BatchLoader:
         """Return the record ranges of a batch that the batch log does not list as committed."""
         if log is None:
             return [batch]
-        return [_shift_range(run, -self.offset) for run in log.missing(_shift_range(batch, self.offset))]
+        return [_shift_range(run, -self.offset) for run in log.unloaded_ranges(_shift_range(batch, self.offset))]
 
 
 def _shift_range(numbers: range, offset: int) -> range:

@@ -336,9 +336,9 @@ def _unexpected_failure(db: Db) -> AccessError | None:
 def _count_expected(db: Db, error: BaseException) -> None:
     """Count an expected error or rollback. An error counts once, even as it propagates through enclosing calls."""
     if isinstance(error, AccessError):
-        if error.is_counted:
+        if error.is_counted_as_expected:
             return
-        error.is_counted = True
+        error.is_counted_as_expected = True
     assert db._tally is not None
     if db._outer is None:
         counts = db._tally.expected

@@ -190,7 +190,7 @@ class ScenarioLoad(ScenarioWorkload):
         end = min(first_record + task.batch_size, task.records.stop)
         if self._log is None:
             return end - first_record
-        return sum(map(len, self._log.missing(range(task.offset + first_record, task.offset + end))))
+        return sum(map(len, self._log.unloaded_ranges(range(task.offset + first_record, task.offset + end))))
 
     def loaded_operations(self) -> int:
         return self._contiguous_successes() * self.config.integer("batch.size")

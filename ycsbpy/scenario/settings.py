@@ -37,7 +37,7 @@ class CallSettings(NamedTuple):
 
     @classmethod
     def from_config(cls, config: Config, capabilities: Capabilities) -> CallSettings:
-        has_only_keys = capabilities.scenario_calls == {"keys"}
+        has_only_keys = capabilities.scenario_apis == {"keys"}
         return cls(
             is_raw=has_only_keys and config.text("tikv.type") == "raw",
             pessimistic=config.boolean("tikv.pessimistic"),
@@ -77,9 +77,9 @@ def unused_defaults(scenario: Scenario, config: Config, capabilities: Capabiliti
 def _ignored_tikv_properties(scenario: Scenario, config: Config, capabilities: Capabilities) -> Iterator[str]:
     """Yield the TiKV properties that are set but that this database ignores."""
     honoured = {*_PROPERTIES_WARNED_ELSEWHERE}
-    if "keys" in capabilities.scenario_calls and not scenario._has_tables:  # noqa: SLF001  ours
+    if "keys" in capabilities.scenario_apis and not scenario._has_tables:  # noqa: SLF001  ours
         honoured.update(_KEY_VALUE_PROPERTIES)
-    if capabilities.scenario_calls == {"keys"}:
+    if capabilities.scenario_apis == {"keys"}:
         honoured.add("tikv.type")
     for name in config.settings:
         is_for_tikv = name.startswith("tikv.") or name == "scenario.readtimestamps"

@@ -97,7 +97,7 @@ class DryRun:
         check_command: CommandCheck | None = None,
     ) -> None:
         """Create the in-memory table. ``calls`` names the APIs that the database supports, as in
-        ``Capabilities.scenario_calls``."""
+        ``Capabilities.scenario_apis``."""
         self._scenario, self._config, self._seed = scenario, config, seed
         self._calls: list[RecordedCall] = []
         table = make_table_handle(scenario, config, MemoryDriver())

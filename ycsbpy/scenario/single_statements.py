@@ -55,8 +55,8 @@ def single_statements(
         kind=kind,
         generate=_StatementCapturingDb(function, source).generate_statement,
         source_location=empty.locations.pop(),
-        events_without_rows=empty.events,
-        failure_without_rows=failure,
+        events_if_no_rows=empty.events,
+        failure_if_no_rows=failure,
         max_retries=config.integer("txn.retries") if config.was_set("txn.retries") else DEFAULT_TXN_RETRIES,
     )
 

@@ -102,7 +102,7 @@ class ScenarioWorkload(OperationChooser, Workload):
 
     def _ycsbpy_single_statements(self, driver: DriverBase, phase: Phase) -> SingleStatementOperation | None:
         names = self.operation_names(phase)
-        if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).scenario_calls:
+        if phase == Phase.LOAD or len(names) != 1 or "sql" not in capabilities_of(driver).scenario_apis:
             return None
         step, kind = self.scenario.operations[names[0]], self.kind_names.index(names[0], _FIRST_SCENARIO_KIND)
         return single_statements(self.scenario, self.config, step, kind, DrawSource(self.seed, phase))
@@ -110,7 +110,7 @@ class ScenarioWorkload(OperationChooser, Workload):
     async def _ycsbpy_before_phase(self, driver: DriverBase, phase: Phase) -> None:
         if phase == Phase.LOAD:
             return
-        if "sql" in capabilities_of(driver).scenario_calls:
+        if "sql" in capabilities_of(driver).scenario_apis:
             self._ycsbpy_sql_scenario = self.scenario.name
             self._ycsbpy_tpmc_operation = self.scenario._traits.tpmc  # noqa: SLF001  ours
         for name, step in self.scenario.lookups.items():
@@ -150,9 +150,9 @@ class ScenarioWorkload(OperationChooser, Workload):
             )
 
     def _ycsbpy_check_driver(self, driver: DriverBase) -> None:
-        if not isinstance(driver, Driver) or not capabilities_of(driver).has_access:
+        if not isinstance(driver, Driver) or not capabilities_of(driver).has_key_value_api:
             raise NotSupportedError(f"the driver {driver.name} has no key-value API, which scenarios need")
-        self._supported_apis = capabilities_of(driver).scenario_calls
+        self._supported_apis = capabilities_of(driver).scenario_apis
         if check_command := capabilities_of(driver).check_command:
             self._check_command = partial(check_command, driver)
         if self.tables and capabilities_of(driver).scenario_tables is not None:

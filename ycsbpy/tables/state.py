@@ -138,8 +138,8 @@ async def _detect_lost_records(table: Table, config: LoadConfig, ownership: Owne
             reason = f"the tables are empty, probably because of an earlier run; {reload_advice(table)}"
             return TableState(LoadStatus.CONSUMED, reason)
         return _lost_state(table, "the tables were emptied since their load")
-    written = range(0) if log is None or not log.loaded else _written_records(table, config)
-    if log is not None and (gone := sum(map(len, log.missing(written)))):
+    written = range(0) if log is None or not log.loaded_ranges else _written_records(table, config)
+    if log is not None and (gone := sum(map(len, log.unloaded_ranges(written)))):
         return TableState(
             LoadStatus.INCOMPLETE, f"the database has lost {gone:,} records of the load; load --resume writes them"
         )

@@ -72,7 +72,7 @@ class ServerAdapter(EngineAdapter):
     connections: EngineConnections
 
     def unsupported_reason(self, work: EngineRequirements) -> str:
-        return "strict checks need TiKV" if work.is_strict else ""
+        return "strict checks need TiKV" if work.has_strict_checks else ""
 
     def shared_thread_count(self, clients: int) -> int:
         """Return the default number of engine threads if each thread serves many clients."""

@@ -10,8 +10,10 @@ ETCD = ServerEntry(
     name="etcd",
     title="etcd",
     driver="ycsbpy.databases.etcd.driver:EtcdDriver",
-    other_schemes=dict.fromkeys(("etcd", "http", "https"), "for etcd, write etcd -p etcd.endpoints=http://HOST:PORT"),
-    other_properties={
+    unsupported_scheme_hints=dict.fromkeys(
+        ("etcd", "http", "https"), "for etcd, write etcd -p etcd.endpoints=http://HOST:PORT"
+    ),
+    unsupported_property_hints={
         "host": "write etcd.endpoints=HOST:PORT",
         "port": "write etcd.endpoints=HOST:PORT",
         "url": "write etcd.endpoints=http://HOST:PORT",

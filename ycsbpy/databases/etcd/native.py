@@ -54,7 +54,7 @@ class EtcdAdapter(ServerAdapter):
         return super().unsupported_reason(work) or json_unsupported_reason(self._config)
 
     def record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=field_names(self._config), is_plain_name=needs_no_escapes)
+        return RecordConstraints(fields=field_names(self._config), is_supported_field_name=needs_no_escapes)
 
     def shared_thread_count(self, clients: int) -> int:
         return max(1, min(super().shared_thread_count(clients), clients // _MIN_CLIENTS_PER_THREAD))

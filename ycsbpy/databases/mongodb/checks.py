@@ -98,7 +98,7 @@ def check_capped_size(intent: JobIntent, layout: CollectionLayout) -> None:
     is_constant = config.text("fieldlengthdistribution") == "constant"
     has_too_many = 0 < layout.options.get("max", 0) < records
     has_too_much = is_constant and layout.options.get("size", 0) < records * intent.max_record_bytes
-    if intent.loads and intent.max_record_bytes and (has_too_many or has_too_much):
+    if intent.loads_records and intent.max_record_bytes and (has_too_many or has_too_much):
         raise UsageError(f"{problem}, so it cannot hold {format_count(records, 'record')}; choose another with --table")
     if "INSERT" in intent.operations:
         intent.warn(f"{problem}: when it is full, MongoDB deletes the oldest records")
@@ -164,6 +164,6 @@ def _required_privileges(intent: JobIntent) -> set[str]:
     actions = set()
     if not intent.operations.issuperset(_PRIVILEGES_BY_OPERATION):
         actions = {action for name in intent.operations for action in _PRIVILEGES_BY_OPERATION.get(name, ())}
-    if intent.drops:
+    if intent.drops_table:
         actions |= {"find", "listIndexes", "dropCollection"}
     return actions

@@ -75,10 +75,10 @@ class MongoDriver(Driver):
         address=lambda driver: driver.connector.address,
         check_job=lambda driver, intent: driver.check_job(intent),
         check_server=lambda driver, intent: driver.check_server(intent),
-        finish_cancelling=lambda driver: driver.connector.cancellations.finish(),
+        wait_for_cancellations=lambda driver: driver.connector.cancellations.finish(),
         watcher=lambda driver: ServerWatcher(driver.read_stats, driver.ping),
         native=lambda driver: MongoAdapter(driver.config, driver.connector, driver.databases),
-        scenario_calls=frozenset({"command"}),
+        scenario_apis=frozenset({"command"}),
         scenario_tables=lambda driver: MongoTables(
             driver.catalog(), driver.databases.database_of(driver.config.text("table"))
         ),
@@ -117,7 +117,7 @@ class MongoDriver(Driver):
 
     def check_job(self, intent: JobIntent) -> None:
         checks.check_record_size(intent)
-        for transaction in intent.transactions:
+        for transaction in intent.transaction_modes:
             if isinstance(transaction, str):
                 checks.check_isolation(transaction)
         for warning in filter(
@@ -131,8 +131,8 @@ class MongoDriver(Driver):
         if warning := self.databases.admin_table_warning(table):
             intent.warn(warning)
         if intent.is_scenario:  # its required privileges are not known in advance
-            self._scenario_state.resumes_load, self._scenario_tables = intent.resumes, intent.scenario_tables
-            if intent.loads:
+            self._scenario_state.resumes_load, self._scenario_tables = intent.resumes_load, intent.scenario_tables
+            if intent.loads_records:
                 await self._check_writes(intent, database)
             return
         if privileges := privileges_of(await self._run_if_supported({"connectionStatus": 1, "showPrivileges": True})):
@@ -141,7 +141,7 @@ class MongoDriver(Driver):
             await self._catalog.check_access(table)
         if intent.writes:
             await self._check_writes(intent, database)
-        if intent.drops:
+        if intent.drops_table:
             self._catalog.keep_layout_on_drop(table)
 
     async def _check_writes(self, intent: JobIntent, database: str) -> None:

@@ -24,10 +24,10 @@ MONGODB = ServerEntry(
     title="MongoDB",
     driver="ycsbpy.databases.mongodb.driver:MongoDriver",
     libraries=("pymongo",),
-    extra=("pymongo>=4.13", "scramp>=1.4.5"),
+    pip_requirements=("pymongo>=4.13", "scramp>=1.4.5"),
     url=UrlSyntax(schemes=("mongodb", "mongodb+srv"), example="mongodb://HOST/DATABASE", read=_read_url),
-    other_names=("mongo", "mongodb-async", "documentdb", "ferretdb"),
-    other_properties={
+    names_in_other_tools=("mongo", "mongodb-async", "documentdb", "ferretdb"),
+    unsupported_property_hints={
         "writeconcern": "write it into the URL, as in mongodb://HOST/DATABASE?w=majority",
         "readpreference": "write it into the URL, as in mongodb://HOST/DATABASE?readPreference=secondary",
         "host": "write mongodb.url=mongodb://HOST:PORT",

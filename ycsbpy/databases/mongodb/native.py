@@ -90,7 +90,7 @@ class MongoAdapter(ServerAdapter):
         return super().unsupported_reason(work)
 
     def record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=field_names(self._config), is_plain_name=is_plain_name)
+        return RecordConstraints(fields=field_names(self._config), is_supported_field_name=is_plain_name)
 
     async def prepare(self) -> None:
         url = self._config.text("mongodb.url")

@@ -33,7 +33,7 @@ from ycsbpy.databases.mongodb.scenario_commands import (
     to_statement_error,
 )
 from ycsbpy.drivers.access import unsupported_call_error as access_refusal
-from ycsbpy.drivers.scenario_tables import CURRENT_GUARD, ScriptRefusedError
+from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD, ScriptRefusedError
 from ycsbpy.drivers.sessions import (
     READ_ONLY_HOOK_MESSAGE,
     UNMEASURED_S,
@@ -442,10 +442,14 @@ def _check_rename(rename: Document, database: str) -> None:
 
     The collection would get a new UUID, and so appear to have been created by the scenario.
     """
-    guard = CURRENT_GUARD.get()
-    if guard is None or guard.permissions.is_trusted or str(rename["renameCollection"]).startswith(f"{database}."):
+    guard = CURRENT_SCHEMA_GUARD.get()
+    if (
+        guard is None
+        or guard.permissions.may_remove_user_objects
+        or str(rename["renameCollection"]).startswith(f"{database}.")
+    ):
         return
-    if rename.get("to") in [f"{database}.{name}" for name in guard.permissions.names]:
+    if rename.get("to") in [f"{database}.{name}" for name in guard.permissions.declared_tables]:
         raise ScriptRefusedError(
             "renameCollection would move a collection from another database into tables=, where a drop would delete "
             "it; copy it with $out instead"

@@ -38,7 +38,7 @@ _BUCKETS_PREFIX = "system.buckets."
 
 
 class MongoTables(ScenarioTableManager):
-    noun = "collection"
+    word_for_table = "collection"
 
     def __init__(self, catalog: MongoCatalog, table_database: TableDatabase) -> None:
         self._catalog, self._database = catalog, table_database.on_primary
@@ -80,7 +80,7 @@ class MongoTables(ScenarioTableManager):
     async def database_name(self) -> str:
         return self._database.name
 
-    async def claim(self, names: Sequence[str]) -> dict[str, str]:
+    async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
         """Create the missing collections, and return the identities of all named collections.
 
         Otherwise MongoDB would create them at the first insert, too late for their identities to be recorded.

@@ -35,12 +35,12 @@ MYSQL = ServerEntry(
     title="MySQL, MariaDB and TiDB",
     driver="ycsbpy.databases.mysql.driver:MysqlDriver",
     libraries=("asyncmy", "cryptography"),
-    extra=("asyncmy>=0.3", "cryptography>=42"),
+    pip_requirements=("asyncmy>=0.3", "cryptography>=42"),
     url=UrlSyntax(
         schemes=("mysql", "tidb"),
         example="mysql://USER@HOST/DATABASE",
         read=_read_mysql_url,
         defaults={"tidb": {"port": "4000"}},  # the bare name tidb has 3306, as in go-ycsb
     ),
-    other_names=("jdbc", "sql", "percona", "vitess"),
+    names_in_other_tools=("jdbc", "sql", "percona", "vitess"),
 )

@@ -35,10 +35,20 @@ POSTGRESQL = ServerEntry(
     title="PostgreSQL and CockroachDB",
     driver="ycsbpy.databases.postgres.driver:PostgresDriver",
     libraries=("asyncpg",),
-    extra=("asyncpg>=0.32", "scramp>=1.4.5", "asn1crypto>=1.5.1"),
+    pip_requirements=("asyncpg>=0.32", "scramp>=1.4.5", "asn1crypto>=1.5.1"),
     url=UrlSyntax(
         schemes=("postgres", "postgresql"), example="postgres://USER@HOST/DATABASE", read=_read_postgresql_url
     ),
-    other_names=("jdbc", "sql", "postgres", "postgrenosql", "psql", "pgsql", "cockroachdb", "yugabyte", "yugabytedb"),
+    names_in_other_tools=(
+        "jdbc",
+        "sql",
+        "postgres",
+        "postgrenosql",
+        "psql",
+        "pgsql",
+        "cockroachdb",
+        "yugabyte",
+        "yugabytedb",
+    ),
     login_files=libpq.login_files,
 )

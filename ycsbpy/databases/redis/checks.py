@@ -68,7 +68,7 @@ async def _check_record_operations(router: Router, intent: JobIntent) -> None:
     await _check_value_size(router, intent)
     for command in _needed_commands(intent):
         await _check_command_allowed(router, command, intent.table, keyprefix)
-    if intent.drops:
+    if intent.drops_table:
         await check_can_drop(router, intent.table, keyprefix)
 
 

@@ -187,7 +187,7 @@ class RedisDriver(Driver):
 
     def _check_job(self, intent: JobIntent) -> None:
         self._runs_scenario = intent.is_scenario
-        if intent.transactions:
+        if intent.transaction_modes:
             raise NotSupportedError(NO_TRANSACTIONS_MESSAGE)
         for warning in settings_without_effect(self._config):
             intent.warn(warning)
@@ -213,7 +213,7 @@ class RedisDriver(Driver):
         set_wait_notifier=lambda driver, notify: driver.catalog().report_waits_to(notify),
         check_job=_check_job,
         check_server=_check_server,
-        scenario_calls=frozenset({"command"}),
+        scenario_apis=frozenset({"command"}),
         check_command=lambda _, arguments: check_call(arguments),
         scenario_tables=lambda driver: RedisPrefixes(driver.catalog()),
         watcher=_watcher,

@@ -25,10 +25,10 @@ REDIS = ServerEntry(
     title="Redis",
     driver="ycsbpy.databases.redis.driver:RedisDriver",
     libraries=("hiredis",),
-    extra=("hiredis>=3.0",),
+    pip_requirements=("hiredis>=3.0",),
     url=UrlSyntax(schemes=("redis", "rediss"), example="redis://HOST:PORT", read=_read_url),
-    other_names=("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),
-    other_properties={
+    names_in_other_tools=("valkey", "valkeys", "dragonfly", "keydb", "kvrocks", "garnet"),
+    unsupported_property_hints={
         "host": "write redis.addr=HOST:PORT",
         "port": "write redis.addr=HOST:PORT",
         "cluster": "write redis.mode=cluster",

@@ -62,7 +62,7 @@ class RedisAdapter(ServerAdapter):
     def record_constraints(self) -> RecordConstraints:
         return RecordConstraints(
             fields=field_names(self._config),
-            is_plain_name=lambda name: self._is_hash or needs_no_escapes(name),
+            is_supported_field_name=lambda name: self._is_hash or needs_no_escapes(name),
             unsupported_batch_reason=self._unsupported_batch_reason,
         )
 

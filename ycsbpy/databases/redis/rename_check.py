@@ -22,7 +22,7 @@ class RenameCheck:
     """
 
     def __init__(self, rights: HookPermissions) -> None:
-        self._prefixes = tuple(name.encode(errors="surrogateescape") for name in rights.names)
+        self._prefixes = tuple(name.encode(errors="surrogateescape") for name in rights.declared_tables)
         self._written: set[bytes | None] = set()
 
     def check(self, info: CommandInfo, args: CommandArgs) -> None:

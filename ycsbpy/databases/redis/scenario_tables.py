@@ -32,7 +32,7 @@ _UNLINK_ALL_SCRIPT = (
 
 
 class RedisPrefixes(ScenarioTableManager):
-    noun = "prefix"
+    word_for_table = "prefix"
 
     def __init__(self, catalog: RedisCatalog) -> None:
         self._catalog = catalog
@@ -40,7 +40,7 @@ class RedisPrefixes(ScenarioTableManager):
     async def identities(self, names: Sequence[str]) -> dict[str, str]:
         return {name: "" for name in names if not await self.are_empty([name])}
 
-    async def claim(self, names: Sequence[str]) -> dict[str, str]:
+    async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
         return dict.fromkeys(names, "")
 
     async def are_empty(self, names: Sequence[str]) -> bool:

@@ -27,7 +27,7 @@ from ycsbpy.databases.redis.scenario_commands import (
     check_multi_exec_pairs,
 )
 from ycsbpy.drivers.call_sites import MAX_CALL_SITE_SAMPLES
-from ycsbpy.drivers.scenario_tables import CURRENT_GUARD
+from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD
 from ycsbpy.drivers.sessions import (
     READ_ONLY_HOOK_MESSAGE,
     UNMEASURED_S,
@@ -134,7 +134,7 @@ class RedisSessions(SessionFactory):
         other = self.for_operation_kind(0)
         other.seconds, other.only_reads = max(self.seconds, UNMEASURED_S), only_reads
         other.connection_sets, other.idle_connection_sets = [self._unmeasured_connections], []
-        if (guard := CURRENT_GUARD.get()) is not None and not guard.permissions.is_trusted:
+        if (guard := CURRENT_SCHEMA_GUARD.get()) is not None and not guard.permissions.may_remove_user_objects:
             other.rename_check = RenameCheck(guard.permissions)
         return other
 

@@ -68,15 +68,15 @@ class SqlDriver(Driver):
     _ycsbpy_capabilities = Capabilities(
         batches=True,
         has_server=True,
-        replaces_records=lambda driver, table: driver.statements.layout(table).can_upsert,
+        insert_overwrites=lambda driver, table: driver.statements.layout(table).can_upsert,
         data_limits=DataLimits(any_bytes=False, key_bytes=KEY_LENGTH),
         address=lambda driver: driver.dialect.address,
         check_job=lambda driver, intent: driver.checks(intent).check_records(),
         check_server=lambda driver, intent: driver.checks(intent).check_server(),
         check_command=lambda driver, arguments: driver.check_sql(*arguments),
-        scenario_calls=frozenset({"keys", "sql"}),
+        scenario_apis=frozenset({"keys", "sql"}),
         scenario_tables=lambda driver: driver.scenario_tables(driver.catalog()),
-        finish_cancelling=lambda driver: driver.dialect.cancellations.finish(),
+        wait_for_cancellations=lambda driver: driver.dialect.cancellations.finish(),
         watcher=lambda driver: ServerWatcher(driver.read_stats_with_layout, driver.ping),
     )
 
@@ -199,7 +199,7 @@ class SqlDriver(Driver):
         return tables
 
     def checks(self, intent: JobIntent) -> SqlJobChecks:
-        self.dialect.is_run_command = intent.command == "run" and not intent.verifies
+        self.dialect.is_run_command = intent.command == "run" and not intent.verifies_data
         self._scenario_table_names = intent.scenario_tables
         self._total_clients = max(1, intent.config.integer("threadcount"))
         return SqlJobChecks(self.dialect, self._catalog, self.statements, intent, is_connected=bool(self._server))

@@ -54,14 +54,18 @@ class SqlJobChecks:
         operations, config = self._operations(), self.intent.config
         if "INSERT" in operations or (operations & _UPDATE_OPERATIONS and config.boolean("writeallfields")):
             self._check_record_size()
-        if self.intent.loads and not self.is_connected and self.intent.database not in _DATABASES_WITHOUT_WIDTH_LIMIT:
+        if (
+            self.intent.loads_records
+            and not self.is_connected
+            and self.intent.database not in _DATABASES_WITHOUT_WIDTH_LIMIT
+        ):
             self._check_table_width()
             if self.intent.is_dry_run:
                 self._warn_if_table_too_wide()
 
     def _operations(self) -> set[str]:
         operations = set() if self.intent.operations >= _ALL_OPERATIONS else set(self.intent.operations)
-        return operations | {"INSERT"} if self.intent.loads else operations
+        return operations | {"INSERT"} if self.intent.loads_records else operations
 
     async def check_server(self) -> None:
         if self.intent.is_scenario:
@@ -77,7 +81,9 @@ class SqlJobChecks:
                 f"{self.dialect.server_label} is read-only, and this workload writes; connect to the primary"
             )
         layout = await self.catalog.refresh_layout(self.intent.table)
-        is_replaced = self.intent.drops and not self.catalog.plan_reload(self.intent.table, self.intent.max_key_bytes)
+        is_replaced = self.intent.drops_table and not self.catalog.plan_reload(
+            self.intent.table, self.intent.max_key_bytes
+        )
         is_new = is_replaced or not layout.exists
         if unmet := self.dialect.table_mismatch_warning(None if is_new else layout.features):
             self.intent.warn(unmet)
@@ -113,7 +119,7 @@ class SqlJobChecks:
         if parts and not layout.name.schema and not layout.exists:
             no_schema = f"there is no schema {printable(parts.schema)} that the user can see"
         has_no_records = "INSERT" in operations and not self.intent.config.integer("recordcount")
-        if operations - {"INSERT"} and not (self.intent.loads or self.intent.verifies or has_no_records):
+        if operations - {"INSERT"} and not (self.intent.loads_records or self.intent.verifies_data or has_no_records):
             advice = no_schema or "load it first, or name another with --table"
             raise RunError(f"no such table: {table}; {advice}")
         if not self.intent.writes:
@@ -165,8 +171,8 @@ class SqlJobChecks:
         if not layout.key.is_unique:
             problem = f"{table} has no primary key {KEY_COLUMN}, so a record that is inserted again is there twice"
             if (
-                self.intent.loads
-                and not self.intent.drops
+                self.intent.loads_records
+                and not self.intent.drops_table
                 and not self.intent.config.value("shard")
                 and not await catalog.is_empty(self.intent.table)
             ):

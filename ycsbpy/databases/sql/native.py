@@ -38,7 +38,7 @@ class SqlAdapter(ServerAdapter):
             self.dedicated_threads_per_core = _DEDICATED_THREADS_PER_CORE[self.codec]
 
     def record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=self._driver.statements.fields, text_values=True)
+        return RecordConstraints(fields=self._driver.statements.fields, needs_utf8_values=True)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return {0: self._dialect.connection_count_for(clients)}

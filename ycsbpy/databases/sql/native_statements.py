@@ -53,12 +53,12 @@ class StatementAdapter(ServerAdapter):
         self._names = {text: statement_name(text) for text in _find_statements(work)}
         self._effect = parse(next(iter(self._names)), syntax).effect
         self._connected: set[int] = set()
-        self._failure_without_rows = work.failure_without_rows or Result(Outcome.OK)
+        self._failure_without_rows = work.failure_if_no_rows or Result(Outcome.OK)
         self._script_errors = {self._failure_without_rows.error}
         self._logged_evictions = 0
 
     def record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=("unused",), are_statements=True)
+        return RecordConstraints(fields=("unused",), holds_sql_calls=True)
 
     def pool_sizes(self, clients: int, threads: int) -> Mapping[int, int]:
         return self._record_adapter.pool_sizes(clients, threads)
@@ -127,7 +127,7 @@ class StatementAdapter(ServerAdapter):
             repeated_transactions=total("retries"),
             paused_ns=total("backoff_ns"),
             events={
-                name: each * without_rows for name, each in self._operation.events_without_rows.items() if without_rows
+                name: each * without_rows for name, each in self._operation.events_if_no_rows.items() if without_rows
             },
             statements=added([self._counts_by_name(counts) for counts in counted if counts["sent"]]),
         )

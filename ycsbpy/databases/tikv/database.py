@@ -136,7 +136,7 @@ class TikvDatabase(Database):
         if intent.writes:
             sets_ttl = job.workload.sets_ttl(Phase.LOAD if job.command == "load" else Phase.RUN)
             await guard.check_ttl(intent.table, by_workload=sets_ttl)
-        if intent.loads:
+        if intent.loads_records:
             async with watch_disks(running, guard, self.tikv):
                 yield
             return

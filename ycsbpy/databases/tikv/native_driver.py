@@ -47,7 +47,7 @@ class _TikvEngineAdapter(EngineAdapter):
         return ""
 
     def record_constraints(self) -> RecordConstraints:
-        return RecordConstraints(fields=self._driver.field_names, names_in_values=True)
+        return RecordConstraints(fields=self._driver.field_names, stores_field_names=True)
 
     def create_phase_engine(
         self, source: OperationSource | OperationQueue, table: str, threads: int = 0, **plan: Any
@@ -67,7 +67,7 @@ class _TikvEngineAdapter(EngineAdapter):
     def create_call_engine(self, table: str, clients: int) -> NativeEngine:
         return TikvEngine(self._driver.new_engine(self._driver.caller, clients=clients), self._driver, table)
 
-    async def serve(self, engine: NativeEngine) -> None:
+    async def route_calls_through(self, engine: NativeEngine) -> None:
         await self._driver.serve_with(engine)
 
     def response_wait_ns(self) -> int:

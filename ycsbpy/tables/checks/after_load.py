@@ -135,7 +135,10 @@ class LoadCheck:
             assert log is not None
             for hole in filter(
                 None,
-                map(records.ranks, log.missing(range(checkpointer.previously_loaded.start, checkpointer.part.end))),
+                map(
+                    records.ranks,
+                    log.unloaded_ranges(range(checkpointer.previously_loaded.start, checkpointer.part.end)),
+                ),
             ):
                 self._lost.ranges.append(range(records.record(hole[0]), records.record(hole[-1]) + 1))
                 self._lost.missing += len(hole)

@@ -75,11 +75,11 @@ class ScenarioLifecycle(DataLifecycle):
 
     def complete_intent(self, intent: JobIntent) -> JobIntent:
         transactions = [step.transaction for step in self._scenario.steps if step.transaction]
-        return replace(intent, is_scenario=True, scenario_tables=self.tables, transactions=transactions)
+        return replace(intent, is_scenario=True, scenario_tables=self.tables, transaction_modes=transactions)
 
     def check_supported_calls(self, capabilities: Capabilities, intent: JobIntent) -> None:
         may_lack_calls = capabilities.keeps_data and not capabilities.needs_tikv
-        if may_lack_calls and (intent.loads or "keys" not in capabilities.scenario_calls):
+        if may_lack_calls and (intent.loads_records or "keys" not in capabilities.scenario_apis):
             self._workload.check_load_calls()
 
     def warnings(self, database: str, capabilities: Capabilities) -> Iterable[str]:
@@ -102,7 +102,7 @@ class ScenarioLifecycle(DataLifecycle):
         table.uses_metadata &= self._workload.needs_load  # without a load, the database may be an application's
         manager = capabilities.scenario_tables(driver)
         inventory = ObjectInventory(table.catalog, manager, table.name, self._workload, uses_metadata=uses_metadata)
-        has_keys = "keys" in capabilities.scenario_calls and not self.tables
+        has_keys = "keys" in capabilities.scenario_apis and not self.tables
         kind = KeyValueScenarioCatalog if has_keys else ScenarioCatalog
         table.catalog = kind(inventory, ScenarioDropper(inventory, driver, has_keys=has_keys))
         if self._scenario.loads_in_blocks:
@@ -110,7 +110,7 @@ class ScenarioLifecycle(DataLifecycle):
         return table
 
     async def detect_properties(self, table: Table, config: Config) -> Config:
-        if (catalog := _scenario_catalog(table)) is None or "sql" not in capabilities_of(table.driver).scenario_calls:
+        if (catalog := _scenario_catalog(table)) is None or "sql" not in capabilities_of(table.driver).scenario_apis:
             return config
         await self._check_table_option(catalog, table)
         return await with_detected_size(self._config, table.driver)
@@ -124,7 +124,7 @@ class ScenarioLifecycle(DataLifecycle):
         if (
             is_usual
             or not self.tables
-            or not catalog.table_manager.has_objects
+            or not catalog.table_manager.has_non_table_objects
             or CREATED_OBJECTS_ENTRY in table.metadata
         ):
             return
@@ -349,7 +349,7 @@ class ScenarioLifecycle(DataLifecycle):
         return (
             created.is_ready
             and (bool(created.objects) or created.lacks_object_list)
-            and catalog.table_manager.has_objects
+            and catalog.table_manager.has_non_table_objects
         )
 
     async def drop_prompt(self, table: Table) -> str:

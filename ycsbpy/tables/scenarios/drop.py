@@ -169,8 +169,8 @@ class ScenarioDropper:
             await inventory.write(replace(state.stored or state.created, stage=SchemaStage.NONE))
         if self._should_call_before_drop(state):
             rights = inventory.rights(SchemaHook.BEFORE_DROP, state, kept, notify)
-            rights.is_trusted = not self._can_guard_before_drop(state)
-            with use_guard(manager.guard(rights)):
+            rights.may_remove_user_objects = not self._can_guard_before_drop(state)
+            with use_guard(manager.create_schema_guard(rights)):
                 drop_proven = partial(self._drop_still_owned, state, notify)
                 await drop_with_hooks(inventory.scenario, inventory.workload.config, self._driver, drop_proven, notify)
         else:
@@ -198,7 +198,7 @@ class ScenarioDropper:
         """Return whether the ``before_drop`` hook can be restricted to the scenario's own objects. That requires a
         complete list of them."""
         return (
-            self._table_manager.has_objects
+            self._table_manager.has_non_table_objects
             and self._inventory.workload.needs_load
             and not state.created.lacks_object_list
         )
@@ -268,7 +268,7 @@ class ScenarioDropper:
         return gone
 
     def _format_by_kind(self, tables: Sequence[str], objects: Iterable[DatabaseObject]) -> list[str]:
-        names = {self._table_manager.noun: list(tables)}
+        names = {self._table_manager.word_for_table: list(tables)}
         for each in sorted(objects):
             names.setdefault(each.kind, []).append(each.reference.replace("`", ""))
         return [format_object_names(kind, names[kind]) for kind in names if names[kind]]

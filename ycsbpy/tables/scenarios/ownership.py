@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ycsbpy.config.values import printable
-from ycsbpy.drivers.scenario_tables import CURRENT_GUARD, HookPermissions, SchemaHook, ScriptRefusedError
+from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD, HookPermissions, SchemaHook, ScriptRefusedError
 from ycsbpy.errors import ClusterError, RunError, UsageError
 from ycsbpy.tables.metadata.created_objects import CreatedObjects, SchemaStage
 from ycsbpy.tables.metadata.kept_objects import KeepReason, KeptObjectStore
@@ -83,7 +83,7 @@ class ObjectInventory:
         self.names, self.scenario = workload.tables, workload.scenario
         self.uses_metadata = uses_metadata
         self.kept_store = KeptObjectStore(
-            catalog, table, self.scenario.name, may_write=uses_metadata and manager.has_objects
+            catalog, table, self.scenario.name, may_write=uses_metadata and manager.has_non_table_objects
         )
         self.absent_tables: set[str] = set()
         """The declared tables that did not exist when the run began. Tracked only for a scenario without a load, whose
@@ -153,7 +153,7 @@ class ObjectInventory:
         """Verify the recorded objects against the database. Return those still owned, and those that a drop must
         keep."""
         manager = self.table_manager
-        if not manager.has_objects:
+        if not manager.has_non_table_objects:
             return state.created, {}
         proven = await manager.verified_objects(state.created.objects)
         owned = {each.reference for each in proven}
@@ -213,7 +213,9 @@ class ObjectInventory:
     async def claim_new_tables(self) -> None:
         """Record the tables created since ``watch_absent_tables`` as owned, so that they can be dropped."""
         names = list(await self.table_manager.identities(sorted(self.absent_tables)))
-        if appeared := await self.table_manager.claim(await self.without_renamed(names, self._table_ids_before_run)):
+        if appeared := await self.table_manager.take_ownership(
+            await self.without_renamed(names, self._table_ids_before_run)
+        ):
             created = (await self.ownership()).created
             await self.write(replace(created, tables={**created.tables, **appeared}, stage=SchemaStage.READY))
 
@@ -262,7 +264,7 @@ class ObjectInventory:
         return ""
 
     def format_names(self, names: Sequence[str]) -> str:
-        return printable(format_object_names(self.table_manager.noun, names), 400)
+        return printable(format_object_names(self.table_manager.word_for_table, names), 400)
 
 
 def format_object_names(kind: str, names: Sequence[str]) -> str:
@@ -276,7 +278,7 @@ def format_object_names(kind: str, names: Sequence[str]) -> str:
 def use_guard(guard: SchemaGuard) -> Iterator[None]:
     """Within the context, check each statement with ``guard``, which protects the user's objects from the scenario. A
     rejected statement raises ``UsageError``."""
-    token = CURRENT_GUARD.set(guard)
+    token = CURRENT_SCHEMA_GUARD.set(guard)
     try:
         yield
     except RunError as error:
@@ -284,4 +286,4 @@ def use_guard(guard: SchemaGuard) -> Iterator[None]:
             raise UsageError(str(error)) from None
         raise
     finally:
-        CURRENT_GUARD.reset(token)
+        CURRENT_SCHEMA_GUARD.reset(token)

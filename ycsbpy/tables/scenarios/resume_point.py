@@ -89,7 +89,7 @@ async def check_tables_not_emptied(table: Table, config: ScenarioConfig) -> None
     """Raise ``UsageError`` if the tables were emptied since their load. Their batches are still logged as committed, so
     a new load would skip them."""
     log = await table.read_batch_log()
-    if log is None or not log.loaded or not config.scenario._loads_records:  # noqa: SLF001  hidden from users
+    if log is None or not log.loaded_ranges or not config.scenario._loads_records:  # noqa: SLF001  hidden from users
         return
     if await table.is_empty() and await _has_tables(table):
         raise UsageError("the tables were emptied since their load; -p dropdata=true, without --resume, reloads them")
@@ -109,7 +109,7 @@ async def _resume_from_batch_log(
         await log.compact()
     await check_tables_not_emptied(table, config)
     steps = config.numbered_steps()
-    if missing := log.missing(range(this_part.first, min(start, steps[-1].numbers.stop))):
+    if missing := log.unloaded_ranges(range(this_part.first, min(start, steps[-1].numbers.stop))):
         start = missing[0].start
     reason = ""
     if log.has_partial_batch:
@@ -126,8 +126,10 @@ async def _resume_from_batch_log(
 def _has_skipped_records(log: LoadLog, steps: Sequence[NumberedStep]) -> bool:
     """Return whether the log of committed batches shows that a load step has started although an earlier step is
     incomplete."""
-    begun = [step.numbers.start for step in steps if log.missing(step.numbers) != [step.numbers] and step.numbers]
-    return bool(begun and log.missing(range(begun[-1])))
+    begun = [
+        step.numbers.start for step in steps if log.unloaded_ranges(step.numbers) != [step.numbers] and step.numbers
+    ]
+    return bool(begun and log.unloaded_ranges(range(begun[-1])))
 
 
 def _has_ended_cleanly(table: Table, parts: dict[str, LoadPart], this_part: LoadPart, start: int) -> bool:

@@ -151,7 +151,7 @@ async def check_operations(inventory: ObjectInventory, notify: Notify) -> None:
     the scenario's schema."""
     state, workload = await inventory.ownership(), inventory.workload
     operations = [step for name, step in inventory.scenario.operations.items() if workload.weights[name]]
-    guard = inventory.table_manager.guard(inventory.rights(SchemaHook.BEFORE_RUN, state, {}, notify))
+    guard = inventory.table_manager.create_schema_guard(inventory.rights(SchemaHook.BEFORE_RUN, state, {}, notify))
     if reason := await guard.find_colliding_write(collect_literals(operations), only_removals=True):
         raise UsageError(printable(f"nothing was run, because an operation {reason}{_OVERRIDE_ADVICE}", 600))
 
@@ -197,16 +197,18 @@ class _GuardedCall:
         """The tables in ``tables=`` that the schema function did not create."""
         self._rights = rights = inventory.rights(purpose, before, kept, notify)
         if purpose is SchemaHook.BEFORE_RUN:
-            rights.is_trusted = not inventory.uses_metadata or (entry.lacks_object_list and not inventory.names)
-            rights.advice = _OVERRIDE_ADVICE
+            rights.may_remove_user_objects = not inventory.uses_metadata or (
+                entry.lacks_object_list and not inventory.names
+            )
+            rights.rejection_hint = _OVERRIDE_ADVICE
         else:
             rights.save_planned_objects = self._record_planned
-            rights.advice = _DROPDATA_ADVICE if entry.lacks_object_list else ""
+            rights.rejection_hint = _DROPDATA_ADVICE if entry.lacks_object_list else ""
         if purpose is SchemaHook.AFTER_LOAD:
             rights.save_ddl_checksums = lambda: inventory.write(self._with_sent_ddl(self._entry))
             if is_retry or inventory.workload.config.is_resumed_load():
                 rights.earlier_ddl_checksums = entry.sent_ddl
-        self._guard = self._table_manager.guard(rights)
+        self._guard = self._table_manager.create_schema_guard(rights)
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[SchemaGuard]:
@@ -289,7 +291,7 @@ class _GuardedCall:
     async def _with_created_tables(
         self, entry: CreatedObjects, names: Sequence[str], *, has_failed: bool
     ) -> CreatedObjects:
-        created = await self._table_manager.claim(names)
+        created = await self._table_manager.take_ownership(names)
         self.missing = [name for name in self._inventory.names if name not in created]
         entry = replace(
             entry, tables={**entry.tables, **created}, colliding_tables=frozenset(self._rights.colliding_tables)
@@ -308,7 +310,7 @@ class _GuardedCall:
         owned = entry.tables.keys() - before.unowned_tables
         present = await manager.identities([name for name in names if name in owned])
         same = await manager.verified_tables(entry.tables, present)
-        present |= await manager.claim([name for name in present if name not in same])
+        present |= await manager.take_ownership([name for name in present if name not in same])
         # A name that has lost its table gets its exact identity back, which a copy of that table does not match.
         return replace(
             entry,

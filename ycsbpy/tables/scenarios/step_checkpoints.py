@@ -56,7 +56,7 @@ class StepCheckpointer(Checkpointer):
         Call this after all records were acknowledged.
         """
         log = await self._table.read_batch_log() if self.has_batch_log else None
-        missing = [] if log is None else log.missing(range(self._end_of_records))
+        missing = [] if log is None else log.unloaded_ranges(range(self._end_of_records))
         if missing:
             await self.rewind_to(missing[0].start)
         return sum(map(len, missing))

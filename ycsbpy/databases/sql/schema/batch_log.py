@@ -53,8 +53,8 @@ class BatchLog(NamedTuple):
         return LoadLog(
             _merge_ranges(entries),
             has_partial_batch=not all(entries),
-            begin_entry=lambda first: (insert, (self.metadata_key, str(first), str(first))),
-            finish_entry=lambda batch: (update, (self.metadata_key, str(batch.start), str(batch.stop))),
+            batch_start_sql=lambda first: (insert, (self.metadata_key, str(first), str(first))),
+            batch_end_sql=lambda batch: (update, (self.metadata_key, str(batch.start), str(batch.stop))),
             reload=self.read,
             compact=self.compact,
         )

@@ -41,7 +41,7 @@ key. ``INSERT IGNORE`` does not guarantee such a key."""
 
 
 class SqlTables(ScenarioTableManager):
-    has_objects = True
+    has_non_table_objects = True
     _objects_class: ClassVar[type[SchemaObjects]]
 
     def __init__(self, dialect: Dialect, catalog: SqlCatalog) -> None:
@@ -67,11 +67,11 @@ class SqlTables(ScenarioTableManager):
     async def database_name(self) -> str:
         return (await self._objects.session_state()).database
 
-    async def claim(self, names: Sequence[str]) -> dict[str, str]:
+    async def take_ownership(self, names: Sequence[str]) -> dict[str, str]:
         await self._objects.add_ownership_markers((await self._objects.tables(names)).values())
         return await self.identities(names)
 
-    def guard(self, permissions: HookPermissions) -> SchemaGuard:
+    def create_schema_guard(self, permissions: HookPermissions) -> SchemaGuard:
         return ScriptGuard(permissions, self._objects)
 
     async def verified_objects(self, recorded: Sequence[DatabaseObject]) -> list[DatabaseObject]:

@@ -71,7 +71,7 @@ class ScriptGuard(SchemaGuard):
         self._failed_creates: list[ObjectReference] = []
         self._skipped_settings: set[str] = set()
         self._has_run_code = False
-        qualified = (parts for parts in map(split_table_name, permissions.names) if len(parts) > 1)
+        qualified = (parts for parts in map(split_table_name, permissions.declared_tables) if len(parts) > 1)
         self._named_databases = {self._fold_case(parts[0].strip('"`')) for parts in qualified}
 
     # -- before a text is sent
@@ -103,14 +103,14 @@ class ScriptGuard(SchemaGuard):
             return [each for each in statements if await self._should_send_in_before_drop(each, found)]
         for statement in statements:
             if reason := await self._find_unsafe_partition_move(statement) or await self._find_hidden_rename(statement):
-                raise _rejection_error(statement, reason + self.permissions.advice, is_script=is_script)
+                raise _rejection_error(statement, reason + self.permissions.rejection_hint, is_script=is_script)
         may_remove_any = hook is SchemaHook.BEFORE_RUN and not is_script
         await self._record_colliding_tables(object_refs, found)
         for statement in statements:
             if reason := "" if may_remove_any else await self._find_data_loss(statement, found, is_strict=is_strict):
                 reason += "; take that statement out, or drop the object yourself if nobody needs it"
             if reason := reason or await self._find_write_to_user_table(self._written_tables(statement)):
-                raise _rejection_error(statement, reason + self.permissions.advice, is_script=is_script)
+                raise _rejection_error(statement, reason + self.permissions.rejection_hint, is_script=is_script)
         await self._record_planned_objects(object_refs)
         return [each for each in statements if may_remove_any or not self._should_skip_replication_setting(each)]
 
@@ -132,8 +132,8 @@ class ScriptGuard(SchemaGuard):
     async def _load_ownership(self) -> None:
         permissions, objects = self.permissions, self._objects
         self._state = await objects.session_state()
-        tables = await objects.tables(permissions.tables)
-        self._owned_before = [*await objects.verified_objects(permissions.objects), *tables.values()]
+        tables = await objects.tables(permissions.owned_tables)
+        self._owned_before = [*await objects.verified_objects(permissions.owned_objects), *tables.values()]
         self._ownership = OwnershipTracker(objects, self._state.database, permissions.unowned_table_ids)
         self._ownership.assign_owner(await objects.verified_objects(permissions.replaceable), Owner.USER_REPLACEABLE)
         self._ownership.assign_owner(self._owned_before, Owner.SCENARIO)
@@ -171,7 +171,11 @@ class ScriptGuard(SchemaGuard):
         """Return a rejection reason if ``ATTACH`` or ``EXCHANGE PARTITION`` moves the user's rows into a scenario
         table; otherwise an empty string."""
         tables = object_references(statement, (ActionKind.WRITES, ActionKind.ALTERS))
-        if self.permissions.is_trusted or statement.verb != "alter" or len({each.action for each in tables}) < 2:
+        if (
+            self.permissions.may_remove_user_objects
+            or statement.verb != "alter"
+            or len({each.action for each in tables}) < 2
+        ):
             return ""
         found = await self._ownership.fetch_referenced_objects(tables)
         owners = {
@@ -190,8 +194,15 @@ class ScriptGuard(SchemaGuard):
         Without internal table ids, a table that a procedure has renamed looks like a new scenario table.
         """
         permissions, objects = self.permissions, self._objects
-        may_claim = permissions.hook.runs_during_load or not set(permissions.names) <= set(permissions.tables)
-        if statement.verb != "call" or permissions.unowned_table_ids or permissions.is_trusted or not may_claim:
+        may_claim = permissions.hook.runs_during_load or not set(permissions.declared_tables) <= set(
+            permissions.owned_tables
+        )
+        if (
+            statement.verb != "call"
+            or permissions.unowned_table_ids
+            or permissions.may_remove_user_objects
+            or not may_claim
+        ):
             return ""
         names, seen = {unquoted(each) for each in tokens_of(statement.source.text, objects.dialect.syntax)}, {""}
         while new_names := names - seen:  # a procedure can call others
@@ -244,7 +255,7 @@ class ScriptGuard(SchemaGuard):
     async def _find_write_to_user_table(self, writes: Sequence[ObjectReference]) -> str:
         """Return a rejection reason if a write targets a user's table that the scenario tried to create; otherwise an
         empty string."""
-        if self.permissions.is_trusted:
+        if self.permissions.may_remove_user_objects:
             return ""
         references = " ".join(self.permissions.colliding_tables).lower()
         writes = [each for each in writes if each.action.name.lower() in references]  # this saves most queries
@@ -263,7 +274,7 @@ class ScriptGuard(SchemaGuard):
             each.as_stub_object()
             for each in object_refs
             if each.action.verb in (*CREATING_ACTIONS, ActionKind.RENAMES_TO) and each.action.name
-            if (each.action.table or each.action.name) not in self.permissions.names
+            if (each.action.table or each.action.name) not in self.permissions.declared_tables
             if not self._ownership.refers_to_user_object(each)
         ]
         if planned and self.permissions.save_planned_objects is not None:
@@ -299,7 +310,7 @@ class ScriptGuard(SchemaGuard):
         Without ``is_strict``, it may delete some rows of a table, and drop objects that ycsbpy cannot list, such as
         roles.
         """
-        is_trusted = self.permissions.is_trusted
+        is_trusted = self.permissions.may_remove_user_objects
         if statement.has_destructive_dynamic_sql and not is_trusted:
             return "builds a statement that removes something, and ycsbpy cannot tell what"
         for action in statement.actions:
@@ -356,7 +367,7 @@ class ScriptGuard(SchemaGuard):
         permissions = self.permissions
         removals = object_references(statement, DESTRUCTIVE_ACTIONS)
         targets = [target for each in removals for target in self._ownership.matching_objects(each, found)]
-        if permissions.is_trusted:
+        if permissions.may_remove_user_objects:
             return True
         if targets and all(map(self._is_dropped_with_scenario, targets)) and statement.verb in ("drop", "truncate"):
             return False
@@ -435,7 +446,7 @@ class ScriptGuard(SchemaGuard):
     async def owned_objects(self, *, has_failed: bool) -> OwnedObjects:
         if self._single_statement_parser is None:
             return await super().owned_objects(has_failed=has_failed)
-        named = await self._objects.tables(self.permissions.names)
+        named = await self._objects.tables(self.permissions.declared_tables)
         tables = {name: each for name, each in named.items() if self._is_scenario_table(each, has_failed=has_failed)}
         present = await self._ownership.fetch_changeable_objects()
         parents = {each.reference for each in (*present, *tables.values())}

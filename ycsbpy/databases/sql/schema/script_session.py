@@ -15,7 +15,7 @@ from ycsbpy.databases.sql.sessions import SqlSession, SqlTransaction
 from ycsbpy.databases.sql.statements.parsing import StatementEffect, reject_unsupported_sql
 from ycsbpy.databases.sql.statements.scripts import ScriptStatement, split_script
 from ycsbpy.databases.sql.statements.session_changes import changes_session
-from ycsbpy.drivers.scenario_tables import CURRENT_GUARD
+from ycsbpy.drivers.scenario_tables import CURRENT_SCHEMA_GUARD
 from ycsbpy.drivers.sessions import StatementError
 from ycsbpy.errors import UsageError
 from ycsbpy.ops import Outcome
@@ -127,7 +127,7 @@ class ScriptSession(SqlSession):
 
 
 def _current_guard() -> ScriptGuard:
-    guard = CURRENT_GUARD.get()
+    guard = CURRENT_SCHEMA_GUARD.get()
     assert guard is not None, "a function that may change the schema runs only under a guard"
     return cast("ScriptGuard", guard)
 
