@@ -33,7 +33,7 @@ class SweepClusters:
         self._databases: dict[tuple[object, ...], Database] = {}
         self._has_tikv = False
 
-    async def check(self, cases: Sequence[SweepCase], *, may_be_down: bool) -> None:
+    async def locate_and_check(self, cases: Sequence[SweepCase], *, may_be_down: bool) -> None:
         """Locate and check each variant's cluster.
 
         Raises ``UsageError`` if a variant would harm its cluster, and ``ClusterError`` if no cluster responds.
@@ -44,7 +44,7 @@ class SweepClusters:
             database = make_database(case.database, case.config)
             try:
                 await self._stack.enter_async_context(database.find_or_start(self._notify))
-                if case.server and case.has_tables:  # only checks that the server responds
+                if case.server and case.can_manage_tables:  # only checks that the server responds
                     await asyncio.to_thread(is_empty, case.database, case.config)
             except ClusterError as error:
                 if not database.has_address:
@@ -62,7 +62,7 @@ class SweepClusters:
         for reason in errors:
             self._notify(f"warning: {reason}")
 
-    def config(self, case: SweepCase) -> Config:
+    def config_with_address(self, case: SweepCase) -> Config:
         """Return a variant's configuration, with its cluster's address filled in."""
         database = self._databases.get(_cluster_key(case))
         config = case.config if database is None else database.with_address(case.config)
@@ -71,7 +71,7 @@ class SweepClusters:
             return replace(config, settings={**config.settings, "tikv.pd": as_in_file})
         return config
 
-    def ends_with_sweep(self, case: SweepCase) -> bool:
+    def is_started_by_sweep(self, case: SweepCase) -> bool:
         """Whether the cluster of a variant was started for this sweep."""
         return _cluster_key(case) in self._databases and self._databases[_cluster_key(case)].is_fresh
 

@@ -39,8 +39,8 @@ __all__ = ["DataPlan", "config_for_load", "without_read_only"]
 _TIKV_LOCATION_PROPERTIES = ("tikv.pd", "tikv.type", "tikv.apiversion", "tikv.keyspace", "tikv.cf")
 _LOAD_PROPERTY_PREFIXES = ("presplit", "giveupafter", "core_workload_insertion")
 _LOAD_THREAD_COUNT = "64"
-_MYSQL_READ_ONLY = {"mysql.session.tx_read_only", "mysql.session.transaction_read_only"}
-_PG_READ_ONLY = re.compile(r"(?<=default.transaction.read.only=)\S+", re.IGNORECASE)
+_MYSQL_READ_ONLY_PROPERTIES = {"mysql.session.tx_read_only", "mysql.session.transaction_read_only"}
+_PG_READ_ONLY_PATTERN = re.compile(r"(?<=default.transaction.read.only=)\S+", re.IGNORECASE)
 
 
 class DataPlan:
@@ -48,58 +48,59 @@ class DataPlan:
 
     def __init__(self, plan: SweepPlan, state: SweepState) -> None:
         self._plan, self._reload, self._state = plan, plan.options.reload, state
-        records = {case: _record_settings(case.config) for case in plan.cases}
-        self._has_one_size = all(each == records[plan.cases[0]] for each in records.values())
+        records = {case: _dataset_settings(case.config) for case in plan.cases}
+        self._all_need_same_records = all(each == records[plan.cases[0]] for each in records.values())
         self.table_key = {case: checksum(records[case], _table_location(case)) for case in plan.cases}
         """For each variant, a hash of its record settings and table location. Variants with equal hashes share a
         table."""
-        self.group = {
+        self.dataset_key = {
             case: checksum(records[case], records[case][0].explicit_properties, case.config.text("table"))
             for case in records
         }
         first: dict[object, SweepCase] = {}
-        self._server = {
-            case: first.setdefault((self.group[case], self.table_key[case], *case.env), case) for case in records
+        self._representative_case = {
+            case: first.setdefault((self.dataset_key[case], self.table_key[case], *case.env_values), case)
+            for case in records
         }
         """Maps each variant to a representative: the first variant that needs the same records on the same server."""
         self._existing: defaultdict[str, dict[SweepCase, ExistingData]] = defaultdict(dict)
         """The user's existing tables, by variant group and server."""
-        self._sizes: dict[str, dict[str, str]] = {}
+        self._size_properties: dict[str, dict[str, str]] = {}
         """The size properties of the user's existing tables, by variant group. Servers without data are loaded to
         match."""
 
     def inspect_servers(self, config_of: Callable[[SweepCase], Config]) -> None:
         """Find the user's data on all servers. Raises ``UsageError`` if the variants would do different work."""
-        servers = [case for case in dict.fromkeys(self._server.values()) if case.has_tables]
+        servers = [case for case in dict.fromkeys(self._representative_case.values()) if case.can_manage_tables]
         has_before = bool(self._plan.options.before)
         for case in servers:
             if case.has_external_tables:
-                self._check_deletes(case)
+                self._check_no_needed_rows_deleted(case)
             with suppress(YcsbpyError if has_before else ClusterError):  # retried before each run
                 self._find_existing_data(case, config_of(case))
         if has_before:  # the --before command may replace the data
             self._existing.clear()
         for case in (case for found in self._existing.values() for case in found):
-            self._check_sizes(case)
-            self._check_reloads(case)
-            self._check_load(case, self.with_table_size(case, config_of(case)))
+            self._check_equal_table_sizes(case)
+            self._check_servers_reload_alike(case)
+            self._check_can_load(case, self.inherit_table_properties(case, config_of(case)))
 
-    def refresh(self, case: SweepCase, config: Config) -> None:
+    def refresh_existing_data(self, case: SweepCase, config: Config) -> None:
         """Look up the user's tables before a run, if they are not known yet or ``--before`` may have changed them.
 
         Raises ``YcsbpyError``.
         """
-        if self._plan.options.before or self._server[case] not in self._existing[self.group[case]]:
+        if self._plan.options.before or self._representative_case[case] not in self._existing[self.dataset_key[case]]:
             self._find_existing_data(case, config)
-            self._check_reloads(case)
+            self._check_servers_reload_alike(case)
 
-    def with_table_size(self, case: SweepCase, config: Config) -> Config:
+    def inherit_table_properties(self, case: SweepCase, config: Config) -> Config:
         """Return ``config`` with unset properties, such as ``recordcount``, taken from the user's existing tables.
 
         If the variant's server has no such tables, those of another compared server are used.
         """
         values = self._existing_data(case).properties
-        for name, text in (self._sizes.get(self.group[case], {}) if values is None else values).items():
+        for name, text in (self._size_properties.get(self.dataset_key[case], {}) if values is None else values).items():
             config = config.with_value(name, text, Origin.USER_TABLES)
         return config
 
@@ -110,20 +111,24 @@ class DataPlan:
         Tables with fixed names are the exception, because the sweep cannot load a second copy.
         """
         found = self._existing_data(case)
-        if case.has_external_tables or (found.fits and found.has_fixed_names):
+        if case.has_external_tables or (found.has_needed_records and found.has_fixed_names):
             return True
-        all_fit = found.fits and all(each.fits for each in self._existing[self.group[case]].values())
-        return all_fit and not (case.may_change_size or self._reload == "always")
+        all_fit = found.has_needed_records and all(
+            each.has_needed_records for each in self._existing[self.dataset_key[case]].values()
+        )
+        return all_fit and not (case.may_change_row_count or self._reload == "always")
 
     def describe_loads(self, runs: Sequence[SweepRun]) -> Iterator[str]:
         """Yield lines of text that describe the loads these runs need."""
-        cases = [run.case for run in runs if run.case.has_tables and run.case.job.workload.operation_names(Phase.LOAD)]
+        cases = [
+            run.case for run in runs if run.case.can_manage_tables and run.case.job.workload.operation_names(Phase.LOAD)
+        ]
         cases = [case for case in cases if not self.uses_existing_tables(case)]
         if not (loads := self._count_loads(cases, self._reload)):
             return
         sizes: Counter[int] = Counter()
         for case, count in loads.items():
-            sizes[_count_load_records(self.with_table_size(case, case.config))] += count
+            sizes[_count_load_records(self.inherit_table_properties(case, case.config))] += count
         texts = (
             f"{format_count(count, 'load')} of {size:,} records" if size else format_count(count, "load")
             for size, count in sizes.items()
@@ -155,18 +160,20 @@ class DataPlan:
 
     def _find_existing_data(self, case: SweepCase, config: Config) -> None:
         found = find_existing_data(case, config, self._state)
-        self._existing[self.group[case]][self._server[case]] = found._replace(fits=found.fits and self._has_one_size)
+        self._existing[self.dataset_key[case]][self._representative_case[case]] = found._replace(
+            has_needed_records=found.has_needed_records and self._all_need_same_records
+        )
         if found.properties is not None:
-            self._sizes.setdefault(self.group[case], found.properties)
+            self._size_properties.setdefault(self.dataset_key[case], found.properties)
 
     def _existing_data(self, case: SweepCase) -> ExistingData:
-        return self._existing[self.group[case]].get(self._server[case], ExistingData())
+        return self._existing[self.dataset_key[case]].get(self._representative_case[case], ExistingData())
 
-    def _check_sizes(self, case: SweepCase) -> None:
+    def _check_equal_table_sizes(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if the user's tables on this server differ in size from those on the first server."""
-        found = self._existing[self.group[case]]
+        found = self._existing[self.dataset_key[case]]
         pair = next(each for each in (*found, case) if found[each].properties is not None or each is case), case
-        settings = [self.with_table_size(each, each.config).everything() for each in pair]
+        settings = [self.inherit_table_properties(each, each.config).everything() for each in pair]
         taken = {name for each in pair for name in found[each].properties or ()}
         taken -= PROPERTY_TABLE.keys() - DATA_SIZE_PROPERTIES
         if isinstance(case.config, ScenarioConfig):  # for loads by earlier releases, the result has a warning instead
@@ -179,45 +186,45 @@ class DataPlan:
                 remedy = f"load them alike, or set {' and '.join(names)} with -p"
             raise UsageError(f"your tables have {sizes[0]} on {first}, but {sizes[1]} on {second}; {remedy}")
 
-    def _check_reloads(self, case: SweepCase) -> None:
+    def _check_servers_reload_alike(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if only some of the compared servers would get freshly loaded tables between runs.
 
         The sweep cannot reload the user's own tables, so they would keep the changes of every run.
         """
-        found = self._existing[self.group[case]]
-        kept = [server for server, data in found.items() if data.fits and data.has_fixed_names]
+        found = self._existing[self.dataset_key[case]]
+        kept = [server for server, data in found.items() if data.has_needed_records and data.has_fixed_names]
         fresh = [server for server in found if server not in kept]
-        group = (each for each in self.group if self.group[each] == self.group[case])
-        if kept and fresh and (self._reload == "always" or any(each.may_change_size for each in group)):
+        group = (each for each in self.dataset_key if self.dataset_key[each] == self.dataset_key[case])
+        if kept and fresh and (self._reload == "always" or any(each.may_change_row_count for each in group)):
             first, second = _distinguishing_names(kept[0], fresh[0])
             raise UsageError(
                 f"your tables on {first} would keep the changes of all runs, but {second} would get fresh ones; run "
                 "ycsbpy drop with this scenario on the former, or load all servers anew"
             )
 
-    def _check_load(self, case: SweepCase, config: Config) -> None:
+    def _check_can_load(self, case: SweepCase, config: Config) -> None:
         """Raise ``UsageError`` if the sweep cannot load a variant's data.
 
         The causes are an unknown record count, table names that are already taken, and a run that deletes rows from
         tables which the sweep may not reload.
         """
-        if self._existing_data(case).fits or case.has_external_tables:
+        if self._existing_data(case).has_needed_records or case.has_external_tables:
             if self._existing_data(case).has_fixed_names:
-                self._check_deletes(case)
+                self._check_no_needed_rows_deleted(case)
             return
         if not self._state.tables:
             check_table_names_unused(case, config)
         if not config.integer("recordcount") and case.job.workload.operation_names(Phase.LOAD):
             Job.from_config("load", case.database, config_for_load(config))
 
-    def _check_deletes(self, case: SweepCase) -> None:
+    def _check_no_needed_rows_deleted(self, case: SweepCase) -> None:
         """Raise ``UsageError`` if a run deletes rows from the user's tables and other runs follow it.
 
         The missing rows would make the later runs faster.
         """
         cases = [run.case for run in self._plan.runs if run.case.address == case.address]
         earlier = [each for each in cases if case.may_share_table_names(each)][:-1]
-        names = [name for each in earlier for name in each.shrinking_operations]
+        names = [name for each in earlier for name in each.row_deleting_operations]
         if names and self._reload != "never" and not self._plan.options.before:
             raise UsageError(
                 f"the test {names[0]} would remove rows that later runs need, and a sweep does not reload your tables; "
@@ -234,10 +241,10 @@ def _count_load_records(config: Config) -> int:
 
 def without_read_only(config: Config) -> Config:
     """Turn off read-only session settings, so that the sweep can load and drop its tables."""
-    for name in _MYSQL_READ_ONLY & config.settings.keys():
+    for name in _MYSQL_READ_ONLY_PROPERTIES & config.settings.keys():
         config = config.with_value(name, "0", "the sweep")
-    if "pg.options" in config.settings and _PG_READ_ONLY.search(options := str(config.value("pg.options"))):
-        config = config.with_value("pg.options", _PG_READ_ONLY.sub("off", options), "the sweep")
+    if "pg.options" in config.settings and _PG_READ_ONLY_PATTERN.search(options := str(config.value("pg.options"))):
+        config = config.with_value("pg.options", _PG_READ_ONLY_PATTERN.sub("off", options), "the sweep")
     return config
 
 
@@ -264,6 +271,6 @@ def _table_location(case: SweepCase) -> list[object]:
     return [*map(case.config.value, (*_TIKV_LOCATION_PROPERTIES, "table")), *case.table_settings]
 
 
-def _record_settings(config: Config) -> tuple[Manifest, object, object]:
+def _dataset_settings(config: Config) -> tuple[Manifest, object, object]:
     """Return all settings that determine which records a load writes."""
     return Manifest.from_config(config), config.value("presplit"), config.everything().get(CHECKSUM_PROPERTY)

@@ -87,16 +87,16 @@ class _SweepRunner:
         self._stop, self._notify, self._observer = stop, notify, observer
         self._clusters = SweepClusters(stack, notify)
         self._tables = SweepTables(plan, folder, self._load, self._notify_indented)
-        self._viable_groups = {_script_error_group(case) for case in plan.cases}
+        self._groups_without_script_error = {_script_error_group_key(case) for case in plan.cases}
         """The groups of variants whose scenario has had no script error so far."""
         self._has_report = len(folder.remaining_runs) < len(plan.runs)
 
     async def run_all(self, *, is_temporary: bool) -> None:
-        await self._stop.unless_requested(self._begin())
+        await self._stop.unless_requested(self._check_servers_and_data())
         left, total, began = self._folder.remaining_runs, len(self._plan.runs), time.monotonic()
         last_use, key = {run.case: index for index, run in enumerate(left)}, self._tables.table_key
         for done, run in enumerate(left):
-            if self._stop.reason or not (self._viable_groups or self._has_report):
+            if self._stop.reason or not (self._groups_without_script_error or self._has_report):
                 break
             rest = (
                 f" (about {format_seconds((time.monotonic() - began) / done * (len(left) - done))} left)"
@@ -107,19 +107,19 @@ class _SweepRunner:
             await self._run(run)
             is_needed = any(index > done and key[case] == key[run.case] for case, index in last_use.items())
             if not is_needed and not self._stop.reason:
-                await self._drop(run.case)
+                await self._drop_table(run.case)
         for case in self._tables.case_by_table.values():
-            if is_temporary or not self._stop.reason or self._clusters.ends_with_sweep(case):
-                await self._drop(case)
+            if is_temporary or not self._stop.reason or self._clusters.is_started_by_sweep(case):
+                await self._drop_table(case)
 
-    async def _begin(self) -> None:
+    async def _check_servers_and_data(self) -> None:
         await check_scheduler(self._options.workers)
-        await self._clusters.check(self._plan.cases, may_be_down=bool(self._options.before))
-        await asyncio.to_thread(self._tables.data.inspect_servers, self._clusters.config)
-        for line in self._tables.data.describe_loads(self._folder.remaining_runs):
+        await self._clusters.locate_and_check(self._plan.cases, may_be_down=bool(self._options.before))
+        await asyncio.to_thread(self._tables.data_plan.inspect_servers, self._clusters.config_with_address)
+        for line in self._tables.data_plan.describe_loads(self._folder.remaining_runs):
             self._notify(line)
         with suppress(ClusterError):  # remaining tables are listed at the end of the sweep
-            await self._tables.drop_legacy_tables(self._clusters.config)
+            await self._tables.drop_legacy_tables(self._clusters.config_with_address)
         self._folder.save()
 
     async def _run(self, run: SweepRun) -> None:
@@ -148,21 +148,21 @@ class _SweepRunner:
         failure = make_problem(ProblemKind.FAILED, str(error), exit_code)
         if isinstance(error, ScriptError):
             failure = make_problem(ProblemKind.FAILED, error.problems[0].text, exit_code, cause=ProblemCause.MISTAKE)
-            self._viable_groups.discard(_script_error_group(run.case))
+            self._groups_without_script_error.discard(_script_error_group_key(run.case))
         self._folder.state.failures[run.file] = failure
         self._folder.save()
-        if self._viable_groups or self._has_report:  # otherwise the sweep ends with this failure
+        if self._groups_without_script_error or self._has_report:  # otherwise the sweep ends with this failure
             self._notify_indented(f"✗ {failure}")
 
     async def _prepare_and_run(self, run: SweepRun) -> Document | None:
-        options, case, config = self._options, run.case, self._clusters.config(run.case)
+        options, case, config = self._options, run.case, self._clusters.config_with_address(run.case)
         if options.before:
             pd = ",".join(config.items("tikv.pd"))
             await self._stop.unless_requested(run_before_hook(options.before, run, pd, options.before_timeout))
-        if not self._stop.reason and case.has_tables:
+        if not self._stop.reason and case.can_manage_tables:
             config = await self._tables.prepare(case, config)
         elif not make_database(case.database, config).capabilities.keeps_data:  # each run loads its own data
-            config = self._tables.data.with_table_size(case, config)
+            config = self._tables.data_plan.inherit_table_properties(case, config)
         if self._stop.reason:
             return None
         if case.masked_values and not config.was_set("label"):
@@ -183,11 +183,11 @@ class _SweepRunner:
         with self._stop.listening(stop.request):
             return await executor(job, observer=self._observer, notify=self._notify_indented, stop=stop)
 
-    async def _drop(self, case: SweepCase) -> None:
-        if self._clusters.ends_with_sweep(case):
-            self._tables.forget(case)
+    async def _drop_table(self, case: SweepCase) -> None:
+        if self._clusters.is_started_by_sweep(case):
+            self._tables.untrack_table(case)
         try:
-            await self._tables.drop(case, self._clusters.config(case))
+            await self._tables.drop(case, self._clusters.config_with_address(case))
         except YcsbpyError as error:
             self._notify(f"warning: {error}")
 
@@ -195,7 +195,7 @@ class _SweepRunner:
         self._notify(f"  {line}")
 
 
-def _script_error_group(case: SweepCase) -> tuple[str, ...]:
+def _script_error_group_key(case: SweepCase) -> tuple[str, ...]:
     """Return a key shared by the variants that would hit the same bug in a scenario.
 
     The key has the varied values, except run settings such as the client count, rate and duration.

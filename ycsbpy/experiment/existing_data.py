@@ -28,7 +28,7 @@ class ExistingData(NamedTuple):
 
     properties: dict[str, str] | None = None
     """The properties derived from the tables' manifest or size; ``None`` if neither is known."""
-    fits: bool = False
+    has_needed_records: bool = False
     """Whether the tables have the records that the variant needs."""
     has_fixed_names: bool = False
     """Whether the scenario hard-codes the table names, so that the sweep cannot load a second copy."""
@@ -39,14 +39,18 @@ def find_existing_data(case: SweepCase, config: Config, state: SweepState) -> Ex
     database = case.database
     if case.has_external_tables:
         return ExistingData(
-            _changed_properties(config, fetch_table_config(database, config)), fits=True, has_fixed_names=True
+            _changed_properties(config, fetch_table_config(database, config)),
+            has_needed_records=True,
+            has_fixed_names=True,
         )
     stored, properties = fetch_manifest(database, config), None
     if stored is not None and stored.applies_to(config):
-        completed, fits = _complete_by_manifest(stored, config)
+        completed, fits = _apply_manifest(stored, config)
         properties, fits = _changed_properties(config, completed), fits and not is_empty(database, completed)
     else:
-        fits = stored is None and _needs_no_manifest(case, config, state) and not is_empty(database, config)
+        fits = (
+            stored is None and _may_use_tables_without_manifest(case, config, state) and not is_empty(database, config)
+        )
         if fits and case.table_names:
             properties = _changed_properties(config, fetch_table_config(database, config))
     return ExistingData(properties, fits, bool(case.table_names) or _has_loaded_undeclared_tables(case, config))
@@ -67,7 +71,7 @@ def check_table_names_unused(case: SweepCase, config: Config) -> None:
         )
 
 
-def _complete_by_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
+def _apply_manifest(stored: Manifest, config: Config) -> tuple[Config, bool]:
     """Fill in unset properties from a manifest. Return the configuration, and whether the table matches it."""
     given = {name: text for name, text in config.everything().items() if is_explicit(config, name)}
     config = stored.apply_values(config, {**stored.properties, **stored.load_properties, **given}, "")
@@ -83,7 +87,7 @@ def _complete_by_manifest(stored: Manifest, config: Config) -> tuple[Config, boo
     )
 
 
-def _needs_no_manifest(case: SweepCase, config: Config, state: SweepState) -> bool:
+def _may_use_tables_without_manifest(case: SweepCase, config: Config, state: SweepState) -> bool:
     """Whether the sweep may run on existing tables that have no manifest, such as a restored backup.
 
     It may if the user has chosen these tables, and no sweep created them.

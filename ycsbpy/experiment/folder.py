@@ -34,7 +34,7 @@ class SweepFolder:
     def __init__(self, path: Path, plan: SweepPlan) -> None:
         """Read the folder. Raises ``UsageError`` if it has results of other settings, or if file names collide."""
         self.path = path
-        _check_files(path, plan)
+        _check_no_file_collisions(path, plan)
         with _translate_os_errors(path):
             files = {file.name for file in path.iterdir()} if path.exists() else set()
         self.state = state = SweepState.read(path) if STATE_FILE in files else SweepState(secrets.randbits(32))
@@ -91,7 +91,7 @@ def _settings_changed_error(file: Path, difference: str, advice: str) -> UsageEr
     return UsageError(f"{printable(str(file))}: is a result of other settings{which}; {advice}")
 
 
-def _check_files(path: Path, plan: SweepPlan) -> None:
+def _check_no_file_collisions(path: Path, plan: SweepPlan) -> None:
     inputs = list(dict.fromkeys(file for case in plan.cases for file in input_files(case.config)))
     names = (CSV_FILE, PAGE_FILE, *(run.file for run in plan.runs))
     outputs = [

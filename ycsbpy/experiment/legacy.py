@@ -46,7 +46,7 @@ def _checksum_v0_6(plan: SweepPlan, case: SweepCase) -> str:
     """
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_6:
         return plan.checksum(case)
-    return plan.checksum_with(case, case.settings, case.scenario_identity.legacy_checksum_0_6)
+    return plan.checksum_from_settings(case, case.settings, case.scenario_identity.legacy_checksum_0_6)
 
 
 def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
@@ -55,14 +55,14 @@ def _checksum_v0_5(plan: SweepPlan, case: SweepCase) -> str:
     if case.scenario_identity is None or size is None or is_explicit(config, "batch.size"):
         return plan.checksum(case)
     settings = config.with_value("batch.size", size, "version 0.5.0").non_default()
-    return plan.checksum_with(case, settings, case.scenario_identity.checksum)
+    return plan.checksum_from_settings(case, settings, case.scenario_identity.checksum)
 
 
 def _checksum_v0_4(plan: SweepPlan, case: SweepCase) -> str:
     """Return a variant's settings checksum as version 0.4 computed it, from that version's built-in scenario files."""
     if case.scenario_identity is None or not case.scenario_identity.legacy_checksum_0_4:
         return plan.checksum(case)
-    return plan.checksum_with(case, case.settings, case.scenario_identity.legacy_checksum_0_4)
+    return plan.checksum_from_settings(case, case.settings, case.scenario_identity.legacy_checksum_0_4)
 
 
 def _checksum_release_b6362a7(plan: SweepPlan, case: SweepCase) -> str:
@@ -76,4 +76,4 @@ def _checksum_release_b6362a7(plan: SweepPlan, case: SweepCase) -> str:
     elif isinstance(config, ScenarioConfig) and isinstance(config.source, Script):
         scenario_checksum = replace(config.source, modules_checksum="").checksum
     settings = {name: legacy_masked(name, text) for name, text in case.settings.items()}
-    return plan.checksum_with(replace(case, secret_fingerprints=()), settings, scenario_checksum)
+    return plan.checksum_from_settings(replace(case, secret_fingerprints=()), settings, scenario_checksum)

@@ -54,18 +54,18 @@ _SUITE_WORKLOADS = ("a", "b", "c", "f", "d", "e")
 _DATABASE_VARIABLE, _FILE_VARIABLE, _ENV_PREFIX = "database", "file", "env."
 _ADDRESS_SUFFIXES = (".host", ".hostaddr", ".port", ".socket", ".url", ".db", ".addr", ".instances", ".endpoints")
 _MYSQL_SESSION_PREFIX = "mysql.session."
-_CONNECTION_SETTING = re.compile(
+_CONNECTION_SETTING_PATTERN = re.compile(
     r"(mysql|pg|redis|etcd|mongodb)\.(session\.|options|prepare|force_index|pool_size|serializable_reads|ssl|\w*timeout)"
 )
-"""Matches connection settings. Variants that differ only in these share a table, unless ``_LAYOUT_SETTING`` matches
+"""Matches connection settings. Variants that differ only in these share a table, unless ``_LAYOUT_SETTING_PATTERN`` matches
 too."""
-_LAYOUT_SETTING = re.compile(
+_LAYOUT_SETTING_PATTERN = re.compile(
     r"storage_engine|cluster(ed)?_index|row_id_bits|row_format|pre_split|scatter|compression|collation|primary_key"
     r"|search_path|role|tablespace|access_method|datatype|^mysql\.db=.*\?"
 )
 """Settings that may decide where or how a load stores its rows."""
 _SIZE_PRESERVING_OPERATIONS = {"READ", "UPDATE", "SCAN", "READ_MODIFY_WRITE", "BATCH_READ", "BATCH_UPDATE"}
-_ALIASES = {
+_VARIABLE_ALIASES = {
     "db": _DATABASE_VARIABLE,
     "threads": "threadcount",
     "pd": "tikv.pd",
@@ -182,20 +182,24 @@ class SweepCase:
         settings = [f"{name}={value}" for name, value in self.settings.items() if name.startswith(names)]
         return [
             self.database,
-            *(each for each in settings if not _CONNECTION_SETTING.match(each) or _LAYOUT_SETTING.search(each)),
+            *(
+                each
+                for each in settings
+                if not _CONNECTION_SETTING_PATTERN.match(each) or _LAYOUT_SETTING_PATTERN.search(each)
+            ),
         ]
 
     @property
     def layout_settings(self) -> list[str]:
-        return list(filter(_LAYOUT_SETTING.search, self.table_settings))
+        return list(filter(_LAYOUT_SETTING_PATTERN.search, self.table_settings))
 
     @property
-    def env(self) -> list[str]:
+    def env_values(self) -> list[str]:
         """The varied ``env.*`` values, which only the ``--before`` command receives."""
         return [text for name, text in self.values.items() if name.startswith(_ENV_PREFIX)]
 
     @cached_property
-    def has_tables(self) -> bool:
+    def can_manage_tables(self) -> bool:
         """Whether the sweep can load and drop tables in the variant's database."""
         return make_database(self.database, self.job.config).capabilities.has_catalog
 
@@ -223,23 +227,23 @@ class SweepCase:
         )
 
     @property
-    def shrinking_operations(self) -> list[str]:
+    def row_deleting_operations(self) -> list[str]:
         """The variant's operations that delete rows which later runs need."""
         declared = self.config.scenario._traits.shrinking if isinstance(self.config, ScenarioConfig) else ()  # noqa: SLF001
         return [name for name in self.job.workload.operation_names(Phase.RUN) if name in declared]
 
     @cached_property
-    def may_change_size(self) -> bool:
+    def may_change_row_count(self) -> bool:
         """Whether a run may add or remove records. Scenarios are assumed to, unless they declare otherwise."""
         operations = set(self.job.workload.operation_names(Phase.RUN))
         if not isinstance(self.config, ScenarioConfig):
             return not operations <= _SIZE_PRESERVING_OPERATIONS
         growing = self.config.scenario._traits.growing  # noqa: SLF001  hidden from users
-        return growing is None or bool(operations.intersection(growing) or self.shrinking_operations)
+        return growing is None or bool(operations.intersection(growing) or self.row_deleting_operations)
 
     def needs_reload_after(self, reload: str) -> bool:
         """Whether the next run after this variant needs a fresh table."""
-        return reload == "always" or (reload == "changed" and self.may_change_size)
+        return reload == "always" or (reload == "changed" and self.may_change_row_count)
 
     @property
     def seconds(self) -> float | None:
@@ -294,7 +298,7 @@ class SweepPlan:
         for case in cases:
             if (same := by_settings.setdefault(_unmasked_settings(case), case)) is not case:
                 raise UsageError(f"{same.name} and {case.name} would have the same settings in their reports")
-        if len({_load_secrets(case.config) for case in cases} - {()}) > 1:
+        if len({_secret_load_parameters(case.config) for case in cases} - {()}) > 1:
             options = replace(options, reload="always")  # their manifests would be identical
         return cls(tuple(cases), options)
 
@@ -318,9 +322,11 @@ class SweepPlan:
 
     def checksum(self, case: SweepCase) -> str:
         """Return the checksum of a variant's settings."""
-        return self.checksum_with(case, case.settings, case.config.everything().get(CHECKSUM_PROPERTY))
+        return self.checksum_from_settings(case, case.settings, case.config.everything().get(CHECKSUM_PROPERTY))
 
-    def checksum_with(self, case: SweepCase, settings: Mapping[str, str], scenario_checksum: str | None) -> str:
+    def checksum_from_settings(
+        self, case: SweepCase, settings: Mapping[str, str], scenario_checksum: str | None
+    ) -> str:
         """Compute a variant's checksum from the given settings and scenario checksum."""
         search = (float(self.options.minutes), float(self.options.max_rate or 0)) if self.options.capacity else ()
         return checksum(
@@ -378,7 +384,7 @@ def checksum(*parts: object) -> str:
 def _resolve_variables(vary: Iterable[tuple[str, Sequence[Any]]], options: SweepOptions) -> dict[str, Sequence[Any]]:
     variables: dict[str, Sequence[Any]] = {}
     for written, values in vary:
-        name = WORKLOAD_VARIABLE if written == "script" else _ALIASES.get(written.lower(), written.lower())
+        name = WORKLOAD_VARIABLE if written == "script" else _VARIABLE_ALIASES.get(written.lower(), written.lower())
         if name in variables or not values:
             raise UsageError(f"--vary {printable(name)}: {'is varied twice' if values else 'has no values'}")
         if name.startswith(_ENV_PREFIX) and not options.before:
@@ -449,10 +455,10 @@ def _unmasked_settings(case: SweepCase) -> str:
     """Serialise a variant's settings, to detect duplicates. The result has secrets: never show or store it."""
     config = case.config
     values = {name: config.value(name) for name, entry in config.properties.items() if not entry.ignored}
-    return ascii((case.database, values, case.env))
+    return ascii((case.database, values, case.env_values))
 
 
-def _load_secrets(config: Config) -> tuple[object, ...]:
+def _secret_load_parameters(config: Config) -> tuple[object, ...]:
     """Return the secret parameters that a scenario's load uses, which the table's manifest omits."""
     if not isinstance(config, ScenarioConfig):
         return ()

@@ -49,11 +49,11 @@ class SweepTables:
         self._options = plan.options
         self._folder, self._state = folder, folder.state
         self._run_job, self._notify = run_job, notify
-        self.data = DataPlan(plan, folder.state)
-        self.table_key = dict(self.data.table_key)
+        self.data_plan = DataPlan(plan, folder.state)
+        self.table_key = dict(self.data_plan.table_key)
         self.case_by_table = {key: case for case, key in self.table_key.items()}
         """For each table key, one variant that uses the table."""
-        self._announced: set[str] = set()
+        self._announced_tables: set[str] = set()
 
     async def drop_legacy_tables(self, config_of: Callable[[SweepCase], Config]) -> None:
         """Drop the leftover tables of a sweep that an earlier ycsbpy release started.
@@ -65,21 +65,24 @@ class SweepTables:
         for key in sorted(self._state.tables.keys() - self.case_by_table.keys()):
             for case in self.case_by_table.values():
                 config = self._config_with_table(config_of(case), self._state.tables[key])
-                if case.has_tables and await asyncio.to_thread(fetch_manifest, case.database, config) is not None:
+                if (
+                    case.can_manage_tables
+                    and await asyncio.to_thread(fetch_manifest, case.database, config) is not None
+                ):
                     await self._drop(case, config)
             del self._state.tables[key]
 
     async def prepare(self, case: SweepCase, config: Config) -> Config:
         """Load a run's table if necessary, and return the configuration that selects it. Raises ``YcsbpyError``."""
-        await asyncio.to_thread(self.data.refresh, case, config)
-        config = self.data.with_table_size(case, config)
-        if self.data.uses_existing_tables(case):
+        await asyncio.to_thread(self.data_plan.refresh_existing_data, case, config)
+        config = self.data_plan.inherit_table_properties(case, config)
+        if self.data_plan.uses_existing_tables(case):
             self._announce_existing_tables(case, config)
             if case.table_names and not case.has_external_tables:  # the user may have replaced the sweep's tables
-                self.forget(case)
+                self.untrack_table(case)
             return config
-        if self._has_fixed_table(config):
-            await self._load_fixed_table(case, config)
+        if self._has_hardcoded_table(config):
+            await self._load_hardcoded_table(case, config)
             return config
         if case.table_names or case.has_undeclared_tables:  # only their metadata prove that the sweep may drop them
             config = config.without("ignoremanifest")
@@ -100,9 +103,9 @@ class SweepTables:
         )
 
     def _announce_existing_tables(self, case: SweepCase, config: Config) -> None:
-        if self.table_key[case] in self._announced:
+        if self.table_key[case] in self._announced_tables:
             return
-        self._announced.add(self.table_key[case])
+        self._announced_tables.add(self.table_key[case])
         names = sorted(lifecycle_for(config).tables)
         line = f"using your {printable(', '.join(names), 400) or _tables_text(case, config.text('table'))}"
         if size := {
@@ -110,7 +113,7 @@ class SweepTables:
         }:
             line += f" with {printable(variant_name(size), 400)}"
         self._notify(
-            f"{line}; each run finds the changes of those before it" if names or case.may_change_size else line
+            f"{line}; each run finds the changes of those before it" if names or case.may_change_row_count else line
         )
         if self._options.reload == "always":
             self._notify("warning: --reload always has no effect on tables that the sweep has not loaded")
@@ -131,7 +134,7 @@ class SweepTables:
                 continue
             if (
                 own is None
-                and self.data.group[other] == self.data.group[case]
+                and self.data_plan.dataset_key[other] == self.data_plan.dataset_key[case]
                 and other.layout_settings == case.layout_settings
             ):
                 self._notify("another address of this database has the scenario's tables already, so both share them")
@@ -143,10 +146,10 @@ class SweepTables:
         """Drop the table that the sweep made for a variant, if there is one. Raises ``YcsbpyError``."""
         if (key := self.table_key[case]) in self._state.tables:
             await self._drop(case, self._config_with_table(config, self._save_table_state(key, "changed")))
-            self.forget(case)
+            self.untrack_table(case)
 
     async def _drop(self, case: SweepCase, config: Config) -> None:
-        if self._has_fixed_table(config):  # an earlier release recorded a table that it never created
+        if self._has_hardcoded_table(config):  # an earlier release recorded a table that it never created
             return
         table = make_workload(config, 0).table  # a class may add a suffix to the name
         config = with_default_table(without_read_only(config), table, _SWEEP_ORIGIN)
@@ -157,25 +160,25 @@ class SweepTables:
         for remark in lines if case.table_names or case.has_undeclared_tables else lines[1:]:
             self._notify(remark)
 
-    def forget(self, case: SweepCase) -> None:
+    def untrack_table(self, case: SweepCase) -> None:
         """Remove a variant's table from the sweep's state, without dropping it."""
         if self._state.tables.pop(self.table_key[case], None):
             self._folder.save()
 
-    def _has_fixed_table(self, config: Config) -> bool:
+    def _has_hardcoded_table(self, config: Config) -> bool:
         """Whether a workload class ignores the table name that the sweep sets. Its table then belongs to the user."""
         named = self._config_with_table(config, OwnTable(0, "loading"))
         return named.text("table") not in make_workload(named, 0).table
 
-    async def _load_fixed_table(self, case: SweepCase, config: Config) -> None:
+    async def _load_hardcoded_table(self, case: SweepCase, config: Config) -> None:
         """Load the table of a workload class that hard-codes its table name.
 
         The sweep must not drop such a table, so it overwrites the records before each run.
         """
         workload = case.job.workload
         name = f"{type(workload).__name__} keeps its own table {printable(workload.table)}"
-        if name not in self._announced:
-            self._announced.add(name)
+        if name not in self._announced_tables:
+            self._announced_tables.add(name)
             self._notify(f"{name}, which the sweep does not drop")
         if workload.operation_names(Phase.LOAD):
             await self._run_load(case, Job.from_config("load", case.database, config_for_load(config)))
